@@ -1,4 +1,4 @@
-/// What is said when a node is ready: to a person as a banner, to everything else as one line.
+/// Announces that a node is ready: with a banner on a terminal, otherwise with one log line.
 internal import Base
 internal import Glibc
 internal import HTTP
@@ -15,7 +15,7 @@ struct Announcement {
 
     private var identity: StoreIdentity { started.node.identity }
 
-    /// With the ports that were really taken.
+    /// The listen addresses with the ports that were actually bound.
     private var addresses: [ListenAddress] {
         zip(settings.listen, started.node.addresses).map { wanted, bound in
             wanted.with(port: UInt16(clamping: bound.port ?? Int(wanted.port)))
@@ -27,8 +27,9 @@ struct Announcement {
         return addresses.map { "\(scheme)://\(host(of: $0)):\($0.port)" }
     }
 
-    /// What can be connected to: the address itself, and `localhost` where that means the same and
-    /// the certificate is for it. Other names are not looked up, since a start waits for no one.
+    /// Returns a host that a client can connect to: the address, or `localhost` if the certificate
+    /// is only valid for that name. Other names are not resolved, because DNS must not delay a
+    /// start.
     private func host(of address: ListenAddress) -> String {
         let loopback = address.isIPv6 ? "[::1]" : "127.0.0.1"
         let literal = address.isWildcard ? loopback : address.urlHost

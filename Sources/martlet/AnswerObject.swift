@@ -1,6 +1,4 @@
-/// A JSON answer of the server, read as far as a command prints it.
-///
-/// Kept in the server's order, since that is the order a person is meant to read it in.
+/// A parsed JSON response. Its members keep the server's order, in which commands print them.
 internal import API
 internal import Base
 internal import HTTP
@@ -13,7 +11,7 @@ enum AnswerValue {
     case boolean(Bool)
     case list([AnswerValue])
     case object([AnswerMember])
-    /// Numbers that are not whole and positive, and null in a list: nothing here asks for them.
+    /// A negative or fractional number, or null in a list. No command reads these.
     case other
 
     var isEmptyList: Bool { if case .list(let items) = self { items.isEmpty } else { false } }
@@ -27,7 +25,7 @@ struct AnswerMember {
 struct AnswerObject {
     let members: [AnswerMember]
 
-    /// A document that is no object comes from someone else.
+    /// Fails with `not_martlet` if the document is not a JSON object.
     init(_ document: Bytes, of origin: Origin) throws(CommandFailure) {
         do throws(Problem) {
             try self.init(document)
@@ -50,7 +48,7 @@ struct AnswerObject {
     private static func members(_ value: JSONValue) throws(Problem) -> [AnswerMember] {
         var members: [AnswerMember] = []
         try value.forEachMember { (name, value) throws(Problem) in
-            // A member that is null says the same as one that is left out.
+            // A null member counts as absent.
             guard value.kind != .null else { return }
             let name = String(decoding: name, as: UTF8.self)
             members.append(AnswerMember(name: name, value: try read(value)))
@@ -101,8 +99,7 @@ struct AnswerObject {
         if case .object(let members)? = self[name] { AnswerObject(members) } else { nil }
     }
 
-    /// The members that are text or true or false, as JSON again: an entry, or a request that an
-    /// answer contains.
+    /// The string and Boolean members as JSON. Entries and continuation requests have no others.
     var json: JSONObject {
         var object = JSONObject()
         for member in members {
@@ -115,7 +112,7 @@ struct AnswerObject {
         return object
     }
 
-    /// The bytes of `name`, or of its twin in base64.
+    /// Returns the bytes of the member `name`, or of `name_base64`.
     func bytes(_ name: String) -> Bytes? {
         if case .text(let bytes)? = self[name] { return bytes }
         guard case .text(let encoded)? = self[name + "_base64"] else { return nil }

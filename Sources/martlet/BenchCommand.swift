@@ -1,8 +1,8 @@
-/// `martlet bench URL`: load with a stated mix, a line each second, percentiles at the end.
+/// `martlet bench URL`: sends a workload, and prints a line per second and percentiles at the end.
 ///
-/// It tells what the server did and not how fast the generator is: answers that are no success are
-/// counted by status, exchanges without an answer by reason, and neither enters the latencies. With
-/// `--rate` latency counts from when a request was due (no coordinated omission).
+/// Error responses are counted by status and lost responses by reason; neither is part of the
+/// latencies. With `--rate`, latency is measured from the time at which a request was due, which
+/// avoids coordinated omission.
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -114,7 +114,7 @@ struct BenchCommand: AsyncParsableCommand {
         } catch {
             throw failure(error)
         }
-        // Nothing succeeded: figures of refusals must not pass for a measurement.
+        // A run without a successful request is not a measurement.
         let status = report.record.completed == 0 ? ExitStatus.no : .success
         let text = json ? BenchText.json(plan, report) : BenchText.table(report)
         emit(Bytes(text.utf8), before: status)
@@ -206,7 +206,7 @@ struct BenchCommand: AsyncParsableCommand {
         case .keysMissing:
             return CommandFailure(
                 Diagnosis(
-                    .error, "keys_missing", "none of the keys asked for is there, of \(keys)",
+                    .error, "keys_missing", "none of the \(keys) keys exists",
                     advice: adviceToLoad), .no)
         case .loadFailed(let reason):
             return CommandFailure(

@@ -1,4 +1,4 @@
-/// What a load is told as: a line each second, a table or a JSON object at the end.
+/// The output of `martlet bench`: a line per second, and a table or a JSON object at the end.
 internal import HTTP
 internal import Histogram
 internal import LoadGenerator
@@ -99,7 +99,7 @@ enum BenchText {
         return object
     }
 
-    /// Most frequent first.
+    /// Returns the error reasons, the most frequent first.
     private static func counted(_ record: LoadRecord) -> [(reason: String, count: Int)] {
         let all =
             record.statuses.map { (reason: "status \($0.key)", count: $0.value) }
@@ -115,7 +115,7 @@ enum BenchText {
 
     static func whole(_ number: Double) -> String { "\(Int(number.rounded()))" }
 
-    /// Microseconds with the unit in which they are read best.
+    /// Formats a duration with a suitable unit.
     static func time(_ microseconds: UInt64) -> String {
         switch microseconds {
         case ..<1000: "\(microseconds) µs"

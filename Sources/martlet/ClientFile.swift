@@ -1,7 +1,7 @@
-/// The settings file of the client commands: the one that MARTLET_CONFIG names.
+/// The settings file of the client commands, which MARTLET_CONFIG names.
 ///
-/// Only nodes need that file. So a file that is missing or that this user may not read, as that of
-/// a service, counts as one without settings for clients.
+/// Only nodes require this file. Clients treat it as empty if it is missing or unreadable, for
+/// example because it belongs to the service's user.
 internal import Settings
 
 enum ClientFile {
@@ -21,7 +21,7 @@ enum ClientFile {
         return setting.text(in: file)
     }
 
-    /// A file that cannot be parsed may name another node than the default one.
+    /// Fails if the file cannot be parsed, because it may name another node than the default.
     static func check() throws(CommandFailure) {
         guard case .failure(let error) = content,
             environmentVariables()[ClientSetting.url.variable] == nil

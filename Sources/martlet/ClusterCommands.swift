@@ -1,8 +1,7 @@
-/// `martlet stores`, `region`, `transfer-leader` and `drain`: how a cluster stands, and the changes
-/// that a person makes to it.
+/// `martlet stores`, `region`, `transfer-leader` and `drain`: show and change a cluster.
 ///
-/// Any node may be asked; what only the leader or one certain store can do is asked of that one,
-/// where `/v1/stores` says that it is.
+/// The user may name any node. A command that needs the leader or a particular store finds its
+/// address in `/v1/stores`.
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -14,16 +13,16 @@ internal import Terminal
 struct StoresCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stores",
-        abstract: "List the stores of a cluster, or remove one for good.",
+        abstract: "List the stores of a cluster, or remove one permanently.",
         discussion: """
               martlet stores
               martlet stores --remove 3
 
             A store that was removed cannot come back under its number: move its
-            directory away and let it join anew.
+            directory away and join it as a new store.
             """)
 
-    @Option(help: ArgumentHelp("Remove this one, dead or alive.", valueName: "id"))
+    @Option(help: ArgumentHelp("Remove this store, even if it is unreachable.", valueName: "id"))
     var remove: StoreNumber?
 
     @Flag(help: "With --remove: do not ask on a terminal.") var yes = false
@@ -60,7 +59,7 @@ struct StoresCommand: AsyncParsableCommand {
     private func perform(_ store: StoreNumber) async throws -> ClusterView.Answer {
         let asked = try await ClusterView.current(connection, output).view
         var leader = try asked.leader(connection)
-        // Whom the leader reaches decides how many may fail afterwards.
+        // The leader's connections determine how many voters may fail afterwards.
         let view = try ClusterView(try await ClusterView.list(leader, output))
         leader.successor = view.voters.first { $0.id != view.own && $0.isReachable }?.id
         try confirm(store, view)
@@ -80,8 +79,8 @@ struct StoresCommand: AsyncParsableCommand {
         return answer
     }
 
-    /// Asks a person, and no script, before the cluster is left without room for a failure. What
-    /// the leader refuses is left to it.
+    /// Asks for confirmation on a terminal if the cluster would tolerate no further failure. The
+    /// leader itself refuses a removal that would lose the majority.
     private func confirm(_ store: StoreNumber, _ view: ClusterView) throws(CommandFailure) {
         guard !yes, StandardStream.isInteractive(STDIN_FILENO),
             view.voters.contains(where: { $0.id == store.id }), store.id != view.own,
@@ -104,12 +103,12 @@ struct StoresCommand: AsyncParsableCommand {
 struct RegionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "region",
-        abstract: "Print how a region stands: who leads, and how far it has come.",
+        abstract: "Print the leader of a region and the progress of its replicas.",
         discussion: """
               martlet region
             """)
 
-    @Argument(help: "Its number.") var region = StoreNumber.first
+    @Argument(help: "The region's number.") var region = StoreNumber.first
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
@@ -120,7 +119,7 @@ struct RegionCommand: AsyncParsableCommand {
         guard !output.isDocument else { return try output.emitDocument(body) }
         let view = try await ClusterView.current(connection, output).view
         ClusterVerdict(view, connection).show()
-        // Only the leader knows how far the others are.
+        // Only the leader knows the progress of the followers.
         let leader = await leadersView(view, target)
         try RegionCommand.show(body, of: server.origin, output, leader: leader)
     }
@@ -132,7 +131,7 @@ struct RegionCommand: AsyncParsableCommand {
             let body = try await leader.call("GET", target).body
             return try AnswerObject(body, of: leader.origin)
         } catch {
-            // The store that was asked knows who is reachable, and that is shown instead.
+            // The table then shows which replicas the queried store can reach.
             return nil
         }
     }
@@ -160,7 +159,7 @@ struct RegionCommand: AsyncParsableCommand {
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 
-    /// nil if an older program answers, which does not say it.
+    /// Returns nil for a node of an earlier version, which does not report progress.
     private static func progress(of replica: AnswerObject, _ region: AnswerObject) -> String? {
         guard let isReachable = replica.flag("reachable") else { return nil }
         let behind = replica.number("match_index").map { index in
@@ -175,12 +174,12 @@ struct RegionCommand: AsyncParsableCommand {
 struct TransferLeaderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "transfer-leader",
-        abstract: "Let another store lead a region.",
+        abstract: "Make another store the leader of a region.",
         discussion: """
               martlet transfer-leader 2
             """)
 
-    @Argument(help: "The store that is to lead.") var store: StoreNumber
+    @Argument(help: "The number of the new leader's store.") var store: StoreNumber
     @Option(help: ArgumentHelp("The region's number.", valueName: "id"))
     var region = StoreNumber.first
     @OptionGroup var output: OutputOptions
@@ -193,15 +192,15 @@ struct TransferLeaderCommand: AsyncParsableCommand {
             "POST", Bytes("/v1/regions/\(region)/transfer-leader".utf8),
             headers: [ClientHeader("content-type", "application/json")],
             body: Bytes(#"{"store_id":"\#(store)"}"#.utf8), changes: .stores, json: output.isJSON)
-        let body = try await leads(response.body, leader)
+        let body = try await awaitLeader(response.body, leader)
         try RegionCommand.show(body, of: leader.origin, output)
     }
 
-    /// The old leader has given way before it hears from the new one: a table without a leader
-    /// would look like a failure.
-    private func leads(_ body: Bytes, _ server: Connection) async throws -> Bytes {
+    /// Waits until the former leader knows its successor, because a table without a leader would
+    /// look like a failure.
+    private func awaitLeader(_ body: Bytes, _ server: Connection) async throws -> Bytes {
         var body = body
-        for _ in 0..<Self.looks {
+        for _ in 0..<Self.pollsMax {
             if try AnswerObject(body, of: server.origin).text("leader_store_id") != nil { break }
             try await Task.sleep(for: .milliseconds(50))
             let target = Bytes("/v1/regions/\(region)".utf8)
@@ -210,18 +209,18 @@ struct TransferLeaderCommand: AsyncParsableCommand {
         return body
     }
 
-    /// An election would be over by then.
-    private static let looks = 60
+    /// The number of polls, 50 ms apart: long enough for an election.
+    private static let pollsMax = 60
 }
 
 struct DrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain",
-        abstract: "Let a store lead no more, until it is started anew.",
+        abstract: "Move all leaders off a store until it restarts.",
         discussion: """
               martlet drain 2
 
-            It goes on answering. A node that is told to end does this by itself.
+            The store continues to answer requests. A node drains itself on SIGTERM.
             """)
 
     @Argument(help: "The store.") var store: StoreNumber
@@ -234,11 +233,11 @@ struct DrainCommand: AsyncParsableCommand {
         let response = try await server.call(
             "POST", Bytes("/v1/stores/\(store)/drain".utf8), changes: .stores, json: output.isJSON)
         if output.isDocument { return try output.emitDocument(response.body) }
-        printLine("store \(store) leads no more while another can")
+        printLine("store \(store) is drained: it only leads if no other store can")
     }
 }
 
-/// As a node writes it in a path: above zero.
+/// The positive number of a store or region.
 struct StoreNumber: ExpressibleByArgument, CustomStringConvertible {
     private let number: UInt32
 

@@ -1,7 +1,7 @@
-/// How a cluster stands, in one line with the next step: what an operator reads before a table.
+/// The state of a cluster in one line, with the next step, which commands print before a table.
 ///
-/// It goes to standard error, so that tables and documents stay as scripts know them. That all is
-/// well is only said on a terminal.
+/// The line goes to standard error, so that scripts can parse standard output. A healthy state is
+/// only reported on a terminal.
 internal import Base
 internal import Glibc
 internal import Regions
@@ -17,14 +17,14 @@ struct ClusterVerdict {
         self.options = options
     }
 
-    /// Before the table.
+    /// Prints the line.
     func show() {
         if let diagnosis { return report(diagnosis, format: .text) }
         guard StandardStream.isInteractive(STDOUT_FILENO) else { return }
         writeLine(summary, to: STDERR_FILENO)
     }
 
-    /// nil if nothing is wrong.
+    /// The most serious problem, or nil if there is none.
     var diagnosis: Diagnosis? {
         if let reason = view.outsider {
             let member = options.rules.command(
@@ -40,7 +40,7 @@ struct ClusterVerdict {
         }
         let missing = view.stores.filter { !$0.isReachable }
         let tolerated = view.toleratedFailures()
-        // A follower that reaches few others may still hear a leader that reaches most.
+        // A follower that reaches few stores may still follow a leader that reaches a majority.
         if !view.reachesMajority, view.leader == nil || view.leader?.id == view.own {
             return majorityLost(missing)
         }
@@ -67,7 +67,7 @@ struct ClusterVerdict {
         let missing = missing.filter(\.isVoter)
         return Diagnosis(
             .error, "no_leader",
-            "writes fail, for no store can lead: store \(view.own) reaches "
+            "writes fail because no store can lead: store \(view.own) reaches "
                 + "\(voters - missing.count) of \(voters) voters, and \(voters / 2 + 1) are needed"
                 + "; missing: \(Self.list(missing))",
             advice: "start those again as before, and nothing is lost; if their addresses have "
@@ -92,7 +92,7 @@ struct ClusterVerdict {
         return Diagnosis(
             .warning, "disk_full",
             "\(fact); writes go on, and \(Self.tolerated(tolerated))",
-            advice: "make room there, and the store receives by itself what it lacks")
+            advice: "make room there, and the store catches up automatically")
     }
 
     /// The address at which other stores reach the store that answered.

@@ -1,16 +1,16 @@
-/// The stores of a cluster as one of them reports them, and the connections that follow from it.
+/// Reads `/v1/stores`, and connects to the stores that it lists.
 internal import Base
 internal import HTTP
 internal import Regions
 internal import Settings
 
-/// The stores of a cluster as one of them tells.
+/// The stores of a cluster as one of them reports them.
 struct ClusterView {
     struct Store {
         var id: StoreID
         var address: String
         var role: String
-        /// By the store that was asked.
+        /// True if the queried store can reach this store.
         var isReachable: Bool
         /// True if the queried store knows that the disk has no space for further data.
         var isDiskFull: Bool
@@ -25,12 +25,12 @@ struct ClusterView {
 
     let cluster: String
     let clusterName: String
-    /// The store that answers; in the answer to an addition, the new one.
+    /// The store that answered, or the new store in the response to a join.
     let own: StoreID
     let stores: [Store]
-    /// Why the store that was asked is no member, in its words; nil: it is one.
+    /// Why the queried store is not a member; nil if it is one.
     private(set) var outsider: String?
-    /// Whether a member reports it in place of the store that was asked.
+    /// True if this view comes from a member instead of the queried store.
     private(set) var isFromMember = false
     let origin: Origin
 
@@ -67,7 +67,7 @@ struct ClusterView {
         guard let leader else {
             throw CommandFailure(
                 Diagnosis(
-                    .error, "no_leader", "\(origin) knows of no store that leads just now",
+                    .error, "no_leader", "\(origin) knows no leader at the moment",
                     advice: options.rules.command(
                         "stores", at: options.url,
                         because: "again in a second; if most are lost for good: "
@@ -87,14 +87,14 @@ struct ClusterView {
     private func address(
         of id: StoreID, _ options: ConnectionOptions
     ) throws(CommandFailure) -> String {
-        // By the way that it was just asked: what it says of itself is meant for other stores.
+        // The user's address is known to work. The advertised one may only work for other stores.
         if id == own { return "\(origin)" }
         guard let store = stores.first(where: { $0.id == id }) else {
             throw CommandFailure(
                 Diagnosis(
                     .error, "store_not_found", "the cluster has no store \(id)",
                     advice: options.rules.command(
-                        "stores", at: options.url, because: "tells their numbers")), .usage)
+                        "stores", at: options.url, because: "lists the store numbers")), .usage)
         }
         guard !store.address.isEmpty else {
             throw CommandFailure(
@@ -107,7 +107,7 @@ struct ClusterView {
 }
 
 extension ClusterView {
-    /// The cluster as the node sees it that was asked; if that one was removed, as a member does.
+    /// Returns the view of the queried store, or that of a member if this store was removed.
     /// History: `martlet stores` on a removed store showed the healthy leader as unreachable.
     static func current(
         _ options: ConnectionOptions, _ output: OutputOptions
@@ -122,7 +122,7 @@ extension ClusterView {
         return (view, answer)
     }
 
-    /// nil if that store does not answer, or is no member either.
+    /// Returns nil if the store does not answer or is not a member either.
     private func member(
         _ store: Store, _ options: ConnectionOptions, _ output: OutputOptions
     ) async -> (view: ClusterView, answer: Answer)? {
@@ -134,7 +134,7 @@ extension ClusterView {
             view.isFromMember = true
             return (view, answer)
         } catch {
-            // The next one is asked, and what the removed store knows is shown if none answers.
+            // The caller tries the next store, and finally uses the view of the removed store.
             return nil
         }
     }

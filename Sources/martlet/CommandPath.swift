@@ -6,9 +6,9 @@ internal import Terminal
 
 struct CommandPath {
     private(set) var type: any ParsableCommand.Type = Martlet.self
-    /// One for each level; empty if no command is named.
+    /// The command's name on each level; empty if no command is named.
     private(set) var names: [String] = []
-    /// The place of a word that stands where a command has to stand, and names none.
+    /// The index of an argument that should name a command but does not.
     private var unknown: Int?
     private let arguments: [String]
 
@@ -25,10 +25,10 @@ struct CommandPath {
         }
     }
 
-    /// As in a command line to paste.
+    /// The command as the user types it.
     var text: String { (["martlet"] + names).joined(separator: " ") }
 
-    /// The parser would say "unexpected argument"; the name that was meant helps more.
+    /// Refuses an unknown command with a suggestion. The parser only reports "unexpected argument".
     func refuseUnknown() throws(CommandFailure) {
         guard let place = unknown else { return }
         let word = arguments[place]
@@ -39,7 +39,7 @@ struct CommandPath {
         let meant = path ?? sibling.map { names + [$0] }
         let fact = path == nil ? word : (names + [word]).joined(separator: " ")
         let name = path?.joined(separator: " ") ?? sibling
-        // The same again with the right words.
+        // The same command line with the corrected name.
         let corrected = meant.flatMap { meant in
             FamiliarWords.line(
                 arguments[..<(place - names.count)] + meant + arguments[(place + 1)...])

@@ -68,7 +68,7 @@ struct ConfigValidateCommand: ParsableCommand {
     func run() throws {
         let (layers, settings) = try settingsOrFailure(serve)
         layers.reportWarnings()
-        // Of what a start asks, the one question that takes no machine.
+        // This is the only start check that does not depend on the machine.
         if case .failed(let error) = StartChecks(layers: layers, settings: settings)
             .verdict(on: .exposure)
         {
@@ -87,8 +87,7 @@ struct ConfigValidateCommand: ParsableCommand {
     }
 }
 
-/// The settings, or the failure that a command ends with, in `format` unless the log's format is
-/// stated.
+/// Returns the settings. A failure is reported in `format` unless a log format is configured.
 func settingsOrFailure(
     _ options: ServeOptions, format: LogFormat = .text
 ) throws(CommandFailure) -> (layers: LayeredSettings, settings: ServeSettings) {
@@ -96,7 +95,7 @@ func settingsOrFailure(
         let layers = try options.layers()
         return (layers, try ServeSettings(layers))
     } catch {
-        // The file may be what is wrong; so only what can be read without it counts here.
+        // The file may be invalid, so only the flag and the environment are used.
         let asked = options.logFormat ?? environmentVariables()[SettingName.logFormat.variable]
         throw CommandFailure(
             .settings(error), format: asked.flatMap { LogFormat(rawValue: $0) } ?? format)

@@ -1,7 +1,7 @@
-/// How the client commands reach a node: where it is, how long they wait, and how an answer that is
-/// not a success becomes a message and an exit status.
+/// The connection of the client commands: addresses, timeouts, and the conversion of a failed
+/// request to a message and an exit status.
 ///
-/// A node that cannot be reached is told within a second, with the address that was tried.
+/// An unreachable node is reported within a second, with the address that was tried.
 internal import API
 internal import ArgumentParser
 internal import Base
@@ -32,7 +32,7 @@ struct ConnectionOptions: ParsableArguments {
     }
 }
 
-/// For the commands whose only argument may be the node.
+/// The options of commands that also accept the node's URL as an argument.
 struct NodeArgument: ParsableArguments {
     @Argument(help: ArgumentHelp("The node, as with --url.", valueName: "url")) var node: String?
     @OptionGroup var connection: ConnectionOptions
@@ -41,7 +41,7 @@ struct NodeArgument: ParsableArguments {
         if node != nil, connection.url != nil { throw ValidationError("The node is given twice.") }
     }
 
-    /// For the commands that a message suggests.
+    /// The equivalent options, for commands that a message suggests.
     var options: ConnectionOptions {
         var options = connection
         if let node { options.urls = [node] }
@@ -60,7 +60,7 @@ struct NodeArgument: ParsableArguments {
     }
 }
 
-/// How long to wait and whom to trust: of every client command.
+/// The timeout and TLS options of every client command.
 struct ClientRules: ParsableArguments {
     @OptionGroup var trusted: TrustOptions
 
@@ -88,8 +88,8 @@ struct ClientRules: ParsableArguments {
 
     /// A command that asks the same node, to be pasted.
     /// - Parameters:
-    ///   - operand: as a word of a shell, or after `--`: so it comes last.
-    ///   - url: as the user gave it, if so.
+    ///   - operand: a quoted argument. It comes last, because it may contain `--`.
+    ///   - url: the URL that the user gave, if any.
     func command(
         _ words: String, _ operand: String? = nil, at url: String?, because reason: String? = nil
     ) -> String {
@@ -99,7 +99,7 @@ struct ClientRules: ParsableArguments {
         return all.joined(separator: " ") + (reason.map { "   # \($0)" } ?? "")
     }
 
-    /// Said by the user, and not our guess of what is long enough.
+    /// True if the user has set a timeout.
     var hasTimeout: Bool { timeout != nil || ClientFile.value(of: .timeout) != nil }
 }
 
@@ -107,7 +107,7 @@ struct TrustOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Certificates of the authorities to trust, in PEM form. Needed for https if the "
-                + "system does not know who signed the node's certificate. "
+                + "system does not trust the issuer of the node's certificate. "
                 + "[MARTLET_TLS_CA, else the system's]", valueName: "file"),
         completion: .file())
     var tlsCa: String?
@@ -116,7 +116,7 @@ struct TrustOptions: ParsableArguments {
 
     private var authorities: String? { tlsCa ?? ClientFile.value(of: .tlsCA) }
 
-    /// Told as what it is, and not as a server that cannot be reached.
+    /// Reports an unreadable certificate file, which would otherwise look like an unreachable node.
     func check() throws(CommandFailure) {
         guard authorities != nil else { return }
         do throws(TLSFileError) {
@@ -141,7 +141,7 @@ struct Connection {
     private let timeout: Duration
     /// When reading the input or writing the output has to end.
     let deadline: ContinuousClock.Instant
-    /// What the user said to reach a node; not where `/v1/stores` says that another one is, which
+    /// The URL that the user gave. Advice uses it instead of an address from `/v1/stores`, which
     /// may be the one that fails.
     var asked: String?
     /// The space whose keys `target` names.
@@ -150,16 +150,16 @@ struct Connection {
     var readVersion: String?
     /// The option that takes an earlier time, for advice.
     var momentOption = "--at"
-    /// Who could lead in place of this store, if that is known.
+    /// A store that could take over the leadership, if one is known.
     var successor: StoreID?
     private let rules: ClientRules
 
-    /// For the first connection: longer, and a person thinks that nothing happens.
+    /// Limits the time to connect, so that a command does not appear to hang.
     private static let connectTimeoutMax = Duration.seconds(1)
 
     /// - Parameters:
     ///   - url: one address, or several with commas between them.
-    ///   - usage: how the command is told where the node is.
+    ///   - usage: the words that precede a URL in advice.
     ///   - isAboutOneNode: asks no other address than the first.
     init(
         _ url: String?, _ rules: ClientRules, usage: String = "--url", isAboutOneNode: Bool = false
@@ -228,12 +228,12 @@ struct Connection {
         target("kv/" + String(decoding: PercentCoding.encode(key), as: UTF8.self), query)
     }
 
-    /// What a lost answer leaves unknown.
+    /// What a request changes. It determines the advice after a lost response.
     enum Change {
         case nothing, key, stores
     }
 
-    /// The answer, whatever its status.
+    /// Sends a request and returns the response, whatever its status.
     func exchange(
         _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,
         changes: Change = .nothing
@@ -291,14 +291,14 @@ struct Connection {
                 "GET", Bytes("/livez".utf8), timeout: Connection.connectTimeoutMax)
             return try await clear.send(question).status < 600
         } catch {
-            // Then it is what it was before.
+            // The caller reports the original TLS error.
             return false
         }
     }
 
     private func failure(_ error: ClientError, changes: Change) -> CommandFailure {
         func ended(_ code: String, _ status: ExitStatus, _ advice: String?) -> CommandFailure {
-            // Most of them name the address by themselves.
+            // Most errors already contain the address.
             let fact = "\(error)".contains(authority) ? "\(error)" : "\(client.origin): \(error)"
             return CommandFailure(Diagnosis(.error, code, fact, advice: advice), status)
         }
@@ -317,18 +317,19 @@ struct Connection {
                     ? startAdvice
                     : "curl -v \(client.origin)/livez")
         case .notProcessed:
-            return ended("try_again", .tryAgain, "the same again: the node has not begun it")
+            return ended("try_again", .tryAgain, "repeat the command: it had no effect")
         case _ where changes == .key:
             return ended("outcome_unknown", .outcomeUnknown, "read the key before writing again")
         case _ where changes == .stores:
-            return ended("outcome_unknown", .outcomeUnknown, storesTell)
+            return ended("outcome_unknown", .outcomeUnknown, storesAdvice)
         case .responseTimedOut: return ended("timeout", .tryAgain, "--timeout 60s")
         default: return ended("unreachable", .unreachable, "curl -v \(client.origin)/livez")
         }
     }
 
-    /// History: a node of a cluster had died, and `martlet serve`, as it was told here, began an
-    /// empty cluster at its address. Where there is no data, it only asks what would be served.
+    /// Suggests `martlet serve` only if data exists here. History: (1) a node of a cluster died,
+    /// (2) the user ran the suggested command in another folder, (3) an empty cluster started at
+    /// the node's address.
     private var startAdvice: String {
         access("martlet-data/IDENTITY", F_OK) == 0
             ? "martlet serve   # or --url, if a node listens elsewhere"
@@ -336,7 +337,7 @@ struct Connection {
                 + "listens elsewhere"
     }
 
-    var storesTell: String { command("stores", because: "before asking again") }
+    var storesAdvice: String { command("stores", because: "before asking again") }
 
     private var authority: String { client.origin.authority }
 

@@ -22,10 +22,10 @@ struct TouchCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     @Argument(help: "The key.") var key: String
 
-    @Option(help: ArgumentHelp("Forget it after this time, as in 60s or 7d.", valueName: "time"))
+    @Option(help: ArgumentHelp("Delete it after this time, as in 60s or 7d.", valueName: "time"))
     var ttl: String?
 
-    @Flag(help: "Never forget it.") var persist = false
+    @Flag(help: "Remove the expiry.") var persist = false
 
     @OptionGroup var condition: Space.Condition
     @OptionGroup var form: TextForm
@@ -71,7 +71,7 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     var by: Int64 = 1
 
     @Option(
-        help: ArgumentHelp("Forget a new key after this time, as in 60s or 7d.", valueName: "time"))
+        help: ArgumentHelp("Delete a new key after this time, as in 60s or 7d.", valueName: "time"))
     var ttl: String?
 
     @OptionGroup var form: TextForm
@@ -94,7 +94,7 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 private func encoded(_ key: Bytes) -> String { String(decoding: Base64.encode(key), as: UTF8.self) }
 
 extension Connection {
-    /// A write that is one JSON object.
+    /// Sends a write with a JSON body.
     fileprivate func change(
         _ route: String, _ request: JSONObject, key: NamedKey, json: Bool
     ) async throws(CommandFailure) -> ClientResponse {

@@ -31,7 +31,7 @@ struct TextForm: ParsableArguments {
 
     func key(_ text: String) throws(CommandFailure) -> NamedKey {
         let key = try bytes(text, "the key")
-        // The route of an empty key is another route.
+        // With an empty key, the path would match another route.
         guard !key.isEmpty else {
             throw CommandFailure(
                 Diagnosis(
@@ -41,12 +41,12 @@ struct TextForm: ParsableArguments {
         return NamedKey(bytes: key, word: shown(text))
     }
 
-    /// The key as it was given, for a command line to try.
+    /// Quotes a key for a suggested command line.
     func shown(_ key: String) -> String {
         (base64 ? "--base64 " : "") + (key.hasPrefix("-") ? "-- " : "") + shellQuoted(key)
     }
 
-    /// The parameter of every JSON answer.
+    /// The query parameter that selects the encoding of a JSON response.
     var query: String { base64 ? "encoding=base64" : "" }
 
     /// Bytes as this command prints them.

@@ -1,7 +1,7 @@
 /// How many files and connections fit under the process's limit of file descriptors (getrlimit(2)).
 ///
-/// A low limit lowers what the node takes on, down to what the storage cannot do without: below
-/// that a flush would fail one day and end the node, so it does not start.
+/// A low limit reduces both. The node refuses to start below the minimum of the storage engine,
+/// because a later flush would fail and stop it.
 internal import Base
 internal import Glibc
 internal import RocksStorage
@@ -15,10 +15,10 @@ struct DescriptorBudget {
     /// Standard streams, listeners, event loops, logs and locks.
     static let reserved = 64
     static let connectionsMin = 16
-    /// The least limit to start with.
+    /// The lowest limit with which a node starts.
     static let least = reserved + RocksOptions.storeOpenFiles(under: 0) + connectionsMin
 
-    /// Half for the storage, as its options have it, and a little for its log.
+    /// The descriptors for table files: half of the limit for the data, and a few for the log.
     var tables: Int { RocksOptions.storeOpenFiles(under: limit) }
 
     var connections: Int {
@@ -27,7 +27,7 @@ struct DescriptorBudget {
             Limits.connections)
     }
 
-    /// Raises the soft limit to the hard limit: what the system allows, it allows on purpose.
+    /// Raises the soft limit to the hard limit.
     static func raised() -> DescriptorBudget {
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
@@ -50,8 +50,7 @@ struct DescriptorBudget {
             + "\(connections)\(all) connections and \(tables) table files fit"
     }
 
-    /// Nil if nothing is lowered. The hard limit is reached by then, and only somebody else can
-    /// raise that one.
+    /// How an administrator raises the hard limit; nil if all connections fit.
     var advice: String? {
         guard connections < Limits.connections else { return nil }
         return "LimitNOFILE=65536 in the unit, or docker run --ulimit nofile=65536   "

@@ -1,5 +1,5 @@
-/// `martlet doctor`: would a node start here with these settings? One line for each question;
-/// changes nothing. Exit status 0 if it would, 1 if not.
+/// `martlet doctor`: checks whether a node would start with these settings, and changes nothing. It
+/// prints a line per check. The exit status is 0 if the node would start, and 1 if not.
 internal import ArgumentParser
 internal import Glibc
 internal import RocksStorage
@@ -13,14 +13,14 @@ struct DoctorCommand: ParsableCommand {
         commandName: "doctor",
         abstract: "Check this machine and the settings; change nothing.",
         discussion: """
-            Takes the flags of `martlet serve`, and asks what it would ask before it opens its port.
+            Takes the flags of `martlet serve`, and runs the checks that precede opening its port.
 
               martlet doctor --config /etc/martlet/martlet.toml
               martlet doctor --json
             """)
 
     @OptionGroup var serve: ServeOptions
-    @Flag(help: "One JSON object.") var json = false
+    @Flag(help: "Print the result as JSON.") var json = false
 
     func run() throws {
         var findings: [Finding] = []
@@ -60,19 +60,19 @@ struct DoctorCommand: ParsableCommand {
 }
 
 extension StartChecks {
-    /// What only opening the store tells, which here changes nothing in it; nil if there is none. A
-    /// node that starts finds it out by itself.
+    /// Opens the store read-only; returns nil if there is none. `martlet serve` does not need this
+    /// check, because it opens the store anyway.
     fileprivate func store() -> Verdict? {
         let path = settings.dataDirectory
         do {
             guard resolvedPath(path) != nil, let directory = try DataDirectory(lookingAt: path)
             else { return nil }
             if let reason = try directory.readRemoval() {
-                let advice = startingAnew(leaving: "removed").command
+                let advice = emptyRestart(leaving: "removed").command
                 return .warning(Diagnosis(.warning, "store_removed", reason, advice: advice))
             }
             guard try StoppedStore(lookingAt: directory) != nil else {
-                return .fine("a snapshot will be put in the place of the data")
+                return .fine("the next start completes the installation of a snapshot")
             }
             return .fine("the log and the data open")
         } catch let error as StorageError {

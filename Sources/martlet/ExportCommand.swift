@@ -52,7 +52,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     func validate() throws {
         if cursor != nil, prefix != nil || after != nil || !moment.isNewest {
-            throw ValidationError("--cursor says which keys; give nothing else that does.")
+            throw ValidationError("--cursor excludes a prefix, --after and --at.")
         }
     }
 
@@ -88,10 +88,10 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                 next = page.text("next_cursor")
             } catch {
                 var failure = error
-                // Nothing can continue a snapshot that is gone.
+                // An expired snapshot cannot be continued.
                 failure.diagnosis?.advice =
                     error.diagnosis?.code == ProblemCode.snapshotExpired.rawValue
-                    ? server.keyCommand("export", because: "begins anew with the present entries")
+                    ? server.keyCommand("export", because: "starts again with the current entries")
                     : server.keyCommand(
                         "export --cursor \(cursor)",
                         because: "prints the rest, to append to what is there")
@@ -127,8 +127,8 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         martlet.emit(Bytes(lines.joined().utf8))
     }
 
-    /// The first key that may follow; nil if there is none. A key of the greatest length has no
-    /// successor that a bound could be.
+    /// Returns the smallest valid key after `key`, or nil if there is none. A key of the maximum
+    /// length cannot be extended by a byte.
     private static func next(_ key: Key) -> Key? {
         key.bytes.count < Limits.keyBytes ? key.successor : key.prefixSuccessor
     }

@@ -17,11 +17,11 @@ enum FamiliarWords {
         "healthcheck": ["ping", "health"], "bench": ["benchmark"],
     ]
 
-    /// Options that say where a node is, of which two may stand for one here.
+    /// Host and port options of other programs. Martlet has one option for both.
     private static let hosts = ["--host", "--hostname", "--ip"]
     private static let ports = ["--port", "-p"]
 
-    /// For each option the familiar names, most fitting first: a command has only some of them.
+    /// The familiar names of each option. The first match that the command has is suggested.
     private static let options = [
         (
             "--listen",
@@ -50,7 +50,7 @@ enum FamiliarWords {
         commands.first { $0.value.contains(word.lowercased()) }?.key
     }
 
-    /// What to say of an option that the parser does not know, if it is a familiar one.
+    /// Returns the message for an unknown option that other programs have.
     /// - Parameter fact: the parser's message.
     static func option(
         in fact: String, of command: CommandPath, _ arguments: [String]

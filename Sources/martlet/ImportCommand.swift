@@ -1,9 +1,7 @@
-/// `martlet import` and `martlet kv import`: writes the entries that `martlet export` printed, or
-/// others like them.
+/// `martlet import` and `martlet kv import`: write the entries that `martlet export` has printed.
 ///
-/// Entries go in batches, in their order, and each is durable before the next batch leaves. An
-/// entry that is written twice is as it was written once: so what a busy or lost node did not take
-/// is sent again, and an import that broke off may simply be repeated.
+/// Entries are sent in order, and each batch is durable before the next is sent. Writing an entry
+/// twice does no harm, so failed batches are retried and an interrupted import can be repeated.
 internal import API
 internal import ArgumentParser
 internal import Base
@@ -52,7 +50,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             command: server.keyCommand(words))
         source.descriptor = try open(source)
         var entries = ImportEntries(ImportInput(source))
-        var load = ImportLoad(server, patience: try connection.rules.duration())
+        var load = ImportLoad(server, retryTimeout: try connection.rules.duration())
         do throws(CommandFailure) {
             while let entry = try await next(&entries, &load) { try await load.add(entry) }
             try await load.flush()
@@ -81,7 +79,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         printLine(load.importedText + expired)
     }
 
-    /// What stands before a mistake is written before that is told.
+    /// Reads an entry. Before it reports invalid input, it writes the preceding entries.
     private func next(
         _ entries: inout ImportEntries, _ load: inout ImportLoad
     ) async throws(CommandFailure) -> ImportEntry? {
@@ -108,26 +106,26 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     }
 }
 
-/// Entries on their way: those of a batch, and how many are written.
+/// Collects entries into batches, sends them, and counts them.
 struct ImportLoad {
     private(set) var imported = 0
     private(set) var expired = 0
     var importedText: String { (imported == 1 ? "1 entry" : "\(imported) entries") + " imported" }
     private let server: Connection
-    /// For how long a batch is sent again.
-    private let patience: Duration
+    /// How long a failed batch is retried.
+    private let retryTimeout: Duration
     private var operations = Bytes()
     private var lines: [Int] = []
 
-    /// What one entry of the log takes without holding up others for long.
+    /// A log entry of this size does not delay other writes noticeably.
     private static let batchBytes = 1 << 20
     private static let batchOperations = 1_000
     private static let pauseMin = Duration.milliseconds(100)
     private static let pauseMax = Duration.seconds(1)
 
-    init(_ server: Connection, patience: Duration) {
+    init(_ server: Connection, retryTimeout: Duration) {
         self.server = server
-        self.patience = patience
+        self.retryTimeout = retryTimeout
     }
 
     mutating func add(_ entry: ImportEntry) async throws(CommandFailure) {
@@ -141,7 +139,7 @@ struct ImportLoad {
                 expired += 1
                 return
             }
-            // A part of a second longer, and never for ever.
+            // Rounds up, because a time to live must not be zero.
             let seconds = (time.milliseconds - now + 999) / 1000
             timeToLive = ",\"ttl_seconds\":\(min(seconds, Limits.timeToLiveSecondsMax))"
         }
@@ -158,7 +156,7 @@ struct ImportLoad {
     mutating func flush() async throws(CommandFailure) {
         guard !lines.isEmpty else { return }
         let body = Bytes("{\"ops\":[".utf8) + operations + Bytes("]}".utf8)
-        let end = ContinuousClock.now + patience
+        let end = ContinuousClock.now + retryTimeout
         var pause = Self.pauseMin
         while let failure = await send(body) {
             guard failure.isWorthRepeating, .now + pause < end else { throw failure }
@@ -170,7 +168,7 @@ struct ImportLoad {
         lines.removeAll(keepingCapacity: true)
     }
 
-    /// Nil if everything is written.
+    /// Returns nil if every entry was written.
     private func send(_ body: Bytes) async -> CommandFailure? {
         do throws(CommandFailure) {
             let response = try await server.call(
@@ -195,7 +193,7 @@ struct ImportLoad {
             Diagnosis(
                 .error, Table.printable(code),
                 "line \(line): " + Table.printable(problem.text("detail") ?? "no detail given"),
-                advice: "the same again: it writes all of it once more, and the rest"), status)
+                advice: "repeat the command: importing an entry twice does no harm"), status)
     }
 }
 

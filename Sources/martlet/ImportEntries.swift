@@ -26,18 +26,18 @@ struct ImportEntries {
     private var splitter = DocumentSplitter(bytesMax: Self.documentBytesMax)
     private var pages = ImportedPages()
 
-    /// The largest value, each byte of which may be written as six, with room for its key.
+    /// Enough for a key and the largest value if every byte is escaped as six characters.
     private static let documentBytesMax = 32 << 20
 
     private static let names = [
         "key", "key_base64", "value", "value_base64", "expires_at", "ttl_seconds",
     ]
-    /// What `martlet get --json` prints beside them.
+    /// Further members that `martlet get --json` prints.
     private static let ignoredNames = ["etag", "version", "staleness_ms"]
 
     init(_ input: ImportInput) { self.input = input }
 
-    /// Nil at the end of complete input.
+    /// Returns nil at the end of complete input.
     mutating func next() throws(CommandFailure) -> ImportEntry? {
         while let document = try nextDocument() {
             if let entry = try entry(in: document) {
@@ -68,7 +68,7 @@ struct ImportEntries {
         }
     }
 
-    /// Nil for the end of a page, whose entries were returned before.
+    /// Returns nil for the end of a page, whose entries were returned before.
     private mutating func entry(
         in document: DocumentSplitter.Document
     ) throws(CommandFailure) -> ImportEntry? {
@@ -156,11 +156,11 @@ struct ImportEntries {
     }
 }
 
-/// Finds out whether the pages in the input are all pages of their scans.
+/// Detects scans of which the input contains only some pages.
 private struct ImportedPages {
     /// The end of the last page, until its continuation is found.
     private var cursor: String?
-    /// The first cursor that nothing continued.
+    /// The first cursor whose next page did not follow.
     private var abandoned: String?
 
     /// Where the missing entries begin; nil if none are known to be missing.
@@ -177,7 +177,7 @@ private struct ImportedPages {
         cursor(text)?.rest.contains(key) ?? true
     }
 
-    /// Nil if it cannot be read: a newer node may write cursors in another form.
+    /// Returns nil for an unreadable cursor: a newer node may use another format.
     static func cursor(_ text: String) -> ScanCursor? {
         do throws(DecodeError) {
             return try ScanCursor(text: Bytes(text.utf8))

@@ -12,12 +12,12 @@ struct ImportInput {
     /// A file or standard input, and the command that reads it.
     struct Source {
         var descriptor: Int32
-        /// As the user gave it; nil for standard input.
+        /// The path that the user gave; nil for standard input.
         var file: String?
         /// `martlet import` with all options of this command.
         var command: String
 
-        /// The same import of what another program prints.
+        /// Returns a pipeline that imports the output of `program`.
         func command(after program: String, because reason: String? = nil) -> String {
             let file = file.map(shellQuoted) ?? "FILE"
             return "\(program) \(file) | \(command)" + (reason.map { "   # \($0)" } ?? "")
@@ -27,7 +27,7 @@ struct ImportInput {
     private struct Format {
         var name: String
         var start: Bytes
-        /// Prints the content of the file whose name follows.
+        /// A command that unpacks a file to standard output.
         var unpacking: String
     }
 
@@ -39,9 +39,9 @@ struct ImportInput {
     private var isAtStart = true
 
     private static let chunkBytes = 1 << 20
-    /// Bytes unpacked at a time: gzip makes at most 1,032 out of one.
+    /// The number of bytes unpacked at a time. Each one expands to at most 1,032.
     private static let packedBytes = 4 << 10
-    /// By which a format is known.
+    /// The length of the longest magic number.
     private static let startBytes = 4
 
     private static let gzipFormat = Format(
@@ -75,7 +75,7 @@ struct ImportInput {
         return nil
     }
 
-    /// The first piece, by which the format is known.
+    /// Reads the first piece and detects its format.
     private mutating func start() throws(CommandFailure) -> Bytes? {
         var piece = try first { () throws(CommandFailure) in try read() }
         if piece.starts(with: Self.gzipFormat.start) {
@@ -97,7 +97,7 @@ struct ImportInput {
         return piece.isEmpty ? nil : piece
     }
 
-    /// A pipe may give one byte at a time.
+    /// Reads enough for a magic number, because a pipe may return one byte at a time.
     private func first(
         _ next: () throws(CommandFailure) -> Bytes?
     ) throws(CommandFailure) -> Bytes {
@@ -123,7 +123,7 @@ struct ImportInput {
         return text
     }
 
-    /// gzip files may be joined, and zeros may fill up the last one.
+    /// Begins the next of several concatenated gzip members, and skips zero padding.
     private mutating func beginMember() throws(CommandFailure) {
         packed = packed.drop { $0 == 0 }
         guard !packed.isEmpty else { return }
@@ -161,7 +161,7 @@ struct ImportInput {
 
     static func unreadable(_ source: Source, _ error: SystemError) -> CommandFailure {
         let name = source.file.map(shellQuoted) ?? "standard input"
-        // curl and consul write it in front of a file's name.
+        // Users of curl and Consul write @ in front of a file name.
         let isMarked = source.file?.hasPrefix("@") == true && error.number == ENOENT
         let operand = isMarked ? source.file.map { shellQuoted(String($0.dropFirst())) } : nil
         return CommandFailure(

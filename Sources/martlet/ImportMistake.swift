@@ -1,7 +1,5 @@
-/// What is wrong with a document that `martlet import` cannot take, and what to do about it.
-///
-/// People import what another program has saved. If it is known what that was, the advice is the
-/// command that converts it.
+/// Explains why `martlet import` refuses a document. If the document is the output of a known
+/// program, the advice is the command that converts it.
 internal import Base
 internal import Settings
 internal import Terminal
@@ -19,7 +17,7 @@ struct ImportMistake {
                 advice: advice ?? Self.example), .dataWrong)
     }
 
-    /// - Parameter detail: what the parser says.
+    /// - Parameter detail: the parser's message.
     func malformed(_ detail: String) -> CommandFailure {
         let text = document.text
         // The header of a tar archive has this at its end.

@@ -1,8 +1,8 @@
-/// Asks a cluster to take a new node, before it has a directory: the answer says who it is.
+/// Asks a cluster to add a new node. The response contains the identity for its data directory.
 ///
-/// Any node may be asked; the one that leads decides, and the others say where that is. It says the
-/// same nonce each time, so that a lost answer costs no number. A directory
-/// that has an identity is a store already, and is never asked for again.
+/// Any member may be named: followers report the address of the leader, which decides. Every
+/// attempt uses the same nonce, so a lost response does not allocate a second store id. A directory
+/// with an identity never joins again.
 internal import API
 internal import Base
 internal import Failpoints
@@ -16,7 +16,7 @@ internal import Terminal
 
 struct JoinRequest {
     struct Joined {
-        /// nil: it is a store already.
+        /// The new identity; nil if the directory already has one.
         var identity: StoreIdentity?
         var peers: [StoreID: String]
     }
@@ -26,10 +26,10 @@ struct JoinRequest {
     private let failpoints: FailpointRegistry
     private let logger: Logger
 
-    /// Between two rounds over all that may be asked, and how long they go on.
+    /// The pause between two rounds over all addresses, and the time limit for all rounds.
     private static let pause = Duration.seconds(1)
     private static let limit = Duration.seconds(60)
-    /// What others that have just joined may take to start; who takes longer is in the way.
+    /// How long to wait for another joining store to start before it is reported as blocking.
     private static let startOfOthers = Duration.seconds(5)
 
     init(
@@ -42,10 +42,10 @@ struct JoinRequest {
         self.logger = logger
     }
 
-    /// What is thrown when the node is told to stop before a cluster has taken it.
+    /// Thrown if the node is asked to stop before it has joined.
     static let stopped = StartError.unforeseen("stopped while it waited for its cluster")
 
-    /// nil if there is nothing to ask for.
+    /// Returns nil without `--join`.
     func run(isStopWanted: () -> Bool) async throws(StartError) -> Joined? {
         guard !settings.join.isEmpty else { return nil }
         if case .store(let identity)? = try found() {
@@ -57,9 +57,9 @@ struct JoinRequest {
         let body = try question()
         let began = ContinuousClock.now
         var failure = Failure(
-            url: settings.join[0], reason: "nobody was asked",
+            url: settings.join[0], reason: "no node was asked",
             command: Self.correction(settings.join[0]))
-        var told: Failure?
+        var logged: Failure?
         while began.duration(to: .now) < Self.limit {
             var open = settings.join
             var asked: Set<String> = []
@@ -74,8 +74,8 @@ struct JoinRequest {
                 case .refused(let why): failure = why
                 case .blocked(let why):
                     failure = why
-                    // Not to be acted upon yet.
-                    told = why
+                    // This is not logged yet, because the other store may still be starting.
+                    logged = why
                     if began.duration(to: .now) < Self.startOfOthers { mayHelpToWait = true }
                 case .failed(let why):
                     failure = why
@@ -88,10 +88,10 @@ struct JoinRequest {
                     "stopped while it waited for its cluster", metadata: ["event": "stopped"])
                 throw Self.stopped
             }
-            if told != failure {
-                told = failure
+            if logged != failure {
+                logged = failure
                 logger.notice(
-                    "no node has taken this one yet; it goes on asking for a while",
+                    "this node has not joined yet, and keeps trying for up to a minute",
                     metadata: [
                         "event": "join_waits", "address": "\(failure.url)",
                         "reason": "\(failure.reason)", "try": "\(failure.command)",
@@ -113,7 +113,7 @@ struct JoinRequest {
         var command: String
     }
 
-    /// Where there is nobody who could say more.
+    /// The advice if no node has given a reason.
     private static func correction(_ url: String) -> String {
         "curl -ik \(url)/livez   # is a node there?"
     }
@@ -131,9 +131,9 @@ struct JoinRequest {
         return Bytes(body.text.utf8)
     }
 
-    /// A store that starts again needs nobody; but whoever answers has to be of its cluster, and is
-    /// believed where the stores are. History: all machines of a cluster got new addresses at once,
-    /// and none of its stores found another, though each was told where one was.
+    /// Asks the nodes of `--join` for the addresses of the other stores after a restart. They need
+    /// not answer, but must belong to the same cluster. History: (1) all machines got new addresses
+    /// at once, (2) each store was started with the address of another, (3) none of them used it.
     private func others(of identity: StoreIdentity) async throws(StartError) -> [StoreID: String] {
         let options = try clientOptions()
         var peers: [StoreID: String] = [:]
@@ -143,7 +143,7 @@ struct JoinRequest {
             let theirs = view.cluster
             guard theirs != identity.cluster else {
                 for store in view.stores where !store.address.isEmpty {
-                    // What a store says of itself holds, whoever is asked after it.
+                    // The address that a store reports for itself takes precedence.
                     if store.id == view.own { answered[store.id] = store.address }
                     peers[store.id] = store.address
                 }
@@ -151,7 +151,7 @@ struct JoinRequest {
             }
             guard !identity.former.contains(theirs) else {
                 logger.warning(
-                    "a node named by --join is of the cluster that this one went on from",
+                    "a node named by --join belongs to the cluster from before the recovery",
                     metadata: [
                         "event": "join_left_behind", "address": "\(url)",
                         "try": "end it, and never start it again as it is",
@@ -160,11 +160,11 @@ struct JoinRequest {
             }
             let others = DataDirectory.others(in: settings.dataDirectory)
             guard identity.store == 1, others.addresses.isEmpty else {
-                // It is one of several, and its vote may be needed there. History: (1) the first
-                // node lost its directory and began a cluster anew, (2) the others, told to join
-                // it, did not start any more, (3) their data was moved away as advised.
+                // The store's own cluster may need its vote. History: (1) the first node lost its
+                // directory and created a new cluster, (2) the others named it in `--join` and
+                // refused to start, (3) their data was moved away as advised.
                 logger.warning(
-                    "a node named by --join is of another cluster; this one stays in its own",
+                    "a node named by --join belongs to another cluster and is ignored",
                     metadata: [
                         "event": "join_ignored", "address": "\(url)", "cluster": "\(theirs)",
                         "try": """
@@ -177,14 +177,14 @@ struct JoinRequest {
             }
             throw .wrongCluster(
                 path: settings.dataDirectory, own: identity.cluster, url: url, theirs: theirs,
-                command: checks.startingAnew(leaving: "old").command)
+                command: checks.emptyRestart(leaving: "old").command)
         }
         peers.merge(answered) { $1 }
         peers[StoreID(UInt32(clamping: identity.store))] = nil
         return peers
     }
 
-    /// nil if nobody says.
+    /// Returns nil if the node does not answer.
     private func view(at url: String, _ options: ClientOptions) async -> ClusterView? {
         do throws(ClientError) {
             var options = options
@@ -201,7 +201,7 @@ struct JoinRequest {
         }
     }
 
-    /// nil if no store of Martlet says so.
+    /// Returns nil if the response is not a list of stores.
     private func view(_ answer: ClientResponse, of client: HTTPClient) -> ClusterView? {
         do throws(CommandFailure) {
             let view = try ClusterView(.init(bytes: answer.body, origin: client.origin))
@@ -211,7 +211,7 @@ struct JoinRequest {
         }
     }
 
-    /// nil where no folder is yet.
+    /// Returns nil if the directory does not exist.
     private func found() throws(StartError) -> DataDirectory.Finding? {
         guard resolvedPath(settings.dataDirectory) != nil else { return nil }
         do throws(DataDirectoryError) {
@@ -227,7 +227,7 @@ struct JoinRequest {
         guard address.port != 0, !address.isWildcard else {
             throw .joinFailed(
                 url: settings.join[0],
-                reason: "the cluster has to know where this node is, and \(address) is no place",
+                reason: "other stores need this node's address, and cannot connect to \(address)",
                 command: checks.layers.command(
                     changing: .advertise, to: ["http://10.0.0.2:7171"]))
         }
@@ -236,12 +236,12 @@ struct JoinRequest {
 
     private enum Answer {
         case joined(Joined)
-        /// Others that may lead.
+        /// The addresses of possible leaders.
         case leads([String])
         case failed(Failure)
-        /// Others have joined, and one of them cannot be reached.
+        /// Another joining store is unreachable.
         case blocked(Failure)
-        /// And no later try will go better.
+        /// A retry cannot succeed.
         case refused(Failure)
     }
 
@@ -284,7 +284,7 @@ struct JoinRequest {
         }
     }
 
-    /// A fault there is a connection that ends without an answer.
+    /// Evaluates a failpoint. An injected fault looks like a connection that closes early.
     private func pass(_ point: Failpoint, _ url: String) async throws(ClientError) {
         if await failpoints.reachedAside(point) != nil { throw .closed(address: url) }
     }
@@ -296,7 +296,7 @@ struct JoinRequest {
         guard let code = problem.code else {
             let reason = "it answered, but not as a node of Martlet (\(response.status))"
             let failure = Failure(url: url, reason: reason, command: Self.correction(url))
-            // What stands before a node may answer so while that one starts.
+            // A proxy may return 5xx while the node behind it starts.
             return response.status >= 500 ? .failed(failure) : .refused(failure)
         }
         let place = checks.reaching(url)
@@ -313,14 +313,14 @@ struct JoinRequest {
             failure.command = checks.layers.command(
                 changing: .advertise, to: ["http://10.0.0.2:7171"])
             return .refused(failure)
-        // The next try looks anew for who leads.
+        // The next attempt looks up the leader again.
         case .outcomeUnknown, .notLeader: return .failed(failure)
         case let code?: return code.retry == "no" ? .refused(failure) : .failed(failure)
         case nil: return response.status >= 500 ? .failed(failure) : .refused(failure)
         }
     }
 
-    /// The same flags for every node, as a service manager would like to give them.
+    /// Refuses to join this node itself, which happens if all nodes get the same flags.
     private func refuseItself() throws(StartError) {
         let own = Set(settings.listen.map(\.description))
         func isOwn(_ url: String) -> Bool {
@@ -336,7 +336,7 @@ struct JoinRequest {
 
     // MARK: TLS
 
-    /// What can be seen to fail before anybody is asked.
+    /// Refuses TLS settings with which no join can succeed.
     private func refuseMixed() throws(StartError) {
         let wrong = settings.join.first {
             $0.hasPrefix("https://") != (settings.tls != nil)
@@ -344,8 +344,8 @@ struct JoinRequest {
         if let tls = settings.tls, tls.peerAuthorities == nil {
             throw .joinFailed(
                 url: settings.join[0],
-                reason: "stores with TLS know each other by certificates, and no --peer-ca says "
-                    + "who signs those",
+                reason: "stores with TLS verify each other's certificates, and no --peer-ca names "
+                    + "their authority",
                 command: checks.layers.command(changing: .peerCA, to: ["ca.crt"]))
         }
         guard let wrong else { return }
@@ -361,7 +361,7 @@ struct JoinRequest {
                 + " --tls-cert node.crt --tls-key node.key")
     }
 
-    /// Over TLS it shows what it will show as a store, and believes whom it will believe.
+    /// Uses the certificate and the authorities that the node will use as a store.
     private func clientOptions() throws(StartError) -> ClientOptions {
         var options = ClientOptions()
         options.peerContext = try settings.tls.map { tls throws(StartError) in
@@ -370,7 +370,7 @@ struct JoinRequest {
         return options
     }
 
-    /// The way that this node talks, whatever scheme another says that it has.
+    /// Replaces the URL's scheme by that of this node, so that a response cannot turn off TLS.
     private func origin(_ url: String) throws(ClientError) -> Origin {
         var origin = try Origin.parse(url).origin
         origin.scheme = settings.tls == nil ? .http : .https

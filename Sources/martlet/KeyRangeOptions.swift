@@ -36,7 +36,7 @@ extension TextForm {
     /// A parameter that is text or base64; empty if `text` is.
     func parameter(_ name: String, _ text: String?) throws(CommandFailure) -> String {
         guard let text, !text.isEmpty else { return "" }
-        // As it was given, so that a problem names what the user wrote.
+        // The encoding is kept, so that an error names the parameter that the user gave.
         guard base64 else { return "\(name)=\(percentEncoded(text))" }
         let bytes = Base64.encodeForURL(try self.bytes(text, "the \(name)"))
         return "\(name)_base64=" + String(decoding: bytes, as: UTF8.self)

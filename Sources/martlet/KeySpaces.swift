@@ -12,7 +12,7 @@ internal import Terminal
 enum KeySpace {
     case raw, versioned
 
-    /// The routes below it are the same in both spaces.
+    /// The path prefix. The routes below it are the same in both spaces.
     var path: String { self == .raw ? "/v1/raw" : "/v1" }
 
     /// The words between `martlet` and the name of a command.
@@ -46,7 +46,7 @@ enum VersionedOptions: KeySpaceOptions {
 
 protocol MomentOptions: ParsableArguments {
     var isNewest: Bool { get }
-    /// Nil for the newest state.
+    /// Returns the version to read, or nil for the newest state.
     func version(at server: Connection) async throws(CommandFailure) -> String?
 }
 
@@ -82,12 +82,12 @@ struct AnyMoment: MomentOptions {
 // MARK: The condition of a write
 
 protocol ConditionOptions: ParsableArguments {
-    /// As messages name it.
+    /// The name of the option, for messages.
     static var option: String { get }
-    /// What it is compared with.
+    /// What the condition compares: `etag` or `version`.
     static var tagName: String { get }
     static var exampleTag: String { get }
-    /// Its member in a JSON body.
+    /// The name of the condition in a JSON body.
     static var field: String { get }
     /// The entity tag that the present value must have.
     var tag: String? { get }
@@ -131,7 +131,7 @@ extension ConditionOptions {
     func headers(ifAbsent: Bool = false) -> [ClientHeader] {
         if ifAbsent { return [ClientHeader("if-none-match", "*")] }
         guard let tag else { return [] }
-        // As printed, or as it stands in the header field.
+        // The user may give the tag with or without quotes.
         let isQuoted = tag.hasPrefix("\"") || tag == "*"
         return [ClientHeader("if-match", isQuoted ? tag : "\"\(tag)\"")]
     }
@@ -141,7 +141,7 @@ extension ConditionOptions {
     }
 }
 
-/// A version or tag as printed, or as it stands in the header field `ETag`.
+/// Removes the quotes that a version or tag has in the `ETag` header.
 func unquoted(_ tag: String) -> String { tag.filter { $0 != "\"" } }
 
 private func checkVersion(_ text: String, of option: String) throws {
@@ -156,7 +156,7 @@ private func checkVersion(_ text: String, of option: String) throws {
 /// A key that a command is about.
 struct NamedKey {
     var bytes: Bytes
-    /// As the user gave it, to be pasted into a command line.
+    /// The key as the user gave it, quoted for a command line.
     var word: String
 }
 
@@ -192,7 +192,7 @@ extension Connection {
         }
     }
 
-    /// The answer only makes a message more helpful, so a node that gives none counts as a no.
+    /// Returns false if the request fails, because the result only improves a message.
     private func isTrueInOtherSpace(
         _ isTrue: (Connection) async throws(CommandFailure) -> Bool
     ) async -> Bool {

@@ -1,8 +1,7 @@
-/// The `martlet` program: the root of its commands, its way out, and what it says when told
-/// nothing.
+/// The entry point of the `martlet` program: the root command and the reporting of errors.
 ///
-/// Standard output is for data, standard error for messages; with `--json` a failure is data too,
-/// an object in the place of the answer. Every failure leaves with a status of `ExitStatus`.
+/// Data goes to standard output and messages to standard error. With `--json`, a failure is printed
+/// to standard output as an object. Every failure ends with an `ExitStatus`.
 internal import ArgumentParser
 internal import Base
 private import Glibc
@@ -50,18 +49,18 @@ struct Martlet: AsyncParsableCommand {
           martlet playground               three nodes on this machine, to try it
           martlet put KEY VALUE            store a value; get, delete, scan likewise
           martlet kv put KEY VALUE         the same for keys with versions and transactions
-          martlet status | stores          what a node says of itself, who is in the cluster
-          martlet doctor | config show     would a node start here, and with which settings
-          martlet bench URL                load with a stated mix, latency table
+          martlet status | stores          the state of a node, the members of its cluster
+          martlet doctor | config show     check this machine, show the settings
+          martlet bench URL                measure throughput and latency
           martlet version | healthcheck | completion SHELL
 
-        `martlet COMMAND --help` tells more.
+        `martlet COMMAND --help` shows the options.
         """
 
     func run() { printLine(Martlet.summary) }
 }
 
-/// Ends a command: what is to be said, if anything, and the status.
+/// Ends a command with an exit status and an optional message.
 struct CommandFailure: Error {
     var diagnosis: Diagnosis?
     var status: ExitStatus
@@ -99,7 +98,7 @@ enum Program {
             end(arguments, failure)
         } catch {
             switch Martlet.exitCode(for: error) {
-            // A wish for help or the version is an error to the parser, and none to the user.
+            // The parser throws for `--help` and `--version` too.
             case .success:
                 printLine(Martlet.fullMessage(for: error))
                 leave(.success)
@@ -120,10 +119,10 @@ enum Program {
         leave(failure.status)
     }
 
-    /// What the parser refuses, in the one form that all refusals have.
+    /// Reports an error of the argument parser in the format of all other errors.
     private static func refuse(_ arguments: [String], _ error: any Error) -> Never {
         let lines = Martlet.message(for: error).split(separator: "\n")
-        // A list of values stands below the sentence that announces it.
+        // The parser lists the valid values on further lines.
         let values = lines.dropFirst().map { $0.drop { " -".contains($0) } }
         let fact = lines.first.map { line in
             line.hasSuffix(":")
@@ -138,7 +137,7 @@ enum Program {
         let diagnosis = Diagnosis(
             .error, "usage",
             familiar?.fact ?? fact.flatMap { negativeNumber(arguments, $0) } ?? fact
-                ?? "these arguments make no sense",
+                ?? "the arguments are invalid",
             advice: familiar?.advice ?? dashAdvice(command, arguments, fact ?? "")
                 ?? addressAdvice(arguments, fact ?? "") ?? "\(command.text) --help")
         if OutputOptions.wantsJSON(arguments), !isLogged {
@@ -176,7 +175,7 @@ enum Program {
         return "martlet serve --listen \(shellQuoted(address))"
     }
 
-    /// Arguments arrive here as text, and what is not UTF-8 would silently become another key.
+    /// Refuses arguments that are not UTF-8, which decoding would silently turn into other keys.
     private static func refuseUndecodable() throws(CommandFailure) {
         guard let index = ProgramArguments.firstThatIsNotText else { return }
         throw CommandFailure(
@@ -197,8 +196,7 @@ enum Program {
 }
 
 extension Diagnosis {
-    /// In the place of an answer: `code` and `detail` as in a server's problem, and what a
-    /// person would have read.
+    /// The failure for `--json`: `code` and `detail` as in a problem document, advice and status.
     fileprivate func object(status: ExitStatus) -> JSONObject {
         var object = JSONObject()
         object.add("code", code)
@@ -209,7 +207,7 @@ extension Diagnosis {
     }
 }
 
-/// One message to standard error, for a person or as a line of JSON.
+/// Writes a message to standard error, as text or as a line of JSON.
 func report(_ diagnosis: Diagnosis, format: LogFormat, status: ExitStatus? = nil) {
     guard format == .json else { return writeLine(diagnosis.text, to: STDERR_FILENO) }
     var line = JSONObject()

@@ -36,7 +36,7 @@ enum Moment: Sendable {
         }
     }
 
-    /// The clock of the service decides, and not the one of this machine.
+    /// Converts the moment to a version, by the cluster's clock instead of the local one.
     func version(at server: Connection) async throws(CommandFailure) -> String {
         let parameter: String
         switch self {

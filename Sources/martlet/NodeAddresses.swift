@@ -1,7 +1,7 @@
-/// The addresses of the nodes that a command may ask, and which of them it asks.
+/// The addresses that a command may use, with failover to the next if a node does not answer.
 ///
-/// If a node does not answer, the next one is asked. A write that may have happened stays with the
-/// node that it was sent to: at another one it could overwrite what came after it.
+/// A write with an unknown outcome is never sent to another node, where it could overwrite a later
+/// write.
 internal import API
 internal import Base
 internal import HTTP

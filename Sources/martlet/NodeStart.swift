@@ -1,4 +1,4 @@
-/// From settings to a running node, every failure as a `StartError`.
+/// Starts a node from its settings, and converts every failure to a `StartError`.
 internal import Base
 internal import Failpoints
 internal import Glibc
@@ -16,23 +16,23 @@ internal import Terminal
 struct NodeStart {
     struct Started {
         var node: RunningNode
-        /// What the certificate says; nil in cleartext.
+        /// The names and the validity of the certificate; nil without TLS.
         var certificate: TLSIdentity?
         var logger: Logger
         var directory: String
-        /// Of what was there before this start; nil for a new directory.
+        /// The size of the directory before this start; nil if it is new.
         var bytesFound: UInt64?
     }
 
     let settings: ServeSettings
     let checks: StartChecks
     let format: LogFormat
-    /// The node is to end.
+    /// Called when the node has failed and must stop.
     let failed: @Sendable (NodeFailure) -> Void
-    /// Asked while a cluster is waited for.
+    /// Polled while the node waits to join a cluster.
     var isStopWanted: @Sendable () -> Bool = { false }
-    var saysWarnings = true
-    /// Where other stores are, beside what the cluster says to one that joins.
+    var shouldWarn = true
+    /// Addresses of other stores, in addition to those in the response to a join.
     var peers: [StoreID: String] = [:]
 
     func run() async throws(StartError) -> Started {
@@ -44,8 +44,8 @@ struct NodeStart {
             case .failed(let error): throw error
             }
         }
-        // Not before it is certain that there is nothing worse to say.
-        if saysWarnings {
+        // Warnings are printed only after all checks have passed, so that an error stands alone.
+        if shouldWarn {
             for warning in warnings { report(warning, format: format) }
         }
         let log = makeLog()
@@ -55,7 +55,7 @@ struct NodeStart {
         let joined = try await JoinRequest(settings, checks, failpoints, logger)
             .run(isStopWanted: isStopWanted)
         let (directory, bytesFound) = try openDirectory(failpoints, joined?.identity)
-        if saysWarnings { try warnOfRemoval(directory) }
+        if shouldWarn { try warnOfRemoval(directory) }
         var nodeSettings = nodeSettings(log)
         nodeSettings.peers = peers.merging(joined?.peers ?? [:]) { $1 }
         do {
@@ -131,11 +131,11 @@ struct NodeStart {
         }
     }
 
-    /// It starts all the same, and says to clients that it takes nothing.
+    /// A removed store still starts, so that its clients get the reason for the refusal.
     private func warnOfRemoval(_ directory: DataDirectory) throws(StartError) {
         do throws(StorageError) {
             guard let reason = try directory.readRemoval() else { return }
-            let advice = "end this node; " + checks.startingAnew(leaving: "removed").command
+            let advice = "end this node; " + checks.emptyRestart(leaving: "removed").command
             report(Diagnosis(.warning, "store_removed", reason, advice: advice), format: format)
         } catch {
             throw checks.startError(error)
@@ -159,7 +159,7 @@ struct NodeStart {
             servesFailpoints: settings.enableFailpoints, advertise: settings.advertise)
     }
 
-    /// Somebody was quicker, between the check and now.
+    /// Another process has bound the port since the start checks.
     private func bindError(_ error: IOError) -> StartError {
         for address in settings.listen {
             if let number = checks.bindingError(address) {
@@ -185,16 +185,16 @@ extension StartChecks {
         }
     }
 
-    /// A store of several comes back as another one and gets everything; as it was in a backup it
-    /// would vote as if it had what came later.
-    /// - Parameter choice: of a store that is alone.
+    /// Advises a member of a cluster to join as a new store. If it were restored from a backup, it
+    /// would vote although it has lost acknowledged entries.
+    /// - Parameter choice: an alternative for the only store of a cluster.
     private func corrupt(
         _ path: String, _ reason: String, orElse choice: String? = nil
     ) -> StartError {
-        let way = startingAnew(leaving: "broken")
+        let way = emptyRestart(leaving: "broken")
         guard !way.isAlone else {
             let restoring =
-                "\(way.command)   # then start anew, or put back a copy made while the node "
+                "\(way.command)   # then start empty, or restore a copy made while the node "
                 + "was stopped"
             return .dataCorrupt(
                 path: path, reason: reason,
@@ -236,7 +236,7 @@ extension StartChecks {
     }
 
     private func noSpace() -> StartError {
-        // Unknown is as good as none here.
+        // Unknown free space is reported as zero.
         var bytes = 0
         if case .success(let free) = freeSpace(existingAncestor) {
             if let error = shortage(free.bytes, free.files) { return error }
@@ -247,7 +247,7 @@ extension StartChecks {
             neededBytes: Int(DataDirectory.bytesToStart))
     }
 
-    /// What the lock says, in the form of the process table.
+    /// Describes the process that the lock file names.
     private func name(of holder: DataDirectoryError.Holder) -> ProcessName {
         let words = holder.command.split(separator: " ")
         let program = words.first?.split(separator: "/").last.map(String.init) ?? "unknown"

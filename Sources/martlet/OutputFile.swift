@@ -10,33 +10,33 @@ internal import Settings
 internal import Terminal
 
 struct OutputFile {
-    /// As the user gave it.
+    /// The path that the user gave.
     let path: String
 
-    /// Not less than a person notices, not so often that the machine does.
+    /// How often to check whether a named pipe has a reader.
     private static let readerInterval = Duration.milliseconds(10)
 
     func write(
         _ bytes: Bytes, until deadline: ContinuousClock.Instant
     ) -> Result<Void, SystemError> {
-        // Opened once more, a file would be cut off and a socket could not be opened at all.
+        // Opening a standard stream again would truncate a file, and fails for a socket.
         if let stream = standardStream {
             return fill(stream, bytes, until: deadline)
         }
-        var facts = stat()
-        guard stat(path, &facts) == 0 else {
-            // A link to nothing makes what it points to, as with a shell.
-            return lstat(path, &facts) == 0
+        var status = stat()
+        guard stat(path, &status) == 0 else {
+            // As in a shell, writing to a dangling symbolic link creates its target.
+            return lstat(path, &status) == 0
                 ? overwrite(path, bytes, O_CREAT) : replace(path, bytes, nil)
         }
-        switch facts.st_mode & S_IFMT {
+        switch status.st_mode & S_IFMT {
         case S_IFREG:
-            // A link stays one.
+            // The target is replaced, so that a symbolic link is kept.
             let target = resolvedPath(path) ?? path
-            // Also what a rename would get past: a file that may not be written.
+            // A rename would also replace a read-only file.
             guard faccessat(AT_FDCWD, target, W_OK, AT_EACCESS) == 0 else { return .failure(.last) }
-            guard OutputFile.isReplaceable(facts) else { return overwrite(target, bytes) }
-            return replace(target, bytes, facts)
+            guard OutputFile.isReplaceable(status) else { return overwrite(target, bytes) }
+            return replace(target, bytes, status)
         case S_IFDIR: return .failure(SystemError(number: EISDIR))
         case S_IFSOCK: return .failure(SystemError(number: ENOTSOCK))
         case S_IFIFO: return feed(bytes, untilRead: true, until: deadline)
@@ -55,12 +55,12 @@ struct OutputFile {
     /// With an access control list the bits of the group are the mask of the list. A new file would
     /// give these rights to the group, which never had them. That cannot happen where the group has
     /// no more rights than others.
-    private static func isReplaceable(_ facts: stat) -> Bool {
-        let beyondOthers = facts.st_mode >> 3 & ~facts.st_mode & 0o7
-        return facts.st_nlink == 1 && facts.st_uid == geteuid() && beyondOthers == 0
+    private static func isReplaceable(_ status: stat) -> Bool {
+        let beyondOthers = status.st_mode >> 3 & ~status.st_mode & 0o7
+        return status.st_nlink == 1 && status.st_uid == geteuid() && beyondOthers == 0
     }
 
-    /// Whole or not at all: written beside it, then renamed into its place.
+    /// Replaces a file atomically: writes a temporary file beside it and renames that.
     private func replace(
         _ target: String, _ bytes: Bytes, _ old: stat?
     ) -> Result<Void, SystemError> {
@@ -70,7 +70,7 @@ struct OutputFile {
             part, O_WRONLY | O_CLOEXEC | O_CREAT | O_EXCL, old == nil ? 0o666 : 0o600)
         guard descriptor >= 0 else {
             let failure = SystemError.last
-            // The file may be ours where the directory is not.
+            // The file may be writable although its directory is not.
             return old == nil || failure.isShortOfSpace
                 ? .failure(failure) : overwrite(target, bytes)
         }
@@ -86,7 +86,7 @@ struct OutputFile {
         if failure == nil, rename(part, target) != 0 { failure = .last }
         guard let failure else { return .success(()) }
         unlink(part)
-        // A group that is not ours, a file that is a mount of its own, a sticky directory.
+        // This happens with a foreign group, a bind-mounted file or a sticky directory.
         return old == nil || failure.isShortOfSpace ? .failure(failure) : overwrite(target, bytes)
     }
 
@@ -100,7 +100,7 @@ struct OutputFile {
         return failure.map { .failure($0) } ?? .success(())
     }
 
-    /// Into a pipe or a device.
+    /// Writes to a pipe or a device.
     private func feed(
         _ bytes: Bytes, untilRead isPipe: Bool, until deadline: ContinuousClock.Instant
     ) -> Result<Void, SystemError> {
@@ -122,7 +122,7 @@ struct OutputFile {
     private func fill(
         _ descriptor: Int32, _ bytes: Bytes, until deadline: ContinuousClock.Instant
     ) -> Result<Void, SystemError> {
-        // A reader that goes is told, and does not end the command in silence.
+        // A closed pipe is reported as an error instead of ending the process silently.
         signal(SIGPIPE, SIG_IGN)
         var rest = bytes[...]
         while !rest.isEmpty {

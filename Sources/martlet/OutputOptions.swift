@@ -1,7 +1,4 @@
-/// In which form a command prints what it found: of every command that prints a table.
-///
-/// `--json` is short for `--output json`, since that is the one that scripts ask for; every command
-/// that prints an answer has it, these have the others too.
+/// The output formats of commands that print a table. `--json` is short for `--output json`.
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -28,10 +25,10 @@ struct OutputOptions: ParsableArguments {
         }
     }
 
-    /// A document is asked for, and not columns.
+    /// True for JSON and YAML.
     var isDocument: Bool { form == .json || form == .yaml }
 
-    /// The node's own problems are passed on then.
+    /// True for JSON. Problem documents of the node are then printed too.
     var isJSON: Bool { form == .json }
 
     var isAligned: Bool { form == .table }
@@ -41,8 +38,8 @@ struct OutputOptions: ParsableArguments {
         return output ?? (StandardStream.isInteractive(STDOUT_FILENO) ? .table : .tsv)
     }
 
-    /// Whether a failure is to be a document too. Looked for in the words themselves, since what
-    /// the parser refuses has no command that could be asked.
+    /// Whether a failure is printed as JSON. This searches the raw arguments, because no parsed
+    /// command exists after a usage error.
     static func wantsJSON(_ arguments: [String]) -> Bool {
         let words = arguments.prefix { $0 != "--" }
         return words.contains { ["--json", "--output=json"].contains($0) }
@@ -51,7 +48,7 @@ struct OutputOptions: ParsableArguments {
             }
     }
 
-    /// A JSON document, as it is or as YAML. Several of one run are told apart.
+    /// Prints a JSON document unchanged or as YAML, where `---` separates several documents.
     func emitDocument(_ json: Bytes, isFirst: Bool = true) throws(CommandFailure) {
         guard form == .yaml else { return emit(json) }
         guard let text = YAMLText.text(ofJSON: json) else {

@@ -1,7 +1,6 @@
-/// A range with more keys than one request deletes: in parts, each of which goes at once or not at
-/// all.
+/// Deletes a range that is too large for one request, in parts. Each part is atomic.
 ///
-/// A part ends where a page of a scan does. What others write meanwhile may stay behind.
+/// A part ends where a page of a scan ends. Keys that other clients write meanwhile may remain.
 internal import API
 internal import Base
 internal import HTTP
@@ -12,9 +11,9 @@ struct PartedDeletion {
     private let server: Connection
     private var rest: KeyRange
     private var count = 0
-    /// Of the last part; nil in the raw space if the node gives none.
+    /// The version of the last part, if the node has returned one.
     private var version: String?
-    /// No scan shows expired keys, so no part can end among them.
+    /// True if a part was too large because of expired keys, which a scan cannot divide.
     private var hasTooManyExpired = false
 
     init(_ range: KeyRange, at server: Connection) {
@@ -22,7 +21,7 @@ struct PartedDeletion {
         rest = range
     }
 
-    /// An answer as that of one request is.
+    /// Returns a body in the format of a single `delete-range` response.
     mutating func run() async throws(CommandFailure) -> Bytes {
         do throws(CommandFailure) {
             while let end = try await partEnd() {
@@ -34,7 +33,7 @@ struct PartedDeletion {
             var failure = error
             let fact = error.diagnosis?.fact ?? ""
             failure.diagnosis?.fact = "\(count) keys were removed, then: \(fact)"
-            failure.diagnosis?.advice = "the same again: it removes the rest"
+            failure.diagnosis?.advice = "repeat the command: it removes the rest"
             throw failure
         }
         guard !hasTooManyExpired else {
@@ -42,7 +41,8 @@ struct PartedDeletion {
                 Diagnosis(
                     .error, "expired_keys",
                     "\(count) keys were removed, and some are left among more expired ones than "
-                        + "one request removes", advice: "the same later: those go by themselves"),
+                        + "one request removes",
+                    advice: "repeat the command later: compactions remove expired keys"),
                 .tryAgain)
         }
         var answer = JSONObject()
@@ -52,7 +52,7 @@ struct PartedDeletion {
         return Bytes((answer.text + "\n").utf8)
     }
 
-    /// nil if the rest is one part.
+    /// Returns nil if the remaining keys fit into one part.
     private func partEnd() async throws(CommandFailure) -> Key? {
         let page = try await server.page(
             of: rest, "keys_only=true&limit=\(Limits.entriesPerPage)")
@@ -80,7 +80,7 @@ struct PartedDeletion {
 }
 
 extension Connection {
-    /// The entries at the start of a range. `query`: what more is asked.
+    /// Returns the first page of a range. `query` contains further parameters.
     func page(of range: KeyRange, _ query: String) async throws(CommandFailure) -> AnswerObject {
         var query = query
         func bound(_ name: String, _ key: Key) {
@@ -99,7 +99,7 @@ extension Connection {
         return try AnswerObject(response.body, of: origin)
     }
 
-    /// The answer, whatever its status.
+    /// Returns the response, whatever its status.
     func deleteRange(
         _ request: JSONObject, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {

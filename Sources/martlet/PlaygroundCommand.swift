@@ -1,9 +1,8 @@
-/// `martlet playground`: a cluster on this machine in one command, to try what several nodes do.
+/// `martlet playground`: runs a cluster on this machine with one command.
 ///
-/// All nodes are in this one process, each with its own threads, sockets and directory, so that no
-/// process is left behind however it ends; what is, if it is killed, is the folder of its data.
-/// They talk over loopback as nodes of their own would. To kill one for real, start three
-/// `martlet serve`.
+/// All nodes run in this process, so none is left running if it is killed. Each has its own
+/// threads, sockets and directory, and they communicate over loopback. To kill single nodes, start
+/// three `martlet serve` processes instead.
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -24,18 +23,18 @@ struct PlaygroundCommand: AsyncParsableCommand {
               martlet playground --nodes 5 --data-dir ./play
             """)
 
-    @Option(help: ArgumentHelp("How many.", valueName: "n")) var nodes = 3
+    @Option(help: ArgumentHelp("The number of nodes.", valueName: "n")) var nodes = 3
 
     @Option(
         help: ArgumentHelp(
-            "Keep the data there, and go on with it. [a folder that is removed at the end]",
+            "Keep the data there for later runs. [a folder that is removed at the end]",
             valueName: "dir"),
         completion: .directory)
     var dataDir: String?
 
     @Option(
         help: ArgumentHelp(
-            "The first node's; the others count up, past those that are taken.",
+            "The port of the first node. The others use the next free ports.",
             valueName: "n"))
     var port: UInt16 = 7171
 
@@ -56,7 +55,7 @@ struct PlaygroundCommand: AsyncParsableCommand {
         do {
             try await cluster.start(from: port, isStopWanted: signals.isStopWanted)
         } catch {
-            // That it could not be started is the news; what follows from it is said beside it.
+            // The start error determines the exit status. A failed cleanup is only printed.
             do {
                 try await cluster.stop()
                 try removeIfTemporary(home)
@@ -67,7 +66,7 @@ struct PlaygroundCommand: AsyncParsableCommand {
             throw error
         }
         show(cluster, home, took: began.duration(to: .now))
-        // Any of them ends it, and nothing has a certificate to be read again.
+        // A reload is ignored, because the nodes have no certificates.
         var last = StopSignals.Request.stop
         for await request in signals.requests where request != .reload {
             last = request
@@ -75,7 +74,7 @@ struct PlaygroundCommand: AsyncParsableCommand {
         }
         try await cluster.stop()
         if case .failed(let failure) = last {
-            // What happened is in the log already.
+            // The failure has already been logged.
             do throws(CommandFailure) { try removeIfTemporary(home) } catch {
                 writeLine(error.diagnosis?.text ?? "and \(home) is left", to: STDERR_FILENO)
             }
@@ -104,7 +103,7 @@ struct PlaygroundCommand: AsyncParsableCommand {
             "          martlet stores --url \(first)",
             "  Ctrl-C stops it.",
         ]
-        // With nine nodes there are more lines than a person wants.
+        // One write keeps log lines out of the banner.
         writeLine(lines.joined(separator: "\n"), to: STDERR_FILENO)
     }
 
@@ -148,10 +147,10 @@ struct PlaygroundCluster {
         newFolder("playground").map { "martlet playground --data-dir \(shellQuoted($0))" }
             ?? "martlet playground   # in a folder that is removed at the end"
     }
-    /// Between two looks at whether all vote, and how long they may take.
+    /// The interval and the time limit for polling until all nodes are voters.
     private static let pause = Duration.milliseconds(20)
-    private static let patience = Duration.seconds(30)
-    /// A share each of a machine that does other things too.
+    private static let startTimeout = Duration.seconds(30)
+    /// The cache of each node is small, because the nodes share a machine with other programs.
     private static let cacheSize = "64MiB"
 
     init(home: String, count: Int, failed: @escaping @Sendable (NodeFailure) -> Void) {
@@ -160,8 +159,9 @@ struct PlaygroundCluster {
         self.failed = failed
     }
 
-    /// History: (1) a person named the directory of a node, (2) three empty nodes began among its
-    /// files, (3) every key seemed to be lost. Fewer than were there may be too few to vote.
+    /// Refuses a folder with other content, or with more nodes than `count`, which could leave no
+    /// majority. History: (1) a user named the directory of a node, (2) three empty nodes started
+    /// among its files, (3) every key seemed to be lost.
     static func checkMayBegin(_ count: Int, in home: String) throws(CommandFailure) {
         let names: [String]
         do throws(StorageError) {
@@ -179,10 +179,10 @@ struct PlaygroundCluster {
         }
         let known = (1...nodesMax).last { names.contains("n\($0)") }
         guard let known else {
-            guard let stranger = names.first else { return }
+            guard let foreign = names.first else { return }
             throw CommandFailure(
                 .dataBelongsToOther(
-                    path: home, reason: "is no playground: it holds \(stranger)",
+                    path: home, reason: "is no playground: it holds \(foreign)",
                     command: elsewhere), format: .text)
         }
         guard known <= count else {
@@ -194,9 +194,9 @@ struct PlaygroundCluster {
         }
     }
 
-    /// Ready means that all of them vote and have what was committed.
+    /// Returns when all nodes are voters and have caught up.
     ///
-    /// - Throws: `CancellationError` if it is to stop before.
+    /// - Throws: `CancellationError` if a stop is requested first.
     mutating func start(from port: UInt16, isStopWanted: () -> Bool) async throws {
         var places: [(LayeredSettings, ServeSettings)] = []
         var next = port
@@ -211,7 +211,7 @@ struct PlaygroundCluster {
             var start = NodeStart(
                 settings: settings, checks: StartChecks(layers: layers, settings: settings),
                 format: .text, failed: failed)
-            start.saysWarnings = false
+            start.shouldWarn = false
             start.peers = peers
             do throws(StartError) {
                 started.append(try await start.run())
@@ -219,7 +219,7 @@ struct PlaygroundCluster {
                 throw CommandFailure(error, format: .text)
             }
         }
-        try await allVote(isStopWanted)
+        try await awaitVoters(isStopWanted)
     }
 
     private func place(
@@ -250,7 +250,7 @@ struct PlaygroundCluster {
         }
     }
 
-    /// Where the stores of an earlier playground are now, by what their directories say.
+    /// Maps the store ids in the directories of an earlier run to their new addresses.
     private func knownStores(
         _ places: [(LayeredSettings, ServeSettings)]
     ) throws(CommandFailure) -> [StoreID: String] {
@@ -272,12 +272,12 @@ struct PlaygroundCluster {
         return known
     }
 
-    private func allVote(_ isStopWanted: () -> Bool) async throws {
-        let end = ContinuousClock.now + Self.patience
+    private func awaitVoters(_ isStopWanted: () -> Bool) async throws {
+        let end = ContinuousClock.now + Self.startTimeout
         let clients = try urls.map { HTTPClient(try Origin.parse($0).origin) }
         while ContinuousClock.now < end {
             if isStopWanted() { throw CancellationError() }
-            if try await doAllVote(clients) { return }
+            if try await areAllVoters(clients) { return }
             try await Task.sleep(for: Self.pause)
         }
         throw CommandFailure(
@@ -286,7 +286,7 @@ struct PlaygroundCluster {
                 advice: Self.elsewhere), .tryAgain)
     }
 
-    private func doAllVote(_ clients: [HTTPClient]) async throws -> Bool {
+    private func areAllVoters(_ clients: [HTTPClient]) async throws -> Bool {
         let list = try await clients[0].send(ClientRequest("GET", "/v1/stores"))
         guard list.status == 200 else { return false }
         let answer = ClusterView.Answer(bytes: list.body, origin: clients[0].origin)
@@ -301,7 +301,7 @@ struct PlaygroundCluster {
         return true
     }
 
-    /// All at once: the last one would wait in vain for another to lead.
+    /// Stops all nodes concurrently. Otherwise the last one would wait for a transfer target.
     mutating func stop() async throws {
         let nodes = started.map(\.node)
         started = []

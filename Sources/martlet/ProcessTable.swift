@@ -1,8 +1,7 @@
-/// Who holds a port: `/proc/net/tcp` gives the socket's inode, `/proc/*/fd` the process that has it
-/// open (proc(5)).
+/// Finds the process that holds a port: `/proc/net/tcp` contains the socket's inode, and
+/// `/proc/*/fd` the processes that have it open (proc(5)).
 ///
-/// Other users' processes keep their descriptors to themselves unless we are root; then the holder
-/// stays unknown. Without `/proc` likewise.
+/// The holder is unknown without `/proc`, or if it belongs to another user and this is not root.
 internal import Glibc
 internal import Settings
 
@@ -10,7 +9,7 @@ enum ProcessTable {
     static func holder(of address: ListenAddress) -> PortHolder? {
         var table = SocketTable()
         for path in ["/proc/net/tcp", "/proc/net/tcp6"] {
-            // No such file without IPv6, or without /proc: then there is less to know.
+            // The file is missing without IPv6 or without /proc.
             guard case .success(let bytes) = readFile(path, limit: 64 << 20) else { continue }
             table.read(String(decoding: bytes, as: UTF8.self))
         }
@@ -22,7 +21,7 @@ enum ProcessTable {
         return nil
     }
 
-    /// The program's file name, with the subcommand if it is one of ours.
+    /// Returns the program's file name, and for `martlet` also its subcommand.
     static func name(of pid: Int) -> ProcessName {
         guard case .success(let bytes) = readFile("/proc/\(pid)/cmdline", limit: 1 << 20) else {
             return ProcessName(pid: pid, program: nil)
@@ -32,7 +31,7 @@ enum ProcessTable {
             return ProcessName(pid: pid, program: nil)
         }
         let isOurs = program == "martlet" && words.count > 1
-        // A program may write anything into its command line, such as Redis its address.
+        // A program may rewrite its command line. Redis appends its address.
         let shown = program.split(separator: " ").first ?? program
         return ProcessName(pid: pid, program: isOurs ? "\(shown) \(words[1])" : String(shown))
     }

@@ -1,10 +1,8 @@
-/// `martlet recover`: one store of a cluster that lost most of its stores for good goes on alone,
-/// as the first of a new cluster with the same data.
+/// `martlet recover`: makes a stopped store the only member of a new cluster with the same data,
+/// after a majority was lost permanently.
 ///
-/// Offline, on the store that is stopped. Without `--confirm` it says what would be done and what
-/// may be lost, and changes nothing; what is confirmed is named by the cluster's id, so that it is
-/// not confirmed for another directory. It may be given again at any time: a step that was done is
-/// not done twice.
+/// Without `--confirm` the command only prints the plan and what may be lost. The confirmation is
+/// the cluster id, so it cannot apply to another cluster's directory. The command is idempotent.
 internal import ArgumentParser
 internal import Base
 internal import Raft
@@ -18,10 +16,10 @@ internal import Terminal
 struct RecoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Go on from one store when most are lost for good.",
+        abstract: "Continue with one store after a majority is lost permanently.",
         discussion: """
-            On a store that is stopped. Without --confirm nothing is changed: it tells how
-            far the store has come and what may be lost. Ask every store that is left, and
+            Stop the store first. Without --confirm the command only prints the store's last
+            entry and what may be lost. Run it on every remaining store, and
             take the one with the greatest last entry.
 
               martlet recover --data-dir n1 --lost 2,3
@@ -31,7 +29,7 @@ struct RecoverCommand: ParsableCommand {
             this is done they must never start again as they are.
             """)
 
-    @Option(help: ArgumentHelp("Where its data is.", valueName: "dir"), completion: .directory)
+    @Option(help: ArgumentHelp("The data directory.", valueName: "dir"), completion: .directory)
     var dataDir: String
 
     @Option(
@@ -39,16 +37,16 @@ struct RecoverCommand: ParsableCommand {
     var lost: StoreNumbers?
 
     @Option(
-        help: ArgumentHelp("Do it: the id of the cluster that is given up.", valueName: "id"))
+        help: ArgumentHelp("Carry out the recovery of the cluster with this id.", valueName: "id"))
     var confirm: String?
 
-    @Flag(help: "One JSON object.") var json = false
+    @Flag(help: "Print the result as JSON.") var json = false
 
     func run() throws {
         let directory = try open()
         let identity = directory.identity
         if let confirm, identity.former.last == confirm, directory.interrupted == nil {
-            return say(identity, "it was done before")
+            return printResult(identity, "it was done before")
         }
         if let confirm, confirm != identity.cluster {
             throw CommandFailure(
@@ -59,11 +57,11 @@ struct RecoverCommand: ParsableCommand {
         }
         do {
             try refuseRemoved(directory)
-            guard confirm != nil else { return try tell(directory) }
+            guard confirm != nil else { return try printPlan(directory) }
             let store = try StoppedStore(directory)
             if let next = directory.interrupted {
                 try store.goOn(as: next)
-                say(next, "done, from where it had stopped")
+                printResult(next, "done, from where it had stopped")
             } else {
                 try begin(store)
             }
@@ -78,7 +76,7 @@ struct RecoverCommand: ParsableCommand {
         let file = shellQuoted("\(dataDir)/\(DataDirectory.removalName)")
         throw CommandFailure(
             Diagnosis(
-                .error, "store_removed", "\(dataDir): \(reason) What came since is not here",
+                .error, "store_removed", "\(dataDir): \(reason) It lacks all later writes",
                 advice: "rm \(file)   # only if all others are lost for good; then the same again"),
             .configuration)
     }
@@ -88,26 +86,27 @@ struct RecoverCommand: ParsableCommand {
         var generator = SystemRandomNumberGenerator()
         let next = store.directory.identity.parted(using: &generator)
         try store.recover(recovery, as: next, record: text.record(next: next, at: .current))
-        say(next, "done")
+        printResult(next, "done")
     }
 
-    /// What would be done, with no change to anything.
-    private func tell(_ directory: DataDirectory) throws {
+    /// Prints the plan and changes nothing.
+    private func printPlan(_ directory: DataDirectory) throws {
         let next = command(confirming: directory.identity.cluster)
         guard directory.interrupted == nil else {
             throw CommandFailure(
                 Diagnosis(
                     .error, "data_recovering",
-                    "\(dataDir): a recovery was begun there and did not come to its end",
+                    "\(dataDir): a recovery was interrupted",
                     advice: next), .configuration)
         }
         guard let store = try StoppedStore(lookingAt: directory) else {
             throw CommandFailure(
                 Diagnosis(
                     .error, "data_unfinished",
-                    "\(dataDir): a snapshot was being put in place of the data when it ended",
+                    "\(dataDir): the installation of a snapshot was interrupted",
                     advice: "martlet serve --data-dir \(shellQuoted(dataDir))"
-                        + "   # puts it in place; then stop it and ask again"), .configuration)
+                        + "   # completes it; then stop the node and repeat this command"),
+                .configuration)
         }
         let text = try plan(store).text
         printLine(json ? text.object(next: next).text : text.plan(next: next))
@@ -129,7 +128,7 @@ struct RecoverCommand: ParsableCommand {
             + (lost.map { " --lost \($0)" } ?? "") + (cluster.map { " --confirm \($0)" } ?? "")
     }
 
-    private func say(_ identity: StoreIdentity, _ how: String) {
+    private func printResult(_ identity: StoreIdentity, _ how: String) {
         printLine(
             json
                 ? RecoveryText.object(identity, how, dataDir).text
@@ -142,7 +141,7 @@ struct RecoverCommand: ParsableCommand {
         var generator = SystemRandomNumberGenerator()
         do {
             let isThere = try resolvedPath(dataDir) != nil && DataDirectory.holdsStore(dataDir)
-            // Opening would make one.
+            // Opening a directory without a store would create one.
             if isThere, confirm != nil {
                 return try DataDirectory(
                     path: dataDir, now: .current, using: &generator, recovering: true)
@@ -172,7 +171,7 @@ struct RecoverCommand: ParsableCommand {
                 advice: "kill -TERM \(pid ?? "PID")"), .tryAgain)
     }
 
-    /// For the words of whatever can be wrong with a directory.
+    /// The start checks provide the messages for errors of the directory.
     private func checks() throws -> StartChecks {
         let layers = try LayeredSettings(
             flags: [.dataDir: [dataDir]], environment: [:], file: nil)
@@ -180,7 +179,7 @@ struct RecoverCommand: ParsableCommand {
     }
 }
 
-/// `2,3`
+/// A list of store numbers, such as `2,3`.
 struct StoreNumbers: ExpressibleByArgument, CustomStringConvertible {
     let stores: [StoreID]
 

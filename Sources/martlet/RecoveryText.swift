@@ -1,4 +1,4 @@
-/// What `martlet recover` says: how a store stands, what would be done, and what may be lost.
+/// The output of `martlet recover`: the state of the store, the plan, and what may be lost.
 internal import Base
 internal import Raft
 internal import Regions
@@ -24,7 +24,7 @@ struct RecoveryText {
         recovery.loss.before.everyone.filter { recovery.loss.before.isVoter($0) }
     }
 
-    /// Entries that count from then on, whether they were committed or not.
+    /// The number of entries that recovery commits although they may not have been committed.
     private var uncertain: UInt64 {
         recovery.last.index - min(recovery.applied, recovery.last.index)
     }
@@ -46,11 +46,11 @@ struct RecoveryText {
         let store = identity.store
         var lines = [
             "Store \(store) becomes the only voter of a new cluster with the data that it has, in",
-            "term \(recovery.term). Everything in its log counts.",
+            "term \(recovery.term). All entries of its log become committed.",
             "",
             "What may be lost: every write that was acknowledged and that store \(store) does not",
             "have. Such a write is on most of the voters, and those may be the lost ones. How many",
-            "there are nobody can tell from here. The voters above are those that store \(store)",
+            "there are is unknown to this store. The voters above are those that store \(store)",
             "heard of last.",
         ]
         if uncertain > 0 {
@@ -65,7 +65,7 @@ struct RecoveryText {
                 "",
                 "Not named as lost, and cannot follow: \(others). Ask each with this command",
                 "first, and take the store with the greatest last entry, its term before its",
-                "index. The others join anew, with an empty directory.",
+                "index. The others join again, with an empty directory.",
             ]
         }
         lines += [
@@ -98,7 +98,7 @@ struct RecoveryText {
         return object
     }
 
-    /// Kept beside the copy of what was before.
+    /// The report that is stored beside the copy of the previous state.
     func record(next: StoreIdentity, at now: WallTime) -> String {
         """
         \(String(decoding: now.rfc3339, as: UTF8.self)): martlet recover, confirmed.
@@ -119,7 +119,7 @@ struct RecoveryText {
         What was before is in \(copy(identity, path)); remove it when all is well.
 
           martlet serve --data-dir \(shellQuoted(path))   # with its other flags as before
-          martlet serve --data-dir NEW --join URL   # each other store anew; URL: of this one
+          martlet serve --data-dir NEW --join URL   # for each other node; URL is this one
         """
     }
 
@@ -147,41 +147,42 @@ struct RecoveryText {
         let again =
             "martlet recover --data-dir \(shellQuoted(path)) --lost "
             + others.map { "\($0.store)" }.joined(separator: ",")
-        func said(_ code: String, _ fact: String, _ advice: String) -> Diagnosis {
+        func refused(_ code: String, _ fact: String, _ advice: String) -> Diagnosis {
             Diagnosis(.error, code, fact, advice: advice)
         }
         switch refusal {
         case .noReplicaNamed:
-            return said(
+            return refused(
                 "nobody_lost",
                 "--lost names no store; the others of the cluster are "
                     + list(others), again)
         case .namesItself:
-            return said("nobody_lost", "--lost names store \(own), whose directory this is", again)
+            return refused(
+                "nobody_lost", "--lost names store \(own), whose directory this is", again)
         case .unknown(let stores):
-            return said(
+            return refused(
                 "store_not_found",
                 "the cluster has no store \(list(stores)); the others are "
                     + list(others), again)
         case .notMember:
-            return said(
+            return refused(
                 "not_member",
-                "store \(own) has joined and was never told anything: it has no data",
+                "store \(own) has joined but received no entries: it has no data",
                 "martlet recover --data-dir DIR   # of a store that voted")
         case .majorityLeft(let voters):
-            return said(
+            return refused(
                 "majority_left",
                 "stores \(list(voters)) are enough to go on without the others, and lose nothing",
                 "martlet serve --data-dir \(shellQuoted(path))   # with its other flags, and so "
                     + "the others of these; then martlet stores --remove ID")
         case .isLearner(let voters):
-            return said(
+            return refused(
                 "is_learner", "store \(own) was still being sent the data; voters have more",
                 "martlet recover --data-dir DIR --lost \(own)   # on the machine of store "
                     + list(voters))
         case .isAlone:
-            return said(
-                "is_alone", "store \(own) is the only one of its cluster; it needs nobody",
+            return refused(
+                "is_alone", "store \(own) is the only one of its cluster; it needs no recovery",
                 "martlet serve --data-dir \(shellQuoted(path))")
         }
     }

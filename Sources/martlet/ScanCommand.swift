@@ -85,7 +85,7 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
     }
 
-    /// A person who looks for keys in the wrong space would only see nothing.
+    /// Explains an empty result if the other key space contains matching keys.
     private func mentionOtherSpace(_ server: Connection) async throws {
         let other = server.space.other
         let query = try range.parameters(form)
@@ -100,8 +100,8 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             format: .text)
     }
 
-    /// Entries and the prefixes that stand for many, merged: the node gives each kind in key order.
-    /// A key on a page does not begin with a prefix beside it, so that the two never tie.
+    /// Prints entries and common prefixes, merged in key order. They never compare equal, because
+    /// no key of a page begins with one of its common prefixes.
     private func show(_ entries: [AnswerObject], _ folders: [AnswerObject]) {
         guard !entries.isEmpty || !folders.isEmpty else { return }
         var table = keys ? Table("key") : Table("key", "value")
@@ -122,7 +122,7 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 
-    /// Whole for a program. A person wants to know which value it is, and no photograph in escapes.
+    /// Shortens long values in aligned tables. Other formats contain the whole value.
     private func shown(_ value: Bytes) -> String {
         guard output.isAligned, value.count > shownBytes else {
             return Table.printable(form.text(value))
@@ -132,5 +132,5 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     }
 }
 
-/// Of a value in a table for a person.
+/// The number of bytes of a value that an aligned table shows.
 private let shownBytes = 200

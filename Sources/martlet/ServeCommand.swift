@@ -1,7 +1,7 @@
-/// `martlet serve`: checks, starts, announces and at last drains one node.
+/// `martlet serve`: checks the settings, starts a node, and drains it when it has to stop.
 ///
-/// Everything that can be known to be wrong is said before the port opens. Ready means ready: the
-/// banner, or the line `event=ready`, comes when requests are answered.
+/// Configuration errors are reported before the port opens. The banner, or the line `event=ready`,
+/// appears only when the node answers requests.
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -43,7 +43,7 @@ struct ServeCommand: AsyncParsableCommand {
         do throws(StartError) {
             started = try await start.run()
         } catch JoinRequest.stopped {
-            // As it was told. Nothing has begun that would have to end.
+            // The stop was requested, and nothing has started that needs a shutdown.
             return
         } catch {
             throw CommandFailure(error, format: format)
@@ -57,7 +57,7 @@ struct ServeCommand: AsyncParsableCommand {
             writeLine(format == .json ? record.json : record.logfmt, to: STDERR_FILENO)
         }
         let notices = ServiceNotices(environmentVariables()) { error in
-            report(.managerUntold(error), format: format)
+            report(.notifyFailed(error), format: format)
         }
         notices.ready(started.node, announcement.status)
         try await untilStopped(started, signals, notices, start.checks, format)
@@ -88,11 +88,11 @@ struct ServeCommand: AsyncParsableCommand {
         }
         switch last {
         case .failed(let failure):
-            // As the next start will say it.
+            // This is the same message that the next start prints.
             if case .store(.truncated(let reason)) = failure {
                 throw CommandFailure(checks.startError(.truncated(reason)), format: format)
             }
-            // What happened is in the log already.
+            // The failure has already been logged.
             throw CommandFailure(failure.exitStatus)
         case .stop, .reload: break
         }
@@ -101,16 +101,16 @@ struct ServeCommand: AsyncParsableCommand {
 }
 
 extension Diagnosis {
-    fileprivate static func managerUntold(_ error: SystemError) -> Diagnosis {
+    fileprivate static func notifyFailed(_ error: SystemError) -> Diagnosis {
         let isFull = error.number == EAGAIN
         return Diagnosis(
             .warning, "service_manager_untold",
-            "NOTIFY_SOCKET: " + (isFull ? "it is full and nobody reads it" : error.reason),
+            "NOTIFY_SOCKET: " + (isFull ? "it is full and no process reads it" : error.reason),
             advice: isFull ? "systemctl is-system-running" : "NotifyAccess=main   # in the unit")
     }
 }
 
-/// Looks at the certificate's files on SIGHUP and once a minute.
+/// Reloads the certificate files on SIGHUP and once a minute.
 private final class Renewal: Sendable {
     private let node: RunningNode
     private let logger: Logger

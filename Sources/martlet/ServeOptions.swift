@@ -1,8 +1,7 @@
-/// The flags of `martlet serve` and `martlet doctor`, and how they become settings together with
-/// the environment and the file.
+/// The flags of `martlet serve` and `martlet doctor`, which form the settings together with the
+/// environment and the file.
 ///
-/// Every value is taken as text here, so that a wrong one gets the same sentence whichever way it
-/// came.
+/// Values stay text here, so that an invalid one gets the same message from all three sources.
 internal import ArgumentParser
 private import Glibc
 internal import Settings
@@ -47,7 +46,7 @@ struct ServeOptions: ParsableArguments {
     @Option(
         name: .customLong("peer-ca"),
         help: ArgumentHelp(
-            "Who signed the certificates of the cluster's nodes, in PEM form: the nodes then talk "
+            "The authorities that sign the nodes' certificates, in PEM form. The nodes then talk "
                 + "to each other over TLS.",
             valueName: "file"), completion: .file())
     var peerCA: String?

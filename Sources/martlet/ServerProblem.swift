@@ -1,4 +1,4 @@
-/// An answer that is not a success, as a message, a line to try and an exit status.
+/// Converts an error response to a message, a suggested command and an exit status.
 internal import API
 internal import Base
 internal import HTTP
@@ -6,7 +6,7 @@ internal import Regions
 internal import Settings
 internal import Terminal
 
-/// What a server said instead of yes: a problem document, or something that Martlet does not say.
+/// An error response: a problem document, or the response of another server than Martlet.
 struct ServerProblem {
     let code: String?
     let detail: String?
@@ -48,7 +48,7 @@ struct ServerProblem {
                 advice: advice), status)
     }
 
-    /// The problem, which is an object with members, and two more of them at its end.
+    /// Returns the problem document with the members `try` and `exit` appended.
     private func completed(_ advice: String?, _ status: ExitStatus) -> Bytes {
         guard let end = response.body.lastIndex(of: 0x7D) else { return response.body }
         var more = JSONObject()
@@ -85,19 +85,19 @@ struct ServerProblem {
             oldestVersion.map {
                 "\(server.momentOption) \($0)   # the oldest version that can be read"
             }
-        case .outcomeUnknown where changes == .stores: server.storesTell
-        case .storeNotFound: server.command("stores", because: "tells their numbers")
+        case .outcomeUnknown where changes == .stores: server.storesAdvice
+        case .storeNotFound: server.command("stores", because: "lists the store numbers")
         case .storeLeads:
             server.command(
                 "transfer-leader \(server.successor.map { "\($0)" } ?? "N")",
                 because: "then the same again")
         case .outcomeUnknown: server.keyCommand("get", key, because: "before writing again")
-        // The detail says what ends it, which need not be time.
+        // The detail contains the next step; waiting may not help.
         case .notReady: nil
         case .overloaded, .noLeader, .requestTimeout, .deadlineExceeded,
             .changeInProgress, .notLeader:
-            "the same again in a moment; "
-                + server.command("status", because: "says how the node is")
+            "repeat the command in a moment; "
+                + server.command("status", because: "shows the node's state")
         case .diskFull:
             server.keyCommand(
                 "delete", "KEY", because: "deletes and reads go on; or give the node space")
@@ -107,15 +107,15 @@ struct ServerProblem {
             "curl \(origin)/v1/limits"
         case .internal:
             "look for the request in the node's log; "
-                + server.command("status", because: "says how the node is")
-        // Also a code that only a newer node knows.
+                + server.command("status", because: "shows the node's state")
+        // This includes codes that only a newer node knows.
         default: "curl \(shellQuoted("\(origin)/problems/\(code ?? "")"))"
         }
     }
 
     var exitStatus: ExitStatus { Self.exitStatus(of: code ?? "", status: response.status) }
 
-    /// - Parameter status: of HTTP, for a code that only a newer node knows.
+    /// - Parameter status: the HTTP status, which also classifies codes of newer nodes.
     static func exitStatus(of code: String, status: Int) -> ExitStatus {
         switch ProblemCode(rawValue: code) {
         case .keyNotFound, .preconditionFailed: .no

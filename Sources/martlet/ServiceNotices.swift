@@ -1,9 +1,8 @@
-/// What systemd is told of a node: that it is ready, that its loops still turn, that it stops
-/// (sd_notify(3)). Nothing is sent unless the service manager names a socket.
+/// Notifies systemd that the node is ready, alive or stopping (sd_notify(3)), if the service
+/// manager has named a socket. Three kinds of datagrams do not justify linking libsystemd.
 ///
-/// Ready means that the port is open and never that others agree: a first node that waited for
-/// others would keep them from being started. A manager that does not read is not waited for, and
-/// said to be so once. libsystemd is not linked for three datagrams.
+/// The node is ready when its port is open. Waiting for a majority could keep the other nodes from
+/// being started. Sending never blocks, and only its first failure is reported.
 internal import Glibc
 internal import Runtime
 internal import Settings
@@ -11,29 +10,30 @@ internal import Synchronization
 
 final class ServiceNotices: Sendable {
     private let socketPath: String?
-    /// Half of the time after which the manager gives the process up; nil if it does not watch.
+    /// Half of the watchdog timeout; nil without a watchdog.
     private let pulseInterval: Duration?
     private let pulses = Mutex<Task<Void, Never>?>(nil)
-    private let isUntold = Atomic(false)
-    private let untold: @Sendable (SystemError) -> Void
+    private let hasFailed = Atomic(false)
+    private let onFailure: @Sendable (SystemError) -> Void
 
-    /// - Parameter untold: called when the manager could not be told, the first time.
-    init(_ environment: [String: String], untold: @escaping @Sendable (SystemError) -> Void) {
-        self.untold = untold
+    /// - Parameter onFailure: called for the first notification that cannot be sent.
+    init(_ environment: [String: String], onFailure: @escaping @Sendable (SystemError) -> Void) {
+        self.onFailure = onFailure
         socketPath = environment["NOTIFY_SOCKET"].flatMap { $0.isEmpty ? nil : $0 }
         let watched = environment["WATCHDOG_PID"].map { $0 == "\(getpid())" } ?? true
         let limit = environment["WATCHDOG_USEC"].flatMap { Int64($0) } ?? 0
         pulseInterval = watched && limit > 0 ? .microseconds(limit) / 2 : nil
     }
 
-    /// The node serves. From here on every pulse goes once through all of its loops.
+    /// Reports readiness. From now on, each watchdog notification requires a turn of every event
+    /// loop.
     func ready(_ node: RunningNode, _ status: String) {
         send("READY=1\nSTATUS=\(status)")
         beat { try await node.turnEveryLoop() }
     }
 
-    /// Before the drain, which ends the loops: it has a bound of its own, and the manager one for
-    /// the stop, so that a pulse says no more than that the process lives.
+    /// Reports the start of the drain, which stops the event loops. Later watchdog notifications
+    /// only show that the process lives; the drain and systemd's stop have their own timeouts.
     func stopping() async {
         let pulse = pulses.withLock { $0 }
         pulse?.cancel()
@@ -52,25 +52,25 @@ final class ServiceNotices: Sendable {
                     send("WATCHDOG=1")
                 }
             } catch {
-                // Cancelled, or the loops are gone. A pulse that the manager did not take is no
-                // reason: the next may reach it.
+                // The task was cancelled, or the event loops have stopped. A failed send does not
+                // throw.
                 return
             }
         }
         pulses.withLock { $0 = pulse }
     }
 
-    /// After the drain.
+    /// Ends the watchdog notifications after the drain.
     func stop() { pulses.withLock { $0?.cancel() } }
 
-    /// A node that cannot tell serves all the same.
+    /// Sends a notification. A failure does not stop the node.
     private func send(_ text: String) {
         guard let socketPath else { return }
         do throws(SystemError) {
             try send(text, to: socketPath)
         } catch {
-            guard !isUntold.exchange(true, ordering: .relaxed) else { return }
-            untold(error)
+            guard !hasFailed.exchange(true, ordering: .relaxed) else { return }
+            onFailure(error)
         }
     }
 
@@ -81,7 +81,7 @@ final class ServiceNotices: Sendable {
         var address = sockaddr_un()
         address.sun_family = sa_family_t(AF_UNIX)
         var path = Array(socketPath.utf8)
-        // A leading @ stands for NUL: a name that is no file (unix(7)).
+        // A leading @ stands for NUL, which marks an abstract socket (unix(7)).
         let isAbstract = path.first == UInt8(ascii: "@")
         if isAbstract { path[0] = 0 }
         let room = MemoryLayout.size(ofValue: address.sun_path)

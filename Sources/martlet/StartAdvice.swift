@@ -1,8 +1,7 @@
-/// The commands that start errors suggest: each has to work in the situation that prints it.
+/// The commands that start errors suggest. Each must work in the situation that prints it.
 ///
-/// History: (1) a folder could not be written, and the line to try named another one beside it that
-/// could not be written either. (2) A node of a cluster died and its folder was damaged; the line
-/// to try began a new, empty cluster at its address, and clients wrote there.
+/// History: the advice for an unwritable folder once named another unwritable folder. The advice
+/// for a damaged store once created an empty cluster at its address, and clients wrote there.
 internal import Base
 internal import Glibc
 internal import RocksStorage
@@ -27,8 +26,8 @@ extension StartChecks {
         return layers.command(changing: changes)
     }
 
-    /// For a folder that exists and cannot be used. It may have this node's data, so that another
-    /// folder is no way out.
+    /// Returns a command that makes an existing folder writable. The folder may contain this node's
+    /// data, so another folder is not suggested.
     func regainFolder(_ path: String) -> String {
         let shown = shellQuoted(path)
         guard access(path, W_OK) != 0, errno == EROFS else {
@@ -46,8 +45,7 @@ extension StartChecks {
         return "--url \(shellQuoted(url))" + (authorities ?? "")
     }
 
-    /// The flags of a node that listens elsewhere: the other addresses stay, and the URL that it
-    /// tells others follows.
+    /// Returns the flags that replace some listen addresses, and the advertised URL with them.
     func listening(
         replacing old: [ListenAddress], by next: (ListenAddress) -> ListenAddress
     ) -> [SettingName: [String]] {
@@ -72,11 +70,11 @@ extension StartChecks {
         return bindingError(found) == nil ? found : freeNeighbour(of: found)
     }
 
-    // MARK: Starting anew
+    // MARK: Starting with an empty directory
 
     /// Moves the data away and, where others are known, joins them.
-    /// - Parameter state: of what is left behind, as its new name has it.
-    func startingAnew(leaving state: String) -> (command: String, isAlone: Bool) {
+    /// - Parameter state: the suffix for the name of the moved directory.
+    func emptyRestart(leaving state: String) -> (command: String, isAlone: Bool) {
         let directory = settings.dataDirectory
         let own = Set(
             settings.listen.flatMap { ["http://\($0)", "https://\($0)"] }
@@ -85,7 +83,7 @@ extension StartChecks {
         let join = settings.join.first { !own.contains($0) } ?? others.first
         let changes = join.map { [SettingName.join: [$0]] } ?? [:]
         guard canBeMoved(directory) else {
-            // Such as the volume of a container: what is in it stays, and a new folder goes beside.
+            // A container's volume cannot be moved, so the node gets a new folder inside it.
             let folder = unusedName("\(directory)/anew")
             let command = layers.command(changing: changes.merging([.dataDir: [folder]]) { $1 })
             return (command, join == nil)
@@ -96,7 +94,7 @@ extension StartChecks {
             ? (moving, true) : ("\(moving) && \(layers.command(changing: changes))", false)
     }
 
-    /// Not a mount point, nor in a folder of somebody else.
+    /// False for a mount point, and if the parent directory is not writable.
     private func canBeMoved(_ path: String) -> Bool {
         guard let path = resolvedPath(path) else { return true }
         let parent = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]) + "/"
@@ -106,7 +104,7 @@ extension StartChecks {
     }
 }
 
-/// A folder that does not exist yet and can be made: here, else at home. nil if there is none.
+/// Returns an unused path in the current or else the home directory; nil if neither is writable.
 func newFolder(_ name: String) -> String? {
     let home = environmentVariables()["HOME"].map { $0 + "/" }
     for parent in ["", home].compactMap(\.self) {
@@ -117,7 +115,7 @@ func newFolder(_ name: String) -> String? {
     return nil
 }
 
-/// The path, or the first of it with a number that does not exist.
+/// Returns `path` if it does not exist, and otherwise appends the first unused number.
 func unusedName(_ path: String) -> String {
     guard access(path, F_OK) == 0 else { return path }
     let digits = path.reversed().prefix { $0.isNumber }.count

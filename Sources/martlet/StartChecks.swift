@@ -1,7 +1,7 @@
-/// Would a node start with these settings on this machine? The same questions for `serve`, which
-/// asks them before it opens its port, and for `doctor`, which asks only.
+/// Checks whether a node can start with its settings on this machine. `martlet serve` runs the
+/// checks before it opens its port, and `martlet doctor` prints them.
 ///
-/// Nothing is changed and nothing is left behind: no file is made, no port listens.
+/// The checks create no file and listen on no port.
 internal import Base
 internal import Glibc
 internal import HTTP
@@ -43,7 +43,7 @@ struct StartChecks {
         }
     }
 
-    // MARK: One by one
+    // MARK: Checks
 
     private func exposure() throws(StartError) -> Verdict {
         guard let open = settings.listen.first(where: { !$0.isLoopback }) else {
@@ -56,7 +56,7 @@ struct StartChecks {
                 command: layers.command(changing: .insecure, to: ["true"])
                     + "   # if the network is yours; else --tls-cert FILE --tls-key FILE")
         }
-        return .fine("\(open) is open to the network in clear, as told by --insecure")
+        return .fine("\(open) is open to the network without TLS (--insecure)")
     }
 
     private func certificate() throws(StartError) -> Verdict {
@@ -77,7 +77,7 @@ struct StartChecks {
         return .fine(fact)
     }
 
-    /// What the certificate says; nil in cleartext.
+    /// Returns the names and the validity of the certificate; nil without TLS.
     func certificateIdentity() throws(StartError) -> TLSIdentity? {
         try settings.tls.map { tls throws(StartError) in try acceptor(tls) }?.identity
     }
@@ -90,7 +90,7 @@ struct StartChecks {
         }
     }
 
-    /// Other stores call this one by the address that it gives, and look for that.
+    /// Refuses a certificate that is not valid for the advertised host, which other stores verify.
     private func refuseUnreachable(
         _ tls: ServeSettings.TLSFiles, _ names: String
     ) throws(StartError) {
@@ -104,7 +104,7 @@ struct StartChecks {
                 + "   # have \(host) put into it, or --advertise an address that is")
     }
 
-    /// nil where it is not known before the start.
+    /// The advertised host; nil for a wildcard address.
     private var hostForStores: String? {
         guard let url = settings.advertise else {
             let address = settings.listen[0]
@@ -113,7 +113,7 @@ struct StartChecks {
         do throws(ClientError) {
             return try Origin.parse(url).origin.host
         } catch {
-            // Settings are URLs; what is no address of a host is found by whoever calls it.
+            // An invalid host is reported by the store that connects to it.
             return nil
         }
     }
@@ -160,7 +160,7 @@ struct StartChecks {
         switch freeSpace(path) {
         case .failure(let error): throw unwritable(error.reason)
         case .success(let free):
-            // Such as /proc: it is not full, it takes no files at all.
+            // A pseudo file system such as /proc has no free space, but is not full.
             guard !isWithoutBlocks(path) else {
                 throw unwritable("\(path) is on a file system that holds no files")
             }
@@ -169,7 +169,7 @@ struct StartChecks {
         }
     }
 
-    /// Nil if there is enough of both, with what the directory has set aside.
+    /// Returns nil if there are enough bytes and inodes, including the directory's reserve.
     func shortage(_ bytes: Int, _ files: Int?) -> StartError? {
         let held = DiskReserve.held(in: settings.dataDirectory)
         let filesNeeded = Int(DataDirectory.filesToStart)
@@ -196,7 +196,7 @@ struct StartChecks {
             Diagnosis(.warning, "few_file_descriptors", budget.fact, advice: advice))
     }
 
-    /// After the descriptors, whose number decides how many tables may be open.
+    /// Runs after `descriptors`, whose limit determines how many tables may be open.
     private func memory() throws(StartError) -> Verdict {
         switch capacityBytes(existingAncestor) {
         case .failure(let error): throw unwritable(error.reason)
@@ -205,7 +205,7 @@ struct StartChecks {
                 cacheBytes: settings.cacheBytes, diskBytes: UInt64(capacity))
             let total = MachineResources.measured().memoryBytes
             let fact = "the store stays below \(ByteSize(bytes: bound))"
-            // Without a size of one's own it is a share of what there is.
+            // The default cache size is a share of the memory and always fits.
             guard settings.cacheBytes == nil || bound <= total else {
                 return .warning(
                     Diagnosis(
@@ -229,7 +229,7 @@ struct StartChecks {
 
     // MARK: Addresses
 
-    /// Also for a bind that fails later, because someone was quicker.
+    /// Explains a failed bind, during the checks or later.
     func startError(binding address: ListenAddress, _ number: Int32) -> StartError {
         func command(_ next: (ListenAddress) -> ListenAddress) -> String {
             layers.command(changing: listening(replacing: [address], by: next))
@@ -277,15 +277,14 @@ struct StartChecks {
 }
 
 extension StartChecks {
-    /// Binds without listening, so that nobody can connect, and lets go again. Nil if that works.
+    /// Binds the address without listening, and releases it. Returns errno, or nil on success.
     func bindingError(_ address: ListenAddress) -> Int32? {
         let family = address.isIPv6 ? AF_INET6 : AF_INET
         let descriptor = socket(
             family, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
         guard descriptor >= 0 else { return errno }
         defer { close(descriptor) }
-        // As the listener will: without it, connections of an earlier run that linger would be in
-        // the way.
+        // The listener sets this too. Otherwise connections in TIME_WAIT would block the port.
         var yes: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
         var storage = sockaddr_storage()
@@ -300,7 +299,7 @@ extension StartChecks {
 }
 
 extension ListenAddress {
-    /// As a `sockaddr_in` or `sockaddr_in6`; the size of what was written.
+    /// Writes a `sockaddr_in` or `sockaddr_in6` and returns its size.
     fileprivate func write(to buffer: UnsafeMutableRawBufferPointer) -> socklen_t {
         if isIPv6 {
             var address = sockaddr_in6()

@@ -1,5 +1,4 @@
-/// `martlet status` and `martlet healthcheck`: what a node says of itself, for a person and for a
-/// container.
+/// `martlet status` and `martlet healthcheck`: the state of a node, for operators and containers.
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -10,7 +9,7 @@ internal import Terminal
 struct StatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Print what a node says of itself.",
+        abstract: "Print the state of a node.",
         discussion: """
               martlet status
               martlet status https://db1:7171 --output yaml
@@ -35,8 +34,8 @@ struct StatusCommand: AsyncParsableCommand {
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 
-    /// What keeps the node from being ready by itself. That it waits for a leader is left to the
-    /// verdict on the cluster, which says why there is none.
+    /// Reports the failed readiness checks. A missing leader is left to `ClusterVerdict`, which
+    /// knows the cause.
     private func unready(_ answer: AnswerObject, because cause: Diagnosis?) -> Diagnosis? {
         let failing = answer.objects("checks").filter { check in
             check.flag("ok") == false && check.text("name") != "caught_up"
@@ -47,7 +46,7 @@ struct StatusCommand: AsyncParsableCommand {
             .error, "not_ready", "not ready: \(Table.printable(reasons))", advice: cause?.advice)
     }
 
-    /// Members of members by their path, with dots between the names.
+    /// Adds a row per member. Names of nested members are joined with dots.
     private func add(_ members: [AnswerMember], under path: String, to table: inout Table) {
         for member in members { add(member.value, path + member.name, to: &table) }
     }
@@ -85,18 +84,18 @@ struct HealthcheckCommand: AsyncParsableCommand {
         do throws(CommandFailure) {
             response = try await server.exchange("GET", Bytes("/readyz".utf8))
         } catch {
-            // A container's health check knows yes and no, and 2 is reserved.
+            // Docker's health check allows only the statuses 0 and 1.
             throw CommandFailure(error.diagnosis, .no)
         }
         guard response.status != 200 else {
-            // The node is ready, and restarting it would not help: but that need not be all.
+            // The node is ready and a restart would not help, but its cluster may have a problem.
             let found = await server.clusterVerdict(node.options)?.diagnosis
             let fault = found.flatMap { $0.severity == .error ? $0 : nil }
             guard json else {
                 if let fault { report(fault, format: .text) }
                 return printLine("ready")
             }
-            // The server's own yes is text.
+            // The successful response of `/readyz` is plain text.
             var object = JSONObject()
             object.add("ready", true)
             if let fault {
@@ -124,8 +123,7 @@ extension ClusterVerdict {
 }
 
 extension Connection {
-    /// nil if the node does not say how its cluster stands: the answer that was asked for is there
-    /// all the same.
+    /// Returns nil if `/v1/stores` fails. The command then prints its result without a verdict.
     fileprivate func clusterVerdict(_ options: ConnectionOptions) async -> ClusterVerdict? {
         do throws(CommandFailure) {
             let response = try await call("GET", Bytes("/v1/stores".utf8))

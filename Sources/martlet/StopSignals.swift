@@ -1,9 +1,8 @@
-/// SIGTERM and SIGINT ask a node to stop, SIGHUP to read its certificates again; but the SIGHUP of
-/// a terminal that has gone asks to stop, and so does a node that has failed. A second request to
-/// stop ends the process at once, whatever the drain is waiting for.
+/// The signals of a node. SIGTERM and SIGINT stop it, and SIGHUP reloads its certificates. A
+/// hang-up of its terminal and a failure of the node stop it too. A second request to stop ends the
+/// process immediately.
 ///
-/// Dispatch sources and not swift-service-lifecycle: there is one service, and that library knows
-/// no second signal that overtakes the first; below, it uses the same sources.
+/// This uses Dispatch sources, because swift-service-lifecycle does not support the second signal.
 private import Dispatch
 private import Glibc
 internal import Runtime
@@ -13,23 +12,22 @@ private import Synchronization
 final class StopSignals {
     enum Request: Hashable, Sendable {
         case stop, reload
-        /// By the node itself.
+        /// The node has reported a fatal error.
         case failed(NodeFailure)
     }
 
     let requests: AsyncStream<Request>
     private let stops = StopCount()
-    /// May be called from any thread.
+    /// Reports a fatal error. It may be called from any thread.
     let failed: @Sendable (NodeFailure) -> Void
-    /// Held as long as signals are to be heard.
+    /// Signals are delivered as long as their sources are retained.
     private let sources: [any DispatchSourceSignal]
 
-    /// For whoever is in the middle of something else than hearing requests. From any thread.
+    /// Polls for a stop request, from any thread, without reading `requests`.
     var isStopWanted: @Sendable () -> Bool { { [stops] in stops.isAny } }
 
-    /// From here on, these signals no longer end the process by themselves, but are heard. On
-    /// Linux Dispatch puts a handler of its own in place of the default one; ignored first, a
-    /// signal that came before that was lost.
+    /// Installs the signal handlers. On Linux, Dispatch replaces the default action itself. Setting
+    /// SIG_IGN first would lose a signal that arrives in between.
     init() {
         let (stream, continuation) = AsyncStream.makeStream(of: Request.self)
         let queue = DispatchQueue(label: "martlet.signals")
@@ -44,7 +42,7 @@ final class StopSignals {
         sources = [SIGTERM, SIGINT, SIGHUP].map { number in
             let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
             source.setEventHandler {
-                // After a hang-up the terminal answers nothing any more, not even what it is.
+                // After a hang-up, isatty returns 0.
                 let isHangUp = hadTerminal && isatty(STDERR_FILENO) == 0
                 if number == SIGHUP, !isHangUp {
                     continuation.yield(.reload)
@@ -62,7 +60,7 @@ final class StopSignals {
         registered.wait()
     }
 
-    /// As the signal would have done, so that whoever waits for the process sees why it ended.
+    /// Ends the process by the signal's default action, so that its parent sees the cause.
     private static func endAtOnce(_ number: Int32) {
         signal(number, SIG_DFL)
         // Dispatch's threads have signals blocked.

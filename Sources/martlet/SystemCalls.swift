@@ -1,8 +1,7 @@
-/// The few questions to the operating system that the commands ask, each with its failure as a
-/// value.
+/// The system calls of the commands, with errors as values.
 ///
-/// Glibc and not Foundation: these run before the port opens, and a start is measured in
-/// milliseconds.
+/// They use Glibc instead of Foundation, because they run before the port opens and a start should
+/// take milliseconds.
 internal import Glibc
 internal import Terminal
 
@@ -11,7 +10,7 @@ struct SystemError: Error, Hashable {
 
     static var last: SystemError { SystemError(number: errno) }
 
-    /// In the words that this program uses for it.
+    /// The description of the error for messages.
     var reason: String {
         switch number {
         case ENOENT: "there is no such file"
@@ -34,7 +33,7 @@ func readFile(_ path: String, limit: Int) -> Result<[UInt8], SystemError> {
     return readAll(descriptor, limit: limit)
 }
 
-/// With `deadline`, ETIMEDOUT if the end has not come by then.
+/// Reads until the end of the input, or fails with ETIMEDOUT at `deadline`.
 func readAll(
     _ descriptor: Int32, limit: Int, until deadline: ContinuousClock.Instant? = nil
 ) -> Result<[UInt8], SystemError> {
@@ -57,7 +56,7 @@ func readAll(
     }
 }
 
-/// False if it is not so by then. What poll(2) does not like, read(2) and write(2) explain.
+/// Returns false at the deadline. After an error of poll(2), the next read or write reports it.
 func awaitReadiness(
     _ descriptor: Int32, _ events: Int32, until deadline: ContinuousClock.Instant
 ) -> Bool {
@@ -70,15 +69,14 @@ func awaitReadiness(
     }
 }
 
-/// Of the effective user; its number if it has no name.
+/// Returns the name of the effective user, or the user id if there is none.
 func userName() -> String {
     let user = geteuid()
     guard let entry = getpwuid(user), let name = entry.pointee.pw_name else { return "\(user)" }
     return String(cString: name)
 }
 
-/// Bytes an unprivileged process may still write to the file system of `path`, and files that it
-/// may make, if they are counted there.
+/// Returns the free bytes and, if the file system counts them, inodes for an unprivileged process.
 func freeSpace(_ path: String) -> Result<(bytes: Int, files: Int?), SystemError> {
     var status = statvfs()
     guard statvfs(path, &status) == 0 else { return .failure(.last) }
@@ -96,13 +94,13 @@ func capacityBytes(_ path: String) -> Result<Int, SystemError> {
     return .success(Int(clamping: status.f_blocks) * Int(clamping: status.f_frsize))
 }
 
-/// Of the kernel's own making, as /proc and /sys are.
+/// True for a pseudo file system such as /proc or /sys.
 func isWithoutBlocks(_ path: String) -> Bool {
     var status = statvfs()
     return statvfs(path, &status) == 0 && status.f_blocks == 0
 }
 
-/// Made absolute and free of symbolic links, if it exists.
+/// Returns the absolute path without symbolic links; nil if it does not exist.
 func resolvedPath(_ path: String) -> String? {
     guard let resolved = realpath(path, nil) else { return nil }
     defer { free(resolved) }

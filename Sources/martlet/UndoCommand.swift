@@ -107,7 +107,7 @@ struct UndoCommand: AsyncParsableCommand {
         String(decoding: Base64.encode(bytes), as: UTF8.self)
     }
 
-    /// All parts of an undo.
+    /// Sends the requests for all parts of an undo.
     private func undo(
         _ first: JSONObject, dryRun: Bool, at server: Connection, _ received: (Bytes) -> Void
     ) async throws(CommandFailure) -> UndoOutcome {
@@ -128,7 +128,7 @@ struct UndoCommand: AsyncParsableCommand {
         return outcome
     }
 
-    /// Shows a person what is about to happen; a script has to say it with `--yes`.
+    /// Shows the plan and asks for confirmation on a terminal. Scripts need `--yes`.
     private func confirm(
         _ request: JSONObject, _ version: String, at server: Connection
     ) async throws {

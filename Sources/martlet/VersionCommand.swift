@@ -8,7 +8,7 @@ struct VersionCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "version", abstract: "Print the version of this program.")
 
-    @Flag(help: "One JSON object.") var json = false
+    @Flag(help: "Print the result as JSON.") var json = false
 
     func run() {
         guard json else { return printLine(Build.sentence) }
@@ -22,7 +22,7 @@ struct VersionCommand: ParsableCommand {
     }
 }
 
-/// Facts of this build.
+/// The version and platform of this build.
 enum Build {
     /// Semantic versioning of the HTTP API, the formats on disk and the command line together.
     static let version = "0.1.0"

@@ -55,8 +55,9 @@ import Testing
                 #expect(outcome.status == 0)
                 #expect(
                     outcome.messages.hasPrefix(
-                        "error[no_leader]: writes fail, for no store can lead: store 1 reaches 1 "
-                            + "of 3 voters, and 2 are needed; missing: store 2 (\(nodes.url(2)))"),
+                        "error[no_leader]: writes fail because no store can lead: store 1 reaches "
+                            + "1 of 3 voters, and 2 are needed; "
+                            + "missing: store 2 (\(nodes.url(2)))"),
                     "\(command): \(outcome.messages)")
             }
             let health = try object(run(nodes, at: 1, "healthcheck", "--json"))

@@ -153,7 +153,7 @@ import Testing
             for (url, flags, words) in [
                 (nodes.url(1), [], "this node has no certificate to show"),
                 (inClear, flags, "this node has TLS, and stores talk over TLS"),
-                (nodes.url(1), Array(flags.dropLast(2)), "no --peer-ca says who signs"),
+                (nodes.url(1), Array(flags.dropLast(2)), "no --peer-ca names their authority"),
                 (inClear, [], "it connected without TLS"),
             ] {
                 let outcome = try join(nodes, url, flags)

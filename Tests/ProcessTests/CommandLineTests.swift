@@ -11,8 +11,8 @@ import Testing
         #expect(outcome.text.contains("martlet serve"))
     }
 
-    /// History: 1. a command over TLS said that nobody answered; 2. exit(3) took OpenSSL down; 3.
-    /// the event loop freed its context, and the command ended by SIGSEGV.
+    /// History: (1) a command over TLS reported an unreachable node, (2) exit(3) shut OpenSSL down,
+    /// (3) the event loop freed its context, and the command ended with SIGSEGV.
     @Test(arguments: [["get", "k", "--url", "https://127.0.0.1:1"], ["version"], ["--help"]])
     func librariesAreNotTakenDownUnderThreads(arguments: [String]) throws {
         let outcome = try Program(arguments: arguments).with("LD_DEBUG", "files").run()
@@ -64,7 +64,7 @@ import Testing
     }
 
     /// Every node is given the same flags.
-    @Test func nobodyJoinsItself() throws {
+    @Test func aNodeCannotJoinItself() throws {
         let place = "127.0.0.1:18471"
         let outcome = try Program("serve", "--listen", place, "--join", "http://\(place)").run()
         #expect(outcome.status == 69)
@@ -90,7 +90,7 @@ import Testing
         #expect(line["try"] as? String == "martlet serve --help")
     }
 
-    // Whoever reads JSON reads the failure at the same place, whatever found it.
+    // With `--json`, every kind of failure is printed to standard output.
     @Test(arguments: [
         (["get", "--json"], "usage", Int32(64)), (["delete", "--json"], "usage", 64),
         (["status", "--json", "--url"], "usage", 64),

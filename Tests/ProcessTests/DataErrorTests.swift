@@ -49,7 +49,7 @@ import Testing
         }
     }
 
-    @Test func somebodyElses() throws {
+    @Test func aForeignFolder() throws {
         try withFolder { folder in
             let data = folder.appending(path: "data")
             try FileManager.default.createDirectory(at: data, withIntermediateDirectories: true)
@@ -102,7 +102,7 @@ import Testing
             #expect(outcome.messages.hasPrefix("error[data_corrupt]: data/IDENTITY: "))
             #expect(
                 outcome.messages.hasSuffix(
-                    "     try: mv data data.broken   # then start anew, or put back a copy made "
+                    "     try: mv data data.broken   # then start empty, or restore a copy made "
                         + "while the node was stopped\n"))
             try Data(text.utf8).write(to: file)
             let node = try serve(folder).start()
@@ -126,7 +126,7 @@ import Testing
                 let sentence = """
                     error[data_corrupt]: data: the Raft log in data/log has lost its end: change N \
                     was on disk, and it ends with N; what was acknowledged in between is gone
-                         try: mv data data.broken   # then start anew, or put back a copy made \
+                         try: mv data data.broken   # then start empty, or restore a copy made \
                     while the node was stopped; or go on without what is gone: rm data/log/SYNCED
 
                     """
@@ -162,7 +162,7 @@ import Testing
         }
     }
 
-    /// Of a later release, and of a build before the first one: nothing converts that.
+    /// Neither the format of a later release nor an unreleased one is converted.
     @Test(arguments: [
         (
             9,
@@ -196,7 +196,7 @@ import Testing
         }
     }
 
-    /// A disk of its own, which nobody else sees and which goes with the program.
+    /// The program gets a private file system, which disappears when it ends.
     @Test func noSpaceAtAll() throws {
         try withFolder { folder in
             let kinds = getuid() == 0 ? ["--mount"] : ["--user", "--map-root-user", "--mount"]

@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    /// Why names files: it is for whoever runs the node, and found by what the client was given.
+    /// The reason names files, so only the operator sees it. The request id finds it in the log.
     @Test func whyTheStoreFailedIsInTheLogOnly() throws {
         try withNode("shard.read=return(unreadable)") { node in
             let answer = try #require(try node.ask("GET", "/v1/raw/kv/k"))

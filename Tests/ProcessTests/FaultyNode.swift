@@ -23,7 +23,7 @@ struct FaultyNode {
         in folder: URL, _ failpoints: String, _ arguments: [String] = []
     ) -> Program {
         let words = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0"]
-        // Nobody reads how it came to its death, which takes seconds to write down.
+        // No test reads the backtrace, which takes seconds to write.
         return Program(
             arguments: words + ["--enable-failpoints", "--failpoints", failpoints] + arguments
         ).with("SWIFT_BACKTRACE", "enable=no").in(folder)

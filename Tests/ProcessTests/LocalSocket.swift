@@ -1,5 +1,4 @@
-// A TCP socket of the test's own on 127.0.0.1: to hold a port, or to answer like somebody else's
-// server.
+// A TCP socket on 127.0.0.1 with which a test holds a port or imitates another server.
 import Foundation
 
 final class LocalSocket: Sendable {
@@ -43,7 +42,7 @@ final class LocalSocket: Sendable {
         }
     }
 
-    /// A port that nobody listens on, at least until now.
+    /// Returns a port that is free at the moment.
     static func freePort() throws -> UInt16 { try LocalSocket(listening: false).port }
 }
 

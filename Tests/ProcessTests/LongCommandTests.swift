@@ -49,7 +49,8 @@ import Testing
                 half.messages.firstMatch(of: /([0-9]+) keys were removed, then:/),
                 "\(half.messages)")
             let removed = try #require(Int(told.1))
-            #expect(removed > 0 && half.messages.hasSuffix("the same again: it removes the rest\n"))
+            #expect(
+                removed > 0 && half.messages.hasSuffix("repeat the command: it removes the rest\n"))
             try node.clear()
             let rest = try delete.run()
             #expect(rest.text == "\(keys.count - removed) keys removed\n", "\(rest.messages)")

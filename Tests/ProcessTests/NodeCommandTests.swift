@@ -128,7 +128,7 @@ import Testing
             // With a warm-up it does not begin to measure.
             for (arguments, said) in [
                 (load, "holds none of the 10 keys that it reads"),
-                (load + ["--warmup", "1s"], "error[keys_missing]: none of the keys asked for"),
+                (load + ["--warmup", "1s"], "error[keys_missing]: none of the 10 keys exists"),
             ] {
                 let empty = try Program(arguments: arguments).run()
                 #expect(empty.status == 1)

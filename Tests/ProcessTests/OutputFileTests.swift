@@ -33,7 +33,7 @@ import Testing
                     found == mode,
                     "\(String(mode, radix: 8)) became \(String(found, radix: 8))")
             }
-            // Whole or not at all: whoever has the old one open goes on to read it.
+            // The replacement is atomic: a process that has the old file open still reads it.
             try make(file, mode: 0o644)
             let open = try FileHandle(forReadingFrom: file)
             #expect(try get(url, "file", in: folder).run().status == 0)

@@ -107,7 +107,7 @@ import Testing
 
     @Test func aSecondSignalEndsAtOnce() throws {
         try withNode { (node, url, _) throws in
-            // An answer that nobody reads keeps the drain waiting.
+            // An unread response keeps the drain waiting.
             let large = Data(repeating: 0x61, count: 4 << 20)
             #expect(try Program("put", "a", "--url", url).reading(large).run().status == 0)
             let port = try #require(URL(string: url)?.port)
@@ -153,7 +153,7 @@ import Testing
             defer { node.kill() }
             let line = try #require(node.line(with: "\"event\":\"join_waits\""), "\(node.messages)")
             #expect(line.contains("\"address\":\"\(url)\""), "\(line)")
-            // History: it went on to wait for a minute, whoever told it to stop.
+            // History: the node ignored the signal and waited for a minute.
             node.send(SIGTERM)
             let ended = try #require(node.wait(.seconds(20)), "\(node.messages)")
             #expect(ended.status == 0, "\(ended.messages)")
@@ -171,7 +171,7 @@ import Testing
             defer { node.kill() }
             let url = try node.readyURL()
             #expect(url.hasPrefix("https://127.0.0.1:"))
-            #expect(try run(url, "put", "a", "1").status == 77, "nobody trusts it yet")
+            #expect(try run(url, "put", "a", "1").status == 77, "it is not trusted yet")
             #expect(try run(url, "put", "a", "1", "--tls-ca", first.certificate).status == 0)
             // New files, then the signal.
             try FileManager.default.moveItem(
@@ -244,8 +244,8 @@ import Testing
         }
     }
 
-    /// The log of the store meets the largest size that a file may have: the write fails, whoever
-    /// waited is told that the outcome is unknown, and the node ends with the status of the disk.
+    /// The log reaches the file size limit. The write fails, its client gets `outcome_unknown`, and
+    /// the node ends with the exit status for a failed disk.
     @Test func aFailedStoreEndsTheNode() throws {
         try withFolder { folder in
             var program = Program(

@@ -28,7 +28,7 @@ import Testing
         try withFolder { folder in
             let node = try Program(
                 "serve", "--data-dir", "data", "--listen", "127.0.0.1:0", "--log-format", "text"
-            ).with("NOTIFY_SOCKET", folder.appending(path: "nobody").path).in(folder).start()
+            ).with("NOTIFY_SOCKET", folder.appending(path: "absent").path).in(folder).start()
             defer { node.kill() }
             #expect(
                 node.line(with: "warning[service_manager_untold]: NOTIFY_SOCKET: ") != nil,
@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    /// The log cannot say that nobody reads it.
+    /// The log itself cannot report that it is not read.
     @Test func aCollectorThatHangsIsSeenInAMetric() throws {
         try withFolder { folder in
             let pipe = folder.appending(path: "log")
@@ -78,7 +78,7 @@ import Testing
             defer { node.kill() }
             let warning = node.line(with: "\"code\":\"service_manager_untold\"")
             #expect(
-                warning?.contains("NOTIFY_SOCKET: it is full and nobody reads it") == true,
+                warning?.contains("NOTIFY_SOCKET: it is full and no process reads it") == true,
                 "\(node.messages)")
             // Once it reads again, it hears the pulse: what it missed did not end it.
             #expect(manager.next { $0 != ManagerSocket.filling } == "WATCHDOG=1")

@@ -76,7 +76,7 @@ import Testing
         }
     }
 
-    /// The same where a loop hands over: nobody can hold it there, but the process can end.
+    /// The same for failpoints on an event loop, which can crash but not pause.
     @Test(arguments: [("log.queue", false), ("data.queue", true), ("http.answer", true)])
     func endedBeforeTheAnswer(name: String, isThere: Bool) throws {
         try withFolder { folder in

@@ -1,4 +1,4 @@
-// Client commands against nobody, and against somebody else.
+// Client commands against a closed port, and against another server than Martlet.
 import Foundation
 import ProcessSupport
 import Testing
@@ -35,8 +35,8 @@ import Testing
         #expect((object["try"] as? String)?.hasPrefix("martlet doctor   # says what") == true)
     }
 
-    // Of many connections that are being made at once, none is left behind when one fails.
-    @Test func aLoadOnNobodySaysSoAndNothingElse() throws {
+    // If one of many concurrent connection attempts fails, none is left behind.
+    @Test func aLoadOnAClosedPortReportsOneError() throws {
         let url = "http://127.0.0.1:\(try LocalSocket.freePort())"
         let outcome = try Program("bench", url, "--connections", "200").run()
         #expect(outcome.status == 69)
@@ -55,7 +55,7 @@ import Testing
         #expect(outcome.messages.contains("error[timeout]: standard input did not end in time"))
     }
 
-    // A backlog that nobody accepts from: connected, and then silence.
+    // The connection stays in the backlog: it is established but never answered.
     @Test(arguments: [
         (["get", "k"], Int32(75), " within 200ms\n     try: --timeout 60s\n"),
         (["put", "k", "v"], 76, "error[outcome_unknown]"),

@@ -1,0 +1,40 @@
+/// Writes standard output and ends the process.
+///
+/// The program never calls exit(3). History: (1) exit ran the destructors of OpenSSL and the C++
+/// library, (2) event loops were still closing connections, (3) about one command in three hundred
+/// ended with SIGSEGV. A node syncs and closes its files before it ends.
+internal import Base
+private import Glibc
+internal import Settings
+internal import Terminal
+
+/// Writes to standard output. If the reader has closed the pipe, as `head` does, the command ends
+/// silently with `status`.
+func emit(_ bytes: Bytes, before status: ExitStatus = .success) {
+    guard writeAll(bytes, to: STDOUT_FILENO) else { leaveAfterWriteError(SystemError.last, status) }
+}
+
+/// Prints a line to standard output. `print` of the standard library does not report a full disk.
+func printLine(_ text: String, before status: ExitStatus = .success) {
+    emit(Bytes((text + "\n").utf8), before: status)
+}
+
+func leave(_ status: ExitStatus) -> Never { _exit(status.rawValue) }
+
+/// Opens /dev/null read-only for each closed standard stream. Otherwise the next file or socket
+/// would get its descriptor and receive the output.
+func holdStandardStreams() {
+    for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
+        _ = open("/dev/null", O_RDONLY)
+    }
+}
+
+/// Ends the process after a failed write to standard output. A failed command keeps its status.
+private func leaveAfterWriteError(_ error: SystemError, _ status: ExitStatus) -> Never {
+    guard error.number != EPIPE else { leave(status) }
+    report(
+        Diagnosis(
+            .error, "output_unwritable", "standard output: \(error.reason)",
+            advice: "df -h; df -i"), format: .text)
+    leave(status == .success ? .disk : status)
+}
