@@ -54,7 +54,7 @@ import Testing
         #expect(read(text) == .success(expected))
     }
 
-    /// What is wrong and at which byte, so that whoever typed it finds it.
+    /// The error names the mistake and its byte offset.
     @Test(arguments: [
         ("{\"a\":1,}", "a name in double quotes at byte 7"), ("[1,]", "a value at byte 3"),
         ("{'a':1}", "a name in double quotes or } at byte 1"), ("[1 2]", "a comma or ] at byte 3"),

@@ -69,7 +69,7 @@ import Testing
         #expect(code(route(.post, "/v1/regions/x/transfer-leader", body: body)) == .routeNotFound)
     }
 
-    /// History: what nobody had undone was taken for malformed JSON.
+    /// History: a body that was still compressed was reported as malformed JSON.
     @Test func aCodingThatIsNotTakenIsNamed() {
         let body = #"{"address":"http://a:1"}"#
         guard case .failure(let problem) = route(.post, "/v1/stores", body: body, coding: "br")

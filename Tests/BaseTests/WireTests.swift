@@ -67,7 +67,7 @@ private struct Sample: Hashable {
         }
     }
 
-    /// Of any length in bits.
+    /// Returns a number with a random length in bits.
     private static func draw(_ generator: inout SeededGenerator) -> UInt64 {
         generator.next() >> UInt64.random(in: 0...63, using: &generator)
     }

@@ -185,7 +185,7 @@ class Contract:
 
     def line_mistakes(self, entry, body, is_asked):
         if not is_asked:
-            yield "lines that nobody asked for"
+            yield "lines that were not requested"
         rank = 0
         for line in body.decode().splitlines():
             value = json.loads(line)

@@ -348,7 +348,7 @@ def service():
 
 
 def stores():
-    """A store that joins where nobody answers, and is removed again."""
+    """A store that joins from an unreachable address, and is removed again."""
     alone = cluster.list_stores()
     same([each.role for each in alone.stores], ["leader"])
     same(alone.stores[0].store_id, alone.store_id)
@@ -370,7 +370,7 @@ def regions():
     fails(NotFoundException, 404, "region_not_found", cluster.get_region, "7")
     own, other = region.leader_store_id, models.LeaderTransfer(store_id="99")
     fails(NotFoundException, 404, "store_not_found", cluster.transfer_leader, "1", other)
-    # It leads already, and nobody else could.
+    # It is the leader already, and the only voter.
     same(cluster.transfer_leader("1", models.LeaderTransfer(store_id=own)).leader_store_id, own)
     same([each.role for each in cluster.drain_store(own).stores], ["leader"])
 

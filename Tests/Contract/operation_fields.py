@@ -4,8 +4,7 @@ import re
 TWINS = ["key", "value", "prefix", "start", "end", "delimiter", "previous_value"]
 BOUNDS = ("prefix", "start", "end")
 KEY_BYTES, VALUE_BYTES = 4096, 4 << 20
-# Of the 10,000 that are legal: each that waits for the one before it takes a sync of the disk, and
-# how long those take is the machine's affair.
+# Fewer than the 10,000 that are allowed, because each operation may need its own disk sync.
 OPS = 500
 TAG = r'(?:W/)?(?:"[^\x00-\x20"\x7f]*"|[^\x00-\x20",*\x7f-\U0010ffff]+)'
 TAGS = re.compile(rf"\s*(?:\*|(?:[,\s]*{TAG}\s*(?=,|$))+[,\s]*)\s*")

@@ -266,7 +266,7 @@ def before_call(context, case, kwargs):
     """Examples, and requests that are wrong elsewhere, do not pass map_case."""
     if case.path == "/v1/stores" and isinstance(case.body, dict):
         if ADDRESS.fullmatch(str(case.body.get("address"))):
-            # The node calls whoever joins; here is where nobody answers.
+            # The node connects to a joining store, so the address is a closed loopback port.
             case.body = case.body | {"address": "http://127.0.0.1:9"}
 
 

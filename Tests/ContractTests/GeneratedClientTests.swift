@@ -1,4 +1,4 @@
-// Every operation by a client that nobody here wrote, with the keys that clients damage.
+// Calls every operation with a generated client, including keys that clients tend to alter.
 import Foundation
 import ProcessSupport
 import Testing

@@ -37,7 +37,7 @@ import Testing
 
     /// Each write done or refused, in every way, and then the same of the rest: every command has
     /// the outcome that it got last, and no write overtakes one of its key.
-    @Test func whatNobodyTookIsSentOnceMore() {
+    @Test func aRefusedRunIsSentOnceMore() {
         let commands = [1, 2, 1, 3].map { Self.command("w", $0) }
         let refused = RawOutcome.refused(.noLeader)
         for bits in 0..<16 {

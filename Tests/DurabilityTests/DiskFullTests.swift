@@ -108,7 +108,7 @@ import Testing
         }
     }
 
-    /// Values that nobody will read again take up the disk: they go without a single delete.
+    /// Expired values free their space without a delete.
     @Test func whatHasExpiredMakesRoom() throws {
         try withSmallDisk { disk in
             let node = try disk.start()

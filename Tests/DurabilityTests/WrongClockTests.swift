@@ -39,7 +39,7 @@ struct WrongClockTests {
         #expect(try node.connect().request("PUT", target, Array("v".utf8)).isSuccess)
     }
 
-    /// Of several connections, so that each core is asked.
+    /// Uses several connections, so that each core is asked.
     private func statuses(_ key: String, _ node: LiveNode) throws -> Set<Int> {
         Set(try (0..<6).map { _ in try node.connect().request("GET", "/v1/raw/kv/\(key)").status })
     }

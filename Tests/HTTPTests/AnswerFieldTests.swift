@@ -68,7 +68,7 @@ import Testing
         #expect(fields.contains { $0 == ("allow", "") })
     }
 
-    /// A method that nobody knows is the core's to answer, which knows what a path takes.
+    /// The core answers an unknown method, because it knows the methods of each path.
     @Test func unknownMethodsReachTheCore() throws {
         let harness = FrontHarness()
         let client = try harness.connect()

@@ -239,7 +239,7 @@ import Testing
         }
     }
 
-    /// Of empty stored blocks nothing comes out, however many there are: what is sent counts too.
+    /// Empty stored blocks expand to nothing, so the limit also applies to the compressed size.
     @Test(arguments: [false, true])
     func whatPutsNothingOutIsBoundedToo(http2: Bool) throws {
         let empty: Bytes = [0x00, 0x00, 0x00, 0xFF, 0xFF]

@@ -152,7 +152,7 @@ import Testing
         for index in 0..<Int32(3 * Limits.glitchBurst) {
             let id = 4 * index + 1
             try client.send(Frames.get(id) + Frames.get(id + 2, "/hold"))
-            // One that is over, or one that nobody waits for any more.
+            // Resets a finished stream or an open one.
             try client.send(Frames.reset(index % 2 == 0 ? id : id + 2))
             client.harness.core.release([Int(index)])
             _ = try client.take()

@@ -94,7 +94,7 @@ final class FrameReader {
         var flags: UInt8
         var stream: Int32
         var payload: Bytes
-        /// Of HEADERS.
+        /// The fields of a HEADERS frame.
         var fields: [(name: String, value: String)] = []
 
         var kind: Frames.Kind? { Frames.Kind(rawValue: type) }

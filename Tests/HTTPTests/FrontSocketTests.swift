@@ -47,8 +47,8 @@ import Testing
         try front.drain()
     }
 
-    /// Whoever has connected may have sent a write, of which nobody could tell the outcome: it is
-    /// answered though the port closes before the connection is accepted, or set up.
+    /// A connected client may have sent a write. It gets a response even if the port closes before
+    /// its connection is accepted or set up.
     @Test(arguments: [1, 2])
     func whoHasConnectedIsAnsweredThoughThePortCloses(loops: Int) throws {
         let front = try LiveFront(loops: loops)

@@ -11,7 +11,7 @@ import Testing
     private let get = "GET /a HTTP/1.1\r\nHost: localhost\r\n\r\n"
     private let hold = "GET /hold HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
-    @Test func aStaleAnswerReachesNobody() throws {
+    @Test func aStaleAnswerIsDropped() throws {
         let harness = FrontHarness()
         let first = try harness.connect()
         try first.send(hold)
@@ -87,7 +87,7 @@ import Testing
         #expect(harness.front.counters.responseBytesHeld == 0)
     }
 
-    /// A node with a certificate that spoke in clear to the network too would be read by everybody.
+    /// A node with a certificate must not expose its data to the network in cleartext.
     @Test func whatComesInClearFromAfarIsRefused() throws {
         let settings = FrontSettings(takesClearFromLoopbackOnly: true, connections: 10)
         for near in ["127.0.0.1", "127.8.9.10", "::1", "::ffff:127.0.0.1"] {

@@ -144,7 +144,7 @@ import Testing
         #expect(text.hasSuffix("held 0HTTP/1.1 100 Continue\r\n\r\n"))
         try client.send("hi")
         #expect(try client.takeText().hasSuffix("PUT /ahi"))
-        // Without a body, or with one that is there already, nobody waits.
+        // The client does not wait if the body is empty or has already arrived.
         try client.send(put + "Content-Length: 0\r\n\r\n" + put + "Content-Length: 1\r\n\r\nx")
         #expect(try client.takeText().statuses == [200, 200])
     }

@@ -75,7 +75,7 @@ struct PeerCertificateTests {
         #expect(server.peerCertificate == .absent)
     }
 
-    @Test func nobodyIsAskedWithoutAuthorities() throws {
+    @Test func noCertificateIsRequestedWithoutAuthorities() throws {
         let paths = try files.write("1", TestCertificate(issuer: authority))
         let alone = try TLSAcceptor(
             .init(certificate: paths.certificate, key: paths.key), now: wallTime())
@@ -229,7 +229,8 @@ struct PeerCertificateTests {
         let path = try files.write("trust.crt", authority.certificatePEM)
         let one = try acceptor("1", TestCertificate(issuer: authority), believing: path)
         #expect(one.reload(now: wallTime()) == .unchanged)
-        // Whom this node's own certificate is not of, nobody else who believes them would accept.
+        // Other stores would refuse this node, because these authorities have not signed its
+        // certificate.
         try files.write("trust.crt", foreign.certificatePEM)
         guard case .kept(.notOfPeers) = one.reload(now: wallTime()) else {
             Issue.record("it was taken")

@@ -76,7 +76,7 @@ struct PeerStreamTests {
         pair.harness.front.finish(exchange)
         try pair.settle()
         #expect(pair.receiver.bodies[0] == large)
-        // Whoever opened it ends its half then, too.
+        // The side that opened the stream then ends its half too.
         #expect(pair.receiver.story.count == 2 && pair.receiver.story[0] == "0: 200")
         #expect(pair.session.exchangesOpen == 0)
         #expect(pair.counters.peerStreams == 0)
@@ -196,7 +196,7 @@ struct PeerStreamTests {
             pair.session.ping()
             try pair.settle()
         }
-        #expect(pair.core.cancelled.isEmpty, "whoever pings is there")
+        #expect(pair.core.cancelled.isEmpty, "a peer that pings is alive")
         pair.harness.pass(seconds: Int64(Limits.peerSilence.components.seconds) + 1)
         try pair.client.collect()
         #expect(pair.core.cancelled == pair.core.opened)

@@ -132,7 +132,7 @@ import Testing
     }
 
     /// Answers smaller than those that are shared count too.
-    @Test func answersThatNobodyReadsAreBounded() throws {
+    @Test func unreadAnswersAreBounded() throws {
         let harness = FrontHarness(FrontSettings(connections: 100))
         let body = String(repeating: "x", count: 60 << 10)
         let put = "PUT /a HTTP/1.1\r\nHost: localhost\r\nContent-Length: \(body.count)\r\n\r\n"

@@ -42,8 +42,8 @@ import Testing
         try front.drain()
     }
 
-    /// Input that nobody reads turns the end of an answer into a reset, unless the server waits for
-    /// its client to close (RFC 9112 §9.6).
+    /// Unread input turns the end of a response into a reset, unless the server waits for its
+    /// client to close (RFC 9112 §9.6).
     @Test func anAnswerIsWholeThoughMoreCameBehindItsRequest() throws {
         let front = try LiveFront()
         for _ in 0..<8 {
@@ -118,8 +118,8 @@ import Testing
 
     enum Transport: CaseIterable { case cleartext1, cleartext2, tls1, tls2 }
 
-    /// Of 4 MiB, each gets what the kernel takes for it and two batches more; and beside them one
-    /// that reads gets everything.
+    /// Each slow reader of 4 MiB holds the kernel's buffer and two batches. A fast reader beside
+    /// them gets its whole response.
     @Test(arguments: Transport.allCases)
     func whatIsHeldForThemIsBounded(transport: Transport) throws {
         let front = try LiveFront(tls: acceptor)

@@ -120,7 +120,7 @@ struct TLSHandlerTests {
         }
     }
 
-    /// A flush may make the channel writable again, and whoever hears of that writes from within.
+    /// A flush may make the channel writable again, and a handler then writes reentrantly.
     @Test func nothingOvertakesThePartsOfALargeWrite() throws {
         let rig = try Rig()
         try rig.connect()
@@ -158,7 +158,7 @@ struct TLSHandlerTests {
 
     /// A drain must not wait for idle clients to close, nor a stalled client get more time.
     @Test(arguments: [true, false])
-    func closingWaitsForNobody(isWritable: Bool) throws {
+    func closingDoesNotWait(isWritable: Bool) throws {
         let rig = try Rig()
         try rig.connect()
         rig.channel.isWritable = isWritable

@@ -224,7 +224,7 @@ struct TLSSessionTests {
         let other = Server(Self.context)
         _ = other.feed([0x16, 3, 1, 0, 4, 1, 0, 0, 0])
         _ = other.feed(Bytes(repeating: 0, count: 64))
-        // Left in the queue by somebody who did not look.
+        // Leaves an unrelated error in OpenSSL's queue.
         _ = SSL_CTX_use_PrivateKey(nil, nil)
         peer.write("well")
         _ = server.feed(peer.output())

@@ -200,7 +200,7 @@ struct LoadRunTests {
         try await server.stop()
     }
 
-    @Test func nobodyThereIsTold() async throws {
+    @Test func anUnreachableServerIsReported() async throws {
         let server = try await CountingServer()
         try await server.stop()
         let address = server.origin.authority

@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test func aBatchThatMemoryAnswersWaitsForNobody() {
+    @Test func aBatchThatMemoryAnswersDoesNotWait() {
         var host = Self.host(cold: [])
         let number = host.send(.get("a"), .get("b"))
         #expect(host.replies[number] == [.found("1"), .found("1")])

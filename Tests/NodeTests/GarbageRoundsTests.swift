@@ -1,4 +1,4 @@
-// Old versions are refused once they may be collected, whoever leads.
+// Every leader refuses old versions once they may be collected.
 import Base
 import Node
 import Regions

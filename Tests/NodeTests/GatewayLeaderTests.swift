@@ -1,5 +1,4 @@
-// A gateway whose group is led now here, now there, now by nobody: what is sent where, what waits,
-// and what its client is told when an answer cannot come.
+// A gateway with a local leader, a remote one or none: routing, waiting, and lost replies.
 import API
 import Base
 import DequeModule
@@ -101,8 +100,8 @@ struct LoneGateway: ~Copyable {
     private let other = StoreID(2)
     private let refused = RawOutcome.refused(.noLeader)
 
-    // History: a leader handed over in the middle of a batch, and the client was told at once that
-    // nobody led, for those that were left.
+    // History: a leader handed over in the middle of a batch, and the remaining operations failed
+    // immediately with `no_leader`.
     @Test func theRestOfABatchWaitsForTheNextLeader() {
         var host = LoneGateway()
         host.ask(
@@ -116,7 +115,7 @@ struct LoneGateway: ~Copyable {
         #expect(host.statuses == [200])
         let text = String(decoding: host.responses.first?.body ?? [], as: UTF8.self)
         #expect(!text.contains("no_leader"), "\(text)")
-        // Nor does it wait for longer than others when nobody comes.
+        // Without a new leader it waits no longer than other requests.
         host.ask(
             .post, "/v1/raw/batch",
             #"{"ops":[{"op":"put","key":"a","value":"1"},{"op":"put","key":"b","value":"2"}]}"#)
@@ -142,7 +141,7 @@ struct LoneGateway: ~Copyable {
         #expect(host.statuses == [200])
     }
 
-    /// Whoever asked: what counts is whose data it is. Where no data was looked at nobody served.
+    /// The header names the store whose data was read, and is absent if none was.
     @Test func theAnswerSaysWhoServed() {
         var host = LoneGateway()
         host.ask(.get, "/v1/raw/kv/a")
@@ -162,7 +161,7 @@ struct LoneGateway: ~Copyable {
     }
 
     /// An election is nothing that a client notices.
-    @Test func whatNobodyTookIsSentAgain() {
+    @Test func aRefusedCommandIsSentAgain() {
         var host = LoneGateway()
         host.ask(.put, "/v1/raw/kv/a", "1")
         host.answer(refused)
@@ -170,14 +169,14 @@ struct LoneGateway: ~Copyable {
         host.leads(.store(other))
         host.answer(refused, from: other)
         #expect(host.statuses.isEmpty)
-        // Nobody says anything new, and the other one leads after all.
+        // No leader change is announced, and the other store leads after all.
         host.wait()
         host.answer(.written(previous: nil), from: other)
         #expect(host.targets == [nil, other, other])
         #expect(host.statuses == [200])
     }
 
-    @Test func nobodyWaitsForALeaderForEver() {
+    @Test func theWaitForALeaderIsLimited() {
         var host = LoneGateway()
         host.ask(.put, "/v1/raw/kv/a", "1")
         for _ in 0..<200 where host.statuses.isEmpty {
@@ -196,7 +195,7 @@ struct LoneGateway: ~Copyable {
         host.ask(.put, "/v1/raw/kv/a", "1")
         host.step(.peerLost(other))
         #expect(host.statuses == [504])
-        // An answer that comes all the same finds nobody.
+        // A late reply is ignored.
         host.answer(.written(previous: nil), from: other)
         host.ask(.get, "/v1/raw/kv/a")
         host.step(.peerLost(other))
@@ -238,7 +237,7 @@ struct LoneGateway: ~Copyable {
 
     /// History: (1) a batch has the outcomes of its first run from another store, (2) its next run
     /// waits for the next turn, (3) that store is lost: the run that waits is not there.
-    @Test func aRunThatWaitsForItsTurnIsWithNobody() {
+    @Test func aRunThatWaitsForItsTurnIsAtNoStore() {
         var host = LoneGateway(turnWeightLimit: 1)
         host.leads(.store(other))
         host.ask(

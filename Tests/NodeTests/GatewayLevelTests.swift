@@ -58,7 +58,7 @@ import Testing
             return
         }
         #expect(request.commands == [.put(RawPut(key: Key(utf8: "b"), value: [0x32]))])
-        // Nobody led there: it is sent again, and without the touch.
+        // That store did not lead, so the batch is sent again, without the touch.
         host.answer(.refused(.noLeader), from: other)
         host.leads(.store(other))
         host.answer(.written(previous: nil), from: other)

@@ -122,7 +122,7 @@ import Testing
         host.answer(.refused(.noLeader))
         #expect(host.statuses == [503])
         #expect(host.responses.last?.problem == .noLeader)
-        // Any store will do: whoever leads is asked, and then nobody.
+        // With `replica=any` the leader is the last store to be asked.
         host.ask(.get, "/v1/raw/kv/a?replica=any")
         host.now.instant = host.now.instant + Limits.leaderWait
         host.answer(.refused(.noLeader))
@@ -131,7 +131,7 @@ import Testing
         #expect(host.statuses == [503, 503])
     }
 
-    /// No read of a batch sees an older state than the one before it, whoever answers.
+    /// No read of a batch sees an older state than the one before it, even on another store.
     @Test func aBatchOnlyGoesForward() {
         var host = LoneGateway()
         let ops = Array(repeating: #"{"op":"get","key":"a"}"#, count: 20).joined(separator: ",")

@@ -156,7 +156,7 @@ import Testing
         #expect(isIdle)
     }
 
-    @Test func electionsUnreadyNobodyAndRemovalDoes() {
+    @Test func aRemovalEndsReadinessAndAnElectionDoesNot() {
         var host = NodeHost()
         func leads(_ place: LeaderPlace) -> Event {
             .received(

@@ -128,7 +128,7 @@ private let year: Int64 = 31_536_000
     }
 
     /// Or a compaction would take away what others still show.
-    @Test func whoHasHeardNobodyKnowsNoTime() throws {
+    @Test func theTimeIsUnknownBeforeTheFirstHeartbeat() throws {
         var host = try GroupHost(1...3)
         try host.start(4)
         #expect(host[4].shard.shownTime(at: host.now) == nil)

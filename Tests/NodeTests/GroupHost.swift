@@ -178,13 +178,13 @@ struct GroupHost {
             now.wall.milliseconds += passed
         }
     }
-    /// Stores that nobody hears and that hear nobody.
+    /// Stores that are partitioned from all others.
     var cut: Set<UInt32> = []
     private let founders: ClosedRange<UInt32>
     private let settings: RaftSettings
     private let unsyncedBytesLimit: Int
 
-    /// With somebody who leads.
+    /// Creates a group that has a leader.
     /// - Parameter base: where the log of the first begins; the others have nothing.
     init(
         _ founders: ClosedRange<UInt32>, base: LogPosition? = nil,
@@ -211,7 +211,7 @@ struct GroupHost {
                 unsyncedBytesLimit: unsyncedBytesLimit, at: now))
     }
 
-    /// Of the highest term, if it serves.
+    /// The leader of the highest term, if it serves.
     var leader: GroupMember? {
         members.filter { $0.status?.isServing == true }
             .max { ($0.status?.term ?? 0) < ($1.status?.term ?? 0) }

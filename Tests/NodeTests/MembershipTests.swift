@@ -1,5 +1,4 @@
-// Changes of a group's members as a shard takes them: who joins, who leaves, who is to lead, and
-// what whoever asked is told when it does not come to that.
+// Membership changes in a shard: joins, removals, leader transfers, and their failures.
 import Base
 import Node
 import Raft
@@ -28,7 +27,7 @@ import Testing
         #expect(voters(leader) == [1, 2, 3, 4])
         #expect(group[4].status?.membership == leader.status?.membership)
         #expect(group[4].status?.applied == leader.status?.last)
-        #expect(leader.results == [.done], "nobody asked for the promotion")
+        #expect(leader.results == [.done], "the promotion was not requested")
     }
 
     /// Otherwise a group of one would be one of two for a while, where each is indispensable.
@@ -72,10 +71,10 @@ import Testing
         try group.settle()
         #expect(leader.outcomes.count == 1)
         try group.pass(.seconds(10))
-        #expect(group.leader === leader, "who was removed disturbs nobody")
+        #expect(group.leader === leader, "a removed store causes no election")
     }
 
-    /// It hands over before it goes: nobody has to wait for an election timeout.
+    /// The leader hands over first, so the group does not wait for an election timeout.
     @Test func aLeaderThatIsRemovedHandsOver() throws {
         var group = try GroupHost(1...3)
         let leader = try #require(group.leader)
@@ -147,9 +146,8 @@ import Testing
         #expect(leader.outcomes.count == 1)
     }
 
-    /// History: (1) a leader that nobody hears takes a change, (2) another one leads and knows
-    /// nothing of it, (3) the first one hears of that. It must not say that it was done, nor keep
-    /// others from changes for ever.
+    /// History: (1) a partitioned leader accepts a change, (2) another one is elected without it,
+    /// (3) the first one learns of that. It must neither report success nor block later changes.
     @Test func aChangeThatItsLeaderLosesIsUnknown() throws {
         var group = try GroupHost(1...3)
         let old = try #require(group.leader)
@@ -252,7 +250,7 @@ import Testing
         #expect(drained.status?.hasYielded == false)
     }
 
-    @Test func whoIsAloneHasNobodyToYieldTo() throws {
+    @Test func aLoneVoterHasNoTransferTarget() throws {
         var group = try GroupHost(1...1)
         let leader = try #require(group.leader)
         leader.ask(.yield)
@@ -308,7 +306,7 @@ import Testing
     }
 
     /// Else the number of a store that was removed could be given to another.
-    @Test func nobodyJoinsWhoseNumberIsNotWrittenDown() throws {
+    @Test func noStoreJoinsWhoseNumberIsNotWrittenDown() throws {
         var settings = RaftSettings()
         settings.uncommittedBytes = 1
         var group = try GroupHost(1...3, settings: settings)

@@ -54,7 +54,7 @@ import Testing
         #expect(host.run(.deleteRange("m", "n")) == .rangeDeleted(count: 100, dryRun: false))
     }
 
-    @Test func aCountThatNobodyWaitsForIsStopped() {
+    @Test func aCancelledCountIsStopped() {
         var host = ShardHost()
         _ = host.run(.put("k", "v"))
         let count = host.send(.count(.all))

@@ -31,7 +31,7 @@ import Testing
         #expect(!recorded.isDue, "it is no higher than before")
     }
 
-    /// Whatever the clock shows, and whoever leads next.
+    /// This holds for any clock and any next leader.
     @Test func nothingInItEverGoesBack() throws {
         var recorded = RecordedTime()
         recorded.noteExpiry(time(900))

@@ -55,8 +55,8 @@ import Testing
         #expect(host[follower].outcomes == [.refused(.noLeader)])
     }
 
-    /// History: (1) a follower had asked for its index, (2) it was removed, and nobody sent it the
-    /// entry, (3) its reads waited for as long as their clients did.
+    /// History: (1) a follower had asked for a read index, (2) it was removed and never received
+    /// that entry, (3) its reads waited as long as their clients did.
     @Test func whatWaitsForAnEntryInVainIsRefused() throws {
         var (host, leader, follower) = try three()
         host[follower].holdsApplies = true
@@ -86,7 +86,7 @@ import Testing
         #expect(isTooStale(host[follower].outcomes.last))
     }
 
-    /// Nobody else has what a leader has on its way into the data.
+    /// No other replica has applied what the leader is still applying.
     @Test func aLeaderWaitsForItsDisk() throws {
         var (host, leader, _) = try three()
         host[leader].holdsApplies = true
@@ -149,7 +149,7 @@ import Testing
 
     /// History: while a reader thread counted, the lead went elsewhere, and the answer to who had
     /// asked for the leader said that a follower had served it. (Found by a simulated world.)
-    @Test func whoServesIsWhoeverItWasWhenTheDataWasSeen() throws {
+    @Test func theServingRoleIsThatAtTheTimeOfTheRead() throws {
         var (host, leader, follower) = try three()
         host[leader].send(.count(.all), ReadRule(replica: .leader))
         try host.settle()
@@ -163,7 +163,7 @@ import Testing
         #expect(host[leader].stamps.last??.role == .leader)
     }
 
-    /// Nobody has said anything for a minute, and nobody has to: the read asks.
+    /// The group has been idle for a minute, and the read wakes it.
     @Test func aGroupThatSleepsIsAsked() throws {
         var (host, _, follower) = try three()
         try host.pass(.seconds(60))
@@ -175,8 +175,8 @@ import Testing
         #expect(age <= 1_000)
     }
 
-    /// History: after three idle seconds nobody had been heard of for long enough to be taken for
-    /// gone, and reads of a follower that came by the leader were refused until somebody wrote.
+    /// History: after three idle seconds all followers counted as unreachable, and follower reads
+    /// through the leader were refused until the next write.
     @Test func aLeaderThatSleepsKnowsAFollower() throws {
         var (host, leader, _) = try three()
         try host.pass(.seconds(60))
@@ -228,7 +228,7 @@ import Testing
         #expect(host[follower].outcomes == [.refused(.noLeader)])
     }
 
-    @Test func aVersionThatNobodyWasToldIsAMistake() throws {
+    @Test func aVersionThatWasNeverIssuedIsRefused() throws {
         var (host, leader, follower) = try three()
         for store in [leader, follower] {
             host[store].send(key, stale(60_000, from: 1 << 40))

@@ -19,7 +19,7 @@ import Testing
         #expect(last.store != full.store && last.store != next.store, "it stands back")
     }
 
-    @Test func whereNobodyHasRoomTheLeadIsNotPassedRoundAndRound() throws {
+    @Test func leadershipStaysIfAllDisksAreFull() throws {
         var group = try GroupHost(1...3)
         for _ in 0..<60 {
             for member in group.members { member.see(free: 0) }

@@ -117,8 +117,8 @@ struct StoreChangesTests {
         _ = try Self.id(step(.asked(.remove(StoreID(2)), Self.asker(2), view)))
     }
 
-    /// History: (1) a join was refused, (2) another leader gave the number to somebody else, (3)
-    /// the first one called them where the refused one was.
+    /// History: (1) a join was refused, (2) another leader gave the number to another store, (3)
+    /// the first leader called that store at the address of the refused one.
     @Test mutating func whoIsNotTakenLeavesNoAddress() throws {
         let join = StoreChanges.Change.join(address: "http://x", nonce: nil)
         for result in [GroupChangeResult.overloaded, .notLeader(nil), .underWay, .unknown] {
@@ -128,7 +128,7 @@ struct StoreChangesTests {
         }
     }
 
-    @Test mutating func aNewStoreGetsANumberThatNobodyHad() throws {
+    @Test mutating func aNewStoreGetsAnUnusedNumber() throws {
         for (next, number) in [(2, 8), (8, 8), (9, 9)] as [(UInt32, UInt32)] {
             changes = StoreChanges()
             let view = try Self.view([1, 2], learners: [7], next: next)
@@ -146,8 +146,8 @@ struct StoreChangesTests {
         }
     }
 
-    /// A container listens on [::], which is no place for anybody else.
-    @Test mutating func nobodyJoinsAStoreThatCannotBeCalled() throws {
+    /// A container listens on [::], to which other stores cannot connect.
+    @Test mutating func noNodeJoinsAStoreThatCannotBeCalled() throws {
         let join = StoreChanges.Change.join(address: "http://x", nonce: nil)
         var view = try Self.view([1])
         view.ownAddress = nil
@@ -164,8 +164,8 @@ struct StoreChangesTests {
         #expect(table[StoreID(1)] == "http://known")
     }
 
-    /// History: a joiner died before it had written down who it was; after two of those nobody
-    /// could join any more.
+    /// History: a joining node died before it had stored its identity. Two such stores blocked all
+    /// further joins.
     @Test mutating func whoAsksAgainGetsTheSameNumber() throws {
         let join = StoreChanges.Change.join(address: "http://x", nonce: "n")
         var view = try Self.view([1, 2])

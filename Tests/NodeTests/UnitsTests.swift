@@ -53,7 +53,7 @@ import Testing
         return effects
     }
 
-    @Test func aReadOfMemoryIsRememberedByNobody() {
+    @Test func aReadOfMemoryLeavesNoState() {
         var host = Self.filled()
         let effects = Self.serve("/v1/raw/kv/a", by: &host)
         guard effects.count == 1, case .respond(_, let response, _) = effects[0] else {

@@ -177,7 +177,7 @@ import Testing
         var later = Samples.hello
         later.level = ProgramLevel(300)
         #expect(try PeerHello(decoding: later.encoded) == later)
-        // Of a version that is not known nothing else is believed.
+        // The other fields of an unknown version are not read.
         let stranger = try PeerHello(decoding: [8, 2, 18, 200])
         #expect(stranger.version == 2)
         #expect(throws: DecodeError.self) { try PeerHello(decoding: []) }

@@ -33,7 +33,7 @@ import Testing
     }
 
     private func expect(_ envelopes: [PeerEnvelope], _ golden: [String]) throws {
-        // A sample without its bytes would be frozen by nobody.
+        // Every sample needs its fixed bytes.
         try #require(envelopes.count == golden.count)
         for (envelope, golden) in zip(envelopes, golden) {
             #expect(envelope.encoded().hex == golden, "\(envelope)")

@@ -57,8 +57,8 @@ import Testing
         #expect(pings >= 3)
     }
 
-    // (1) a store ends and is called in vain for a while, (2) it starts again and calls: whoever
-    // rests until its next attempt would leave it without answers for seconds.
+    // History: (1) a store stops, and the backoff grows, (2) it restarts and connects, (3) it gets
+    // no answers for seconds if the other store waits for its next attempt.
     @Test func whoCallsIsCalledAtOnce() {
         var host = Host()
         for _ in 0..<12 {
@@ -113,7 +113,7 @@ import Testing
         }
     }
 
-    @Test func whatNobodyWantsStaysClosed() {
+    @Test func anUnneededLinkStaysClosed() {
         var host = Host()
         _ = host.step(.wanted)
         _ = host.step(.lost)

@@ -38,7 +38,7 @@ import Testing
         }
     }
 
-    @Test func whoIsDamagedTalksToNobody() {
+    @Test func aDamagedStoreRefusesAllPeers() {
         let fault = PeerFault.damaged(StoreID(1), reason: "its log ends at entry 5")
         var table = PeerTable(own: Self.own)
         table.fault = fault
@@ -63,7 +63,7 @@ import Testing
         }
     }
 
-    // For as long as it is held back, and nobody else with it.
+    // Only this store is affected, and only while it is held back.
     @Test(arguments: [
         PeerFault.clocks(own: .seconds(60), theirs: .seconds(90)), .otherHistory(StoreID(2), 9),
     ])

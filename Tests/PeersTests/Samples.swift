@@ -73,7 +73,7 @@ enum Samples {
             .rangeDeleted(count: 5, dryRun: true), .rangeDeleted(count: 0, dryRun: false),
         ] + refusals.map { .refused($0) } + counters
 
-    /// Of level 1.
+    /// The outcomes of program level 1.
     static let counters: [RawOutcome] = [
         .touched(tags[0], expiresAt: nil), .touched(tags[1], expiresAt: WallTime(milliseconds: 77)),
         .incremented(0, expiresAt: nil),

@@ -9,12 +9,12 @@ private import Synchronization
 private import Testing
 
 package enum Exchanges {
-    /// Of a larger body only the test itself knows what it should be.
+    /// Larger bodies are checked only by the test itself.
     private static let bodyMax = 64 << 10
 
     package static let record = Tool.root.appending(path: ".build/exchanges.ndjson")
 
-    /// A hundred times as many would be read by nobody.
+    /// Long fuzz runs record nothing, because their exchanges are not checked.
     private static let isWanted = ProcessInfo.processInfo.environment["FUZZ_ROUNDS"] == nil
 
     /// Made anew by the first exchange of a run.

@@ -10,7 +10,7 @@ struct Checks {
 
     private var leaders: [Term: ReplicaID] = [:]
     private var votes: [[UInt64]: ReplicaID] = [:]
-    /// Of each entry ever written: the term of the one before it, and its content.
+    /// The previous term and the content of every entry that was ever written.
     private var entries: [LogPosition: (before: Term, content: Entry.Content)] = [:]
     /// Applied somewhere, by index from 1.
     private(set) var history: [Term] = []

@@ -22,7 +22,7 @@ struct Cluster {
     var diskDelay: ClosedRange<UInt64> = 0...0
     var snapshotsFail = false
     var checks = Checks()
-    /// What was seen, in words; nil when nobody reads it.
+    /// The output of a scenario; nil if none is recorded.
     var story: [String]?
     var accepted: [ProposalID: LogPosition] = [:]
     /// Reads that wait, with the commit index that they must not fall behind.

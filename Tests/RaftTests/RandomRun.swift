@@ -90,7 +90,7 @@ struct RandomRun {
         return cluster.replicas[place].id
     }
 
-    /// Mostly whoever leads, else anyone.
+    /// Returns the leader in most cases, otherwise a random replica.
     private mutating func target() -> ReplicaID {
         let leaders = cluster.replicas.filter { $0.group?.role == .leader }.map(\.id)
         guard !leaders.isEmpty, random.chance(4, in: 5) else { return anyone() }

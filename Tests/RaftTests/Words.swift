@@ -56,7 +56,7 @@ func words(_ report: RoleReport) -> String {
         if let leader = report.leader {
             "follows \(leader) in term \(report.term)"
         } else {
-            "follows nobody in term \(report.term)"
+            "has no leader in term \(report.term)"
         }
     }
 }

@@ -31,7 +31,7 @@ import Testing
         #expect(obstacle(levels) == .unreachable(StoreID(2)))
     }
 
-    @Test func aLoneMemberNeedsNobody() {
+    @Test func aLoneMemberNeedsNoPeer() {
         let alone = Membership(voters: [own])
         #expect(ClusterLevel().obstacle(to: .current, among: alone, from: own) == nil)
     }

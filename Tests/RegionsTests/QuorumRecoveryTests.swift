@@ -60,7 +60,7 @@ struct QuorumRecoveryTests {
             after.entries.dropFirst().dropFirst().first
                 == Entry(term: 7, .membership(Membership(voters: [ReplicaID(1)]))))
         #expect(try recovered(log).membership == Membership(voters: [ReplicaID(1)]))
-        // And a second time there is nobody left to lose.
+        // A second recovery finds no other member.
         #expect(throws: QuorumLoss.Refusal.isAlone) { _ = try recovery(log) }
     }
 
@@ -77,7 +77,7 @@ struct QuorumRecoveryTests {
         #expect(try recovery(storedLog()).table.next == 4)
     }
 
-    // It asks nobody, and everything in its log is applied.
+    // The store leads without votes of others, and applies its whole log.
     @Test func itLeadsAlone() throws {
         let log = try storedLog()
         try log.write(recovery(log).batch)
@@ -93,6 +93,6 @@ struct QuorumRecoveryTests {
         #expect(host.replica.isServing && host.replica.isAlone)
         #expect(host.replica.applied >= 4)
         #expect(host.data[Bytes("k".utf8)] == Bytes("v".utf8))
-        #expect(host.sent.isEmpty, "there is nobody to ask")
+        #expect(host.sent.isEmpty, "there is no other voter")
     }
 }

@@ -122,8 +122,8 @@ import Testing
         }
     }
 
-    /// A read asks now and then whether anyone waits, and ends when nobody does.
-    @Test func aReadThatNobodyWaitsForEnds() throws {
+    /// A long read checks regularly whether it was cancelled.
+    @Test func aCancelledReadEnds() throws {
         let engine = MemoryEngine()
         var batch = WriteBatch()
         for index in 0..<10_000 {
@@ -167,9 +167,8 @@ import Testing
         #expect(page.entries.allSatisfy { $0.value.isEmpty })
     }
 
-    /// Each folder is one seek, and may be dear: between two of them a reader asks whether anybody
-    /// still waits.
-    @Test func aScanOfFoldersThatNobodyWaitsForEnds() throws {
+    /// Each common prefix costs a seek, so the scan checks for cancellation between them.
+    @Test func aCancelledScanOfFoldersEnds() throws {
         let engine = MemoryEngine()
         var batch = WriteBatch()
         for index in 0..<1_000 {

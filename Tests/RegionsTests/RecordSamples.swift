@@ -26,7 +26,7 @@ struct RecordForm: Sendable {
 }
 
 extension SeededGenerator {
-    /// Of any length in bits, up to that many.
+    /// Returns a number with a random length of up to `bits`.
     mutating func number(bits: UInt64 = 64) -> UInt64 {
         next() >> UInt64.random(in: 64 - bits...63, using: &self)
     }

@@ -6,7 +6,7 @@ import Regions
 import Storage
 import Testing
 
-/// The host of one replica: a log, data, and the effects that nobody has carried out yet.
+/// The host of one replica: a log, data, and pending effects.
 struct ReplicaHost {
     let id: ReplicaID
     let members: [ReplicaID]

@@ -131,8 +131,8 @@ import Testing
         for host in hosts { #expect(host.log == hosts[0].log) }
     }
 
-    /// As before, but the one that was cut off had more in its log than the new leader will have
-    /// for a while: nothing of it can happen any more, and nobody waits for the log to grow.
+    /// The partitioned leader had a longer log than its successor. Its proposals can no longer
+    /// commit, and fail without waiting for the log to grow.
     @Test func proposalsBehindTheEndOfALaterTermAreKnownNotToHaveHappened() {
         var hosts = [1, 2, 3].map { ReplicaHost($0, of: [1, 2, 3]) }
         hosts[0].wait()
@@ -222,8 +222,8 @@ import Testing
         #expect(hosts[0].lagging.map(\.1) == [5])
     }
 
-    /// History: the log was cut while a snapshot travelled, or when it had just arrived, and what
-    /// followed it was gone: whoever got it needed another.
+    /// History: the log was truncated during or just after a snapshot transfer, and the receiver
+    /// needed another snapshot.
     @Test func whatFollowsASnapshotIsKept() {
         var hosts = [1, 2, 3].map { ReplicaHost($0, of: [1, 2, 3]) }
         hosts[0].wait()

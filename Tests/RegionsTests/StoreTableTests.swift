@@ -39,7 +39,7 @@ import Testing
         #expect(table.store(withNonce: "n2") == nil)
         #expect(table.hasRemoved(StoreID(2)))
         #expect(!table.hasRemoved(StoreID(3)) && !table.hasRemoved(StoreID(4)))
-        // Of a store that has not heard of any yet.
+        // An empty table has removed no store.
         #expect(!StoreTable().hasRemoved(StoreID(1)))
     }
 

@@ -172,7 +172,7 @@ import Testing
         #expect(refusal() == .newerFormat(path: path, found: 3, supported: 2))
     }
 
-    /// Of a version that was never released: nothing converts it.
+    /// An unreleased format is not converted.
     @Test func anOlderFormatIsRefused() throws {
         let identity = try take().identity
         let body =
@@ -202,7 +202,7 @@ import Testing
         #expect(refusal()?.code == "data_corrupt")
     }
 
-    @Test func somebodyElsesFolderIsRefusedAndLeftAlone() throws {
+    @Test func aForeignFolderIsRefusedAndLeftAlone() throws {
         mkdir(path, 0o755)
         try write("mine", "notes.txt")
         #expect(refusal() == .belongsToOther(path: path, found: "notes.txt"))

@@ -34,8 +34,8 @@ import Testing
         #expect(!reserve.wasGivenBack(), "there was nothing")
     }
 
-    /// History: a kill while files were made leaves some. (1) They held blocks that nobody gave
-    /// back; (2) the next making took them for nothing.
+    /// History: (1) a kill left some of the reserve's files, (2) the next start ignored them, (3)
+    /// their blocks were never released.
     @Test func whatACrashLeftOfItIsGivenBackOrMadeWhole() throws {
         let path = folder.path + "/data"
         try take().reserve.make(1 << 20, if: true)
@@ -53,7 +53,7 @@ import Testing
         #expect(DiskReserve.held(in: path).files == 0)
     }
 
-    /// History: what could not be removed counted as given back, and nobody tried again.
+    /// History: a file that could not be removed counted as released, and was not tried again.
     @Test func whatCannotBeRemovedIsTriedAgain() throws {
         let path = folder.path + "/data"
         let reserve = try take().reserve
@@ -67,7 +67,7 @@ import Testing
         #expect(DiskReserve.held(in: path).files == 1, "the others are given back all the same")
         try FileManager.default.removeItem(atPath: stubborn)
         try Data(count: 1).write(to: URL(fileURLWithPath: stubborn))
-        // Somebody else has made room meanwhile.
+        // Another program has freed space meanwhile.
         try reserve.make(1 << 20, if: true)
         #expect(DiskReserve.held(in: path).files == 32, "it is made whole")
         try reserve.giveBack()

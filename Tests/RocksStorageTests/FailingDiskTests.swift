@@ -38,8 +38,7 @@ private final class SmallDisk: Sendable {
 @Suite struct FailingDiskTests {
     private let history = NumberedHistory(seed: 21, largestValue: 60_000)
 
-    /// Somebody else takes the last byte of a store that is full already. RocksDB would end the
-    /// process if it were told to flush now.
+    /// Another program takes the last bytes of a full disk. A flush would now end the process.
     @Test(.enabled(if: SmallDisk.isPossible)) func nothingIsFlushedWhereThereIsNoRoom() throws {
         let disk = try #require(SmallDisk(megabytes: 64))
         let engine = try RocksEngine(

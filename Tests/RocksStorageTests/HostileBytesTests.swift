@@ -70,7 +70,7 @@ import Testing
     /// to tell a length that is wrong from a record that was cut off.
     @Test(arguments: [0, 33_000]) func aWrongLengthIsFoundBehindTheMark(lead: Int) throws {
         let image = try image(lead: lead)
-        // Of the value's last part: in the second block, or of the second record.
+        // The offset of the value's last part: the second block, or the second record.
         let start = lead > 0 ? 32 << 10 : image.written.recordStarts[1]
         for bit in 0..<16 {
             var damaged = image.written.bytes

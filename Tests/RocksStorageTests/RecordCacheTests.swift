@@ -123,8 +123,8 @@ import Testing
         #expect(cache.statistics.hits == 0)
     }
 
-    /// A counter that only rises, written by one thread and read by another in two ways: whoever
-    /// has seen a number in a scan never gets an older one.
+    /// One thread increments a counter. Another one that has seen a number in a scan never gets an
+    /// older one from the cache.
     @Test func noReadGoesBack() throws {
         let subject = try RocksSubject()
         let engine = subject.rocks

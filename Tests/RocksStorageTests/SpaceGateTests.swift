@@ -1,4 +1,4 @@
-// A file system that does not answer: who asks it waits, and nobody else.
+// A file system that hangs blocks only the thread that queries it.
 import Base
 import Foundation
 import RocksStorage

@@ -112,7 +112,7 @@ struct WrittenLog {
         bytes = Bytes(contents ?? Data())
     }
 
-    /// Of a log that fits into one block: a checksum, a length and a type before each record.
+    /// The offsets of the records in a log of one block. Each has a checksum, a length and a type.
     var recordStarts: [Int] {
         var starts: [Int] = []
         var offset = 0

@@ -17,8 +17,8 @@ import Testing
 
     // MARK: Requests
 
-    /// What never left is sent again or may be; of what may have arrived nobody says that it did
-    /// not.
+    /// A request that was never sent may be repeated. One that may have arrived has an unknown
+    /// outcome.
     @Test func aRequestThatDoesNotGetThrough() async throws {
         try await LocalCluster.with(2) { cluster in
             let leader = try await cluster.leader()
@@ -106,7 +106,7 @@ import Testing
             #expect(cluster.hits(.leadOffer, at: first) > 0)
             #expect(try await cluster.leader() == first)
             #expect(try await cluster.put("k", "v", at: next).status == 200)
-            // Once: it is told again, and nobody notices.
+            // One lost offer is repeated, and clients notice nothing.
             try cluster.set("lead.offer=1*return", at: first)
             #expect(try await cluster.send("POST", path, body, at: first).status == 200)
             try await cluster.wait("store \(next) to lead") { try await cluster.leader() == next }
@@ -115,7 +115,7 @@ import Testing
     }
 
     /// It ends all the same, and the others find out by themselves.
-    @Test func aLeaderThatEndsAndTellsNobody() async throws {
+    @Test func aLeaderThatEndsWithoutNotice() async throws {
         try await LocalCluster.with(3) { cluster in
             let first = try await cluster.leader()
             let next = try other(than: first, cluster)
@@ -158,7 +158,7 @@ import Testing
         }
     }
 
-    /// It has happened, and whoever asks again is told so or gets the same.
+    /// The change has happened, and a repeated request reports that or gets the same result.
     @Test func aChangeWhoseAnswerIsLost() async throws {
         try await LocalCluster.with(2) { cluster in
             let leader = try await cluster.leader()

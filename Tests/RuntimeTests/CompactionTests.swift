@@ -1,5 +1,4 @@
-// Flushes and compactions that somebody asks for: their failpoints, and expired values, which go by
-// the rule that a node gives its engine.
+// Requested flushes and compactions: their failpoints, and the removal of expired values.
 import Base
 import Failpoints
 import Foundation
@@ -71,7 +70,7 @@ import Testing
         let clock = CompactionClock()
         let isGarbage = clock.isGarbage(FailpointRegistry())
         let old = RawRecord.encode(Bytes("v".utf8), expiresAt: WallTime(milliseconds: 1))
-        #expect(!old.withUnsafeBytes(isGarbage), "nobody has said yet what time it is")
+        #expect(!old.withUnsafeBytes(isGarbage), "no time is recorded yet")
         clock.note(WallTime(milliseconds: now))
         for (minutes, isDropped) in [(1, false), (10, false), (60, true)] as [(UInt64, Bool)] {
             let end = WallTime(milliseconds: now - minutes * 60_000)

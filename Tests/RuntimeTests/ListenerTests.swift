@@ -35,7 +35,7 @@ import Testing
         try #require(found, "\(address)")
     }
 
-    /// History: the node went on, and nobody reached it.
+    /// History: the node kept running, but was unreachable.
     @Test func aPortThatTheSystemClosesIsOpenedAgain() async throws {
         let path = RunningNodeTests.temporaryFolder()
         defer { try? FileManager.default.removeItem(atPath: path) }
@@ -47,7 +47,7 @@ import Testing
         try Self.shutListener(of: node.addresses[0])
         try await Self.untilAnswered(at: node.addresses[0])
 
-        // Where another has taken it meanwhile, whoever started the node has to end it.
+        // If another process has taken the port, the node reports a fatal error.
         let taken = try #require(FailpointSetting.list("start.listen=return").first)
         _ = failpoints.perform(.set(taken))
         try Self.shutListener(of: node.addresses[0])
@@ -64,11 +64,11 @@ import Testing
                 #expect(answer.status == 200)
                 return
             } catch {
-                // Nobody listens yet.
+                // The port is not open yet.
                 try await Task.sleep(for: .milliseconds(10))
             }
         }
-        Issue.record("nobody listens at \(address)")
+        Issue.record("no process listens at \(address)")
     }
 
     @Test(arguments: ["0.0.0.0", "::", "127.0.0.1"])

@@ -25,7 +25,7 @@ final class LocalCluster {
 
     var nodes: [Int] { members.keys.sorted() }
 
-    /// Of so many nodes that all vote.
+    /// Runs a test with a cluster in which all nodes are voters.
     static func with(
         _ count: Int, _ body: (LocalCluster) async throws -> Void
     ) async throws {
@@ -96,7 +96,7 @@ final class LocalCluster {
         try await members.removeValue(forKey: number)?.node.drain()
     }
 
-    /// All at once, and nobody waits for another to take the lead.
+    /// Stops all nodes concurrently, so that none waits for a transfer target.
     private func stop() async throws {
         for node in nodes { try set("drain.yield=return(kept)", at: node) }
         let last = members.values.map(\.node)
@@ -194,7 +194,7 @@ final class LocalCluster {
     /// As it sees itself.
     func leader() async throws -> Int {
         var found = 0
-        try await wait("somebody to lead") {
+        try await wait("a store to lead") {
             for node in self.nodes {
                 let leads = try await self.stores(at: node)
                     .contains { $0.role == "leader" && $0.store == "\(node)" }

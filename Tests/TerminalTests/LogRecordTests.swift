@@ -48,24 +48,24 @@ import Testing
         return log.droppedLines
     }
 
-    /// History: a collector stood still, the pipe to it was full, and the loop that wanted to log
-    /// answered nobody any more, not even the signal to stop.
+    /// History: (1) a log collector stopped reading, (2) its pipe filled up, (3) the event loop
+    /// blocked and handled neither requests nor the signal to stop.
     @Test func whoLogsDoesNotWaitForAReader() throws {
         let pipe = Pipe()
         var text = ""
         let counted = Self.withLogger(to: pipe, .logfmt) { logger in
-            for number in 0..<5_000 { logger.info("line \(number), and nobody reads it") }
+            for number in 0..<5_000 { logger.info("line \(number), and no process reads it") }
             text = String(decoding: pipe.fileHandleForReading.availableData, as: UTF8.self)
-            logger.info("somebody reads again")
+            logger.info("a process reads again")
         }
         try pipe.fileHandleForWriting.close()
         text += String(
             decoding: try #require(try pipe.fileHandleForReading.readToEnd()), as: UTF8.self)
-        let kept = text.matches(of: /nobody reads it"\n/).count
+        let kept = text.matches(of: /no process reads it"\n/).count
         let dropped = try #require(text.firstMatch(of: /event=log_dropped .*lines=(\d+)\n/)?.1)
         #expect(kept > 100 && kept + Int(dropped)! == 5_000)
         #expect(counted == UInt64(dropped))
-        #expect(text.hasSuffix("msg=\"somebody reads again\"\n"), "\(text.suffix(200))")
+        #expect(text.hasSuffix("msg=\"a process reads again\"\n"), "\(text.suffix(200))")
     }
 
     // Planted secrets under every guarded name, through swift-log and out of the descriptor, in
