@@ -1,5 +1,5 @@
 // swift-tools-version: 6.2
-// The house plan: each target imports only targets declared further up in this file.
+// Each target imports only targets that are declared above it.
 // ARCHITECTURE.md says what each one is for; the build refuses an import that is not declared here.
 import PackageDescription
 
@@ -18,23 +18,22 @@ let strict: [SwiftSetting] = [
 let mutable: [SwiftSetting] =
     strict + [.define("MARTLET_MUTATIONS", .when(configuration: .debug))]
 
-/// Most tests run for less time than it takes to optimise them; what they test is the optimised
-/// program. Optimised are those that compute a lot themselves: whole groups in `RaftTests`, models.
-/// And each is compiled once: its interface, which a compiler that does not optimise writes by a
-/// second pass over all of it, is of use to nobody.
+/// Most test targets take longer to optimise than to run; the code under test is still optimised.
+/// Tests that compute a lot, such as `RaftTests`, do not use these flags. The second flag saves the
+/// separate compiler pass for the module's interface, which no target imports.
 let unoptimised: [SwiftSetting] = [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 let testing = strict + unoptimised
 
-/// Swift's libraries in the program itself: calls into them become cheaper, a request by 3 to 6 %,
-/// and the program runs where there is no Swift. Debian's linker would warn of a function that they
-/// have and nobody calls. No test target may depend on the program, for it would be linked so too.
+/// Links Swift's libraries statically: a request becomes 3 to 6 % cheaper, and the program runs
+/// without Swift. lld avoids a warning of Debian's linker about an unused function in them. No test
+/// target may depend on the program, because it would inherit these flags.
 let selfContained = [
     "-static-stdlib", "-l_FoundationCollections", "-l_FoundationCShims", "-lswiftSynchronization",
     "-use-ld=lld",
 ]
 
-/// The commit that is built, as the Makefile says it: a build of a tarball has none, and asking git
-/// here would give what was true when SwiftPM last read this file.
+/// The commit of this build, from the Makefile; a tarball has none. Calling git here would return a
+/// stale commit, because SwiftPM caches this manifest.
 let revision = (Context.environment["BUILD_REVISION"] ?? "").filter {
     $0.isASCII && ($0.isLetter || $0.isNumber || "-._".contains($0))
 }
@@ -74,7 +73,7 @@ let package = Package(
         .systemLibrary(name: "CMalloc"),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-        // simdjson is C++: a shim of our own gives it a C face.
+        // A C interface for simdjson, which is C++.
         .target(name: "CSimdjson", linkerSettings: [.linkedLibrary("simdjson")]),
         .target(name: "CHugePages"),
         .target(name: "CArguments"),
@@ -90,7 +89,7 @@ let package = Package(
 
         // 9: keys, ranges, instants, randomness, cursors, limits, invariant().
         library("Base"),
-        // 8: the names and scripts of failpoints, pure; then seams and small services.
+        // 8: failpoint scripts (pure), the storage interface and small services.
         library("Failpoints", ["Base"]),
         library("Telemetry", ["Base"]),
         library("Storage", ["Base", collections]),
@@ -124,7 +123,7 @@ let package = Package(
                 "API", collections,
             ],
             settings: mutable),
-        // What travels between two stores, and when they talk; pure.
+        // The protocol between stores, pure.
         .target(
             name: "Peers",
             dependencies: ["Base", "Storage", "Transactions", "Raft", "Regions", "Node"],
@@ -217,7 +216,7 @@ let package = Package(
             dependencies: ["ProcessSupport", "Base", "Failpoints"],
             exclude: ["Released"],
             swiftSettings: testing),
-        // Three programs that are one cluster.
+        // Clusters of real processes.
         .testTarget(
             name: "ClusterTests",
             dependencies: [

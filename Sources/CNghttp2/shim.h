@@ -1,2 +1,2 @@
-// What Swift sees of libnghttp2: all of it; a shim because pkg-config gives flags, not headers.
+// Exposes libnghttp2 to Swift. pkg-config provides the flags but not the path of the header.
 #include <nghttp2/nghttp2.h>

@@ -1,5 +1,5 @@
-// OpenSSL's macros are not visible to Swift; this header gives the few that are needed a function
-// form. Everything here is one call; what decides is in Sources/HTTP/TLS.
+// Wraps the OpenSSL macros that Martlet needs in functions, because Swift cannot import them. The
+// logic is in Sources/HTTP/TLS.
 #pragma once
 
 #include <openssl/bio.h>
@@ -18,8 +18,8 @@ static inline int martlet_ctx_set_versions(SSL_CTX *ctx) {
         && SSL_CTX_set_max_proto_version(ctx, TLS1_3_VERSION) == 1;
 }
 
-// The server's cipher order counts; tickets are stateless; what has been a source of attacks is
-// off.
+// Prefers the server's cipher order, uses stateless tickets, and disables features with known
+// attacks.
 static inline void martlet_ctx_set_options(SSL_CTX *ctx) {
     SSL_CTX_set_options(ctx, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION
                                  | SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -36,7 +36,7 @@ static inline int martlet_ctx_add_chain(SSL_CTX *ctx, X509 *certificate) {
     return SSL_CTX_add1_chain_cert(ctx, certificate) == 1;
 }
 
-// Whom a server believes that a client is; apart from the store that chains to send are made of.
+// Sets the authorities for client certificates, separately from those of the server's own chain.
 static inline int martlet_ctx_set_verify_store(SSL_CTX *ctx, X509_STORE *store) {
     return SSL_CTX_set1_verify_cert_store(ctx, store) == 1;
 }
@@ -58,7 +58,7 @@ static inline SSL *martlet_store_ssl(X509_STORE_CTX *store) {
 
 // MARK: Certificates
 
-// Certificates as a list of OpenSSL's, which does not own them.
+// Returns an OpenSSL stack that refers to the certificates without owning them.
 static inline STACK_OF(X509) *martlet_chain(X509 *const *certificates, long count) {
     STACK_OF(X509) *list = sk_X509_new_null();
     for (long index = 0; list && index < count; index++) sk_X509_push(list, certificates[index]);

@@ -1,2 +1,2 @@
-// What Swift sees of zlib: all of it; a shim because pkg-config gives flags, not headers.
+// Exposes zlib to Swift. pkg-config provides the flags but not the path of the header.
 #include <zlib.h>

@@ -22,7 +22,7 @@ final class LogSink: Sendable {
     private let state = Mutex(State())
 
     /// The maximum time in milliseconds that a reader may pause within a long line.
-    private static let patience: Int32 = 100
+    private static let waitMilliseconds: Int32 = 100
 
     init(_ given: Int32) {
         var facts = stat()
@@ -57,13 +57,15 @@ final class LogSink: Sendable {
     /// not written.
     private func put(_ line: String, _ state: inout State) -> Bool {
         var rest = ((state.isOpen ? [0x0A] : []) + Array(line.utf8) + [0x0A])[...]
-        var patience: Int32 = 0
+        var waitMilliseconds: Int32 = 0
         while !rest.isEmpty {
             let piece = Array(rest.prefix(Int(PIPE_BUF)))
-            guard isReady(within: patience), writeAll(piece, to: descriptor) else { return false }
+            guard isReady(within: waitMilliseconds), writeAll(piece, to: descriptor) else {
+                return false
+            }
             rest = rest.dropFirst(piece.count)
             state.isOpen = !rest.isEmpty
-            patience = Self.patience
+            waitMilliseconds = Self.waitMilliseconds
         }
         return true
     }

@@ -77,7 +77,7 @@ tests:
               summary: "87.89% of file descriptors are in use"
               runbook: "Increase LimitNOFILE or --ulimit nofile, and check martlet_http_connections for clients that leak connections."
 
-  # Slow requests over slow syncs; the quiet node next to them is not blamed.
+  # Slow syncs cause slow requests. The healthy node raises no alert.
   - interval: 1m
     input_series:
       - series: 'martlet_http_request_duration_seconds_bucket{job="martlet",instance="a",le="0.25"}'
