@@ -1,8 +1,8 @@
-/// The one thing that passes between cores, and between nodes.
+/// The message type between cores and between nodes.
 ///
-/// Within a node it travels as it is; to another store as the bytes of `PeerEnvelope`. Raft's
-/// messages may be lost, doubled and overtaken on the way. A request arrives once at most, and when
-/// its connection has broken the host says `peerLost`, and no answer to it comes any more.
+/// Within a node an envelope is passed as a value; between stores it is encoded as `PeerEnvelope`.
+/// Raft messages may be lost, duplicated and reordered. A request arrives at most once. If its
+/// connection breaks, the host reports `peerLost`, and no reply arrives afterwards.
 package import Base
 package import Regions
 
@@ -12,11 +12,11 @@ package struct UnitAddress: Hashable, Sendable {
         case shard
     }
 
-    /// As the one who holds the address sees it; nil is its own store.
+    /// The unit's store; nil for the local store.
     package var store: StoreID?
-    /// Of a requester on another store: the host's number of the connection that its request came
-    /// by. The answer goes back that way or not at all, for a later life of that store would take
-    /// it for an answer to a request of its own.
+    /// For a remote requester, the connection on which its request arrived. The reply uses only
+    /// that connection, so that a restarted store never receives a reply to a request from before
+    /// its restart.
     package var connection: UInt32 = 0
     private var coreNumber: UInt16
     package var unit: Unit
@@ -35,24 +35,24 @@ package struct Envelope: Sendable {
     package enum Body: Sendable {
         case request(RegionRequest)
         case reply(RegionReply)
-        /// The requester's deadline has passed, or its client has left: what has not begun need not
-        /// begin, and a reply says at once what is known.
+        /// The request's deadline has passed or its client has left. The shard drops commands that
+        /// have not begun, and replies at once with the outcomes that it knows.
         case expire(RegionRequest.Number)
         case raft(PeerMessage)
-        /// From the shard with the replica to the gateways of its node: who takes commands.
+        /// Tells the local gateways where the leader is.
         case leader(LeaderPlace)
-        /// Likewise, once: this store has everything that was committed when it started.
+        /// Tells the local gateways, once, that this store has applied every entry that was
+        /// committed when it started.
         case caughtUp
-        /// Likewise: whether this store was told to lead no more, and has not led since.
+        /// Tells the local gateways whether this store was drained and has not led since.
         case drained(Bool)
-        /// Likewise, when it changes: whether syncs of this store's log take so long that it leaves
-        /// the lead to others.
+        /// Tells the local gateways whether log syncs are so slow that this store avoids leading.
         case slowDisk(Bool)
-        /// From that shard to those of other cores: whether they may read from the store that all
-        /// cores share without asking, because the group is one replica, or whether they pass reads
-        /// on. Each has a higher number than the one before it, and the group's time.
+        /// Tells the shards of other cores whether they may read the shared engine directly (the
+        /// group has one replica) or must forward reads. Carries an increasing sequence number and
+        /// the group's time.
         case serving(Bool, number: UInt64, time: WallTime)
-        /// Back: nothing is read any more as an earlier one said.
+        /// Acknowledges `serving`: the shard no longer acts on an earlier one.
         case servingSeen(number: UInt64)
     }
 
@@ -67,7 +67,7 @@ package struct Envelope: Sendable {
     }
 }
 
-/// Where a group's commands are taken, as far as a node knows.
+/// Where a group's leader is, as far as this node knows.
 package enum LeaderPlace: Hashable, Sendable {
     case here
     case store(StoreID)
@@ -76,14 +76,14 @@ package enum LeaderPlace: Hashable, Sendable {
 
 /// Commands for one region, all reads or all writes.
 package struct RegionRequest: Sendable {
-    /// The requester's name for it, unique among its requests.
+    /// Identifies a request among those of its requester.
     package typealias Number = UInt64
 
     package var number: Number
-    /// Nobody waits for the reply after that; between stores it travels as the time that is left.
+    /// When the requester stops waiting. Between stores it is sent as the remaining time.
     package var deadline: Instant
     package var commands: [RawCommand]
-    /// Of reads; nil: linearizable, by the leader, and nobody asks of which version.
+    /// The consistency option of reads; nil means linearizable, at the leader, without a version.
     package var rule: ReadRule?
     /// The region that has the commands' keys, as the requester knows it.
     package var route: RegionRoute
@@ -104,7 +104,7 @@ package struct RegionRequest: Sendable {
 package struct RegionReply: Sendable {
     package var number: RegionRequest.Number
     package var outcomes: [RawOutcome]
-    /// Of the replica whose data gave them; nil if none of them came from data.
+    /// Describes the replica that served the outcomes; nil if all were refused.
     package var stamp: ReplicaStamp?
 
     package init(

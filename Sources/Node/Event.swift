@@ -1,4 +1,4 @@
-/// What can happen to a unit of a node, and what a unit can want done.
+/// The inputs (events) and outputs (effects) of a node's units.
 ///
 /// A `Gateway` and a `Shard` have one entry, `step(event, at:, into:)`. A host executes the
 /// effects: `Runtime` with sockets, threads and RocksDB, `Simulation` in one thread from a seed.
@@ -24,32 +24,32 @@ package enum Event: Sendable {
     case applied(GroupID, through: LogIndex)
     /// The data has every entry of the group up to that index on disk.
     case flushed(GroupID, through: LogIndex)
-    /// The connection to that store is gone: what was on its way there or back is lost. For a shard
-    /// it is the one by which that store asks.
+    /// The connection to that store broke, and messages in flight are lost. For a shard this is the
+    /// incoming connection.
     case peerLost(StoreID)
-    /// For a shard: its own connection to that store is gone. What that store asks comes by another
-    /// one, and goes on.
+    /// The shard's outgoing connection to that store broke. Requests from that store use another
+    /// connection and continue.
     case peerUnreachable(StoreID)
-    /// What the programs of other stores understand: a connection to one has opened or broken.
-    /// Nothing is sent to a store that its level does not include.
+    /// The feature levels of other stores, after a connection opened or broke. A store is never
+    /// sent anything above its level.
     case levels(ClusterLevel)
-    /// The table of stores, if there is one, is to be in the log before it.
+    /// Requests a change of a group. The table of stores, if given, is proposed first.
     case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
-    /// A snapshot for that replica was handed over, at that index; nil: it was not.
+    /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
     case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
     case readFinished(ReadToken, Result<RawOutcome, StorageError>)
     case request(ExchangeID, Request)
-    /// A failpoint of the host wants it refused so, before anything is done.
+    /// A failpoint of the host rejects the request with this problem before any work is done.
     case refused(ExchangeID, Request, Problem)
     /// The client of that exchange has gone.
     case cancelled(ExchangeID)
     case diskSpace(DiskGuard)
-    /// A write has failed for good; the host ends the node.
+    /// A write has failed permanently; the host stops the node.
     case storeFailed(StorageError)
     case scraped(ScrapeToken, Scrape)
     case failpoints(ScrapeToken, [FailpointState])
     case stores(ScrapeToken, Result<ClusterReport, Problem>)
-    /// The cluster has removed this store, for good; the sentence says what to do.
+    /// The cluster has removed this store permanently; the text tells the operator what to do.
     case removed(String)
     /// Another cluster claims this store or its address; nil: it no longer does.
     case outside(OutsideClaim?)
@@ -57,73 +57,71 @@ package enum Event: Sendable {
     case stopping
     /// Everything that arrived in this turn of the loop has been handed over.
     case turnEnded
-    /// `nextDeadline` has come: a time at which a request ends, or the next turn for what this one
-    /// had no room for.
+    /// `nextDeadline` has passed: a timeout is due, or deferred work can continue.
     case deadlineReached
 }
 
 package enum Effect: Sendable {
-    /// Write it to the log, with what others append, in one sync; then `logged`. A failure is the
-    /// node's end. If it takes a snapshot, that has to be in place in the data before, and behind
-    /// every `apply` before it.
+    /// Persist this write in the log, then report `logged`. A failure stops the node. If the write
+    /// has a snapshot, install that first, after every earlier `apply`.
     case append(LogAppend)
-    /// Write it to the data, atomically and in order; then `applied`. A failure is the node's end.
+    /// Apply this to the data, atomically and in order, then report `applied`. A failure stops the
+    /// node.
     case apply(LogApply)
-    /// The log of the group begins behind that base from now on.
+    /// Drop the group's log entries up to that base.
     case compact(GroupID, GroupBase)
-    /// A replica has found its log damaged: the node's end.
+    /// A replica has found its log corrupt; stop the node.
     case damaged(StorageError)
-    /// That store has committed more than this one, which leads: keep it out.
+    /// That store has committed entries that this leader lacks; refuse its connections.
     case outdone(by: StoreID, through: LogIndex)
-    /// Who leads several replicas now, as this one knows it: for whoever looks after them.
+    /// The leader of a group with several replicas has changed; for the operator's log.
     case ledBy(LeaderPlace)
-    /// A write was refused for want of space: the store may get some back. At most once between
-    /// two looks at the disk.
+    /// A write was refused because the disk is full, so the engine should reclaim space. Sent at
+    /// most once per disk check.
     case refusedForSpace
-    /// Read where waiting for a disk is allowed: that view, or the newest that is there.
+    /// Run the read on a reader thread, on that view or on the newest state.
     case read(ReadToken, RawRead, (any EngineView)?, ReadTime)
-    /// Nobody waits for that read any more: it may end early. It is reported all the same.
+    /// The read was cancelled and may end early. Report `readFinished` nevertheless.
     case stopRead(ReadToken)
     case send(Envelope)
-    /// An append to another store whose entries' records are in the log only: read them there, then
-    /// send it, or lose it.
+    /// Load the payloads of this append from the log and send it. It may be dropped.
     case sendFromLog(GroupID, RaftMessage)
-    /// Build a snapshot of the group's data, at that index or behind, hand it to that replica with
-    /// a `snapshot` message of this term, and report `snapshotEnded`.
+    /// Build a snapshot of the group's data at that index or later, send it to that replica with a
+    /// `snapshot` message of this term, and report `snapshotEnded`.
     case sendSnapshot(GroupID, to: ReplicaID, term: Term, beat: Beat, atLeast: LogIndex)
-    /// Nobody wants the snapshots of the group any more that this replica has had sent: it does not
-    /// lead, or in another term. There is no `snapshotEnded` for them.
+    /// Cancel the group's outgoing snapshots, because the leadership that requested them has ended.
+    /// Do not report `snapshotEnded` for them.
     case stopSnapshots(GroupID)
-    /// What became of a `change`.
+    /// The result of a `change`.
     case changed(GroupChangeID, GroupChangeResult)
-    /// A staged snapshot of that place is of no use.
+    /// Delete the staged snapshot with that position.
     case discardSnapshot(GroupID, LogPosition)
     case respond(ExchangeID, Response, AccessRecord)
     /// The work for an exchange that was cancelled has ended; there is no answer.
     case released(ExchangeID)
     /// Ask every unit and the host itself for their metrics.
     case scrape(ScrapeToken)
-    /// Of the host: then `failpoints` with how they stand.
+    /// Run the command, then report `failpoints` with their states.
     case commandFailpoints(ScrapeToken, FailpointCommand)
-    /// Of the host: then `stores` with what came of it.
+    /// Run the command, then report `stores` with its result.
     case commandStores(ScrapeToken, StoreCommand)
 }
 
-/// What a log line about one request says. No keys and no values.
+/// The fields of an access log line. It contains no keys and no values.
 package struct AccessRecord: Sendable {
     package var method: Method
     package var route: Route
     package var status: Int
     /// The problem's code; nil for a success.
     package var code: ProblemCode?
-    /// Why the store failed at it, which its client is not told.
+    /// The cause of a storage failure, which the client is not shown.
     package var failure: String?
     package var requestID: Bytes
-    /// From the request to its answer.
+    /// The time from the request to its response.
     package var nanoseconds: UInt64
     package var responseBytes: Int
 }
 
-/// Effects in the order in which they were wanted. A deque, so that a host takes each out of it
-/// without copying it: an effect has a dozen references to count.
+/// Effects in execution order. A deque lets the host move each effect out instead of copying its
+/// many references.
 package typealias Effects = Deque<Effect>

@@ -1,4 +1,4 @@
-/// What a gateway keeps of a request until it is answered.
+/// The state of a request at a gateway until it is answered.
 internal import API
 internal import Base
 internal import Coordination
@@ -6,7 +6,7 @@ internal import Failpoints
 internal import Regions
 internal import Telemetry
 
-/// What every answer needs of its request.
+/// The parts of a request that every response needs.
 struct ExchangeContext: Sendable {
     var exchange: ExchangeID
     var method: Method
@@ -15,14 +15,14 @@ struct ExchangeContext: Sendable {
     var startedAt: Instant
 }
 
-/// What a request wants of the shards, before any is asked.
+/// A parsed request for keys that was not sent to a shard yet.
 struct RawQuestion: Sendable {
     var context: ExchangeContext
     var request: RawRequest
     var deadline: Instant
 }
 
-/// A request for keys that is with the shard.
+/// A request for keys that is in progress.
 struct RawExchange: Sendable {
     typealias Handle = Slab<RawExchange>.Handle
 
@@ -30,31 +30,31 @@ struct RawExchange: Sendable {
     var request: RawRequest
     var batch: BatchCoordinator
     var deadline: Instant
-    /// The commands that are under way, and who has them; nil while nobody does.
+    /// The commands in flight. `target` is the shard that has them, or nil while they wait.
     var run: [RawCommand] = []
     var target: UnitAddress?
-    /// The region that they were sent to last.
+    /// The region to which the run was sent last.
     var route = RegionRoute.first
-    /// Since when an answer to them is wanted.
+    /// When the current run began.
     var askedAt: Instant
-    /// Since when it has looked for a leader; nil if it has not.
+    /// When the request began to wait for a leader; nil if it has not.
     var leaderlessSince: Instant?
-    /// Of its reads; rises with what they have seen, so that none sees an older state than the one
-    /// before it, whoever answers it.
+    /// The consistency option of the reads. Its minimum version rises with each reply, so that
+    /// reads are monotonic across replicas.
     var rule: ReadRule?
-    /// How often a read was sent to another store than it would be by itself.
+    /// How often a read was redirected to another store.
     var detours = 0
-    /// The commands that go out in the next turn; nil while some are under way.
+    /// The commands that go out in the next turn; nil while some are in progress.
     var deferredRun: [RawCommand]?
     /// Every command has its outcome, and the answer is written in a later turn.
     var answer: [RawOutcome]?
-    /// Bytes of it that nobody else has.
+    /// The bytes of `answer` that are not shared with other responses.
     var answerBytes = 0
     /// The shard has been told to give up; its reply ends the request.
     var isExpired = false
-    /// Whose data gave the outcomes that came last; nil if none did.
+    /// The replica that served the latest outcomes; nil if none did.
     var served: Served?
-    /// Nobody waits for the answer.
+    /// The client has left.
     var isCancelled = false
 
     init(_ question: consuming RawQuestion) {
@@ -88,26 +88,25 @@ struct RawExchange: Sendable {
     }
 }
 
-/// A request for what the host has to gather: metrics, while all units are asked for theirs, or how
-/// its failpoints stand.
+/// A request that the host answers: metrics, failpoints or stores.
 struct ScrapeExchange: Sendable {
     typealias Handle = Slab<ScrapeExchange>.Handle
 
     enum Question: Sendable {
         case metrics(ExpositionFormat)
         case failpoints(FailpointCommand, pretty: Bool)
-        /// `changes`: it asks for a change, which goes on whether anybody waits or not.
+        /// `changes` is true for a change, which continues even if the client leaves.
         case stores(pretty: Bool, changes: Bool)
 
-        /// What is known when its time is over.
+        /// The problem to report when the deadline passes.
         var expired: Problem {
             guard case .stores(_, changes: true) = self else {
                 return Problem(Refusal.deadlineExceeded)
             }
             return Problem(
                 .outcomeUnknown,
-                "The request's time was over before the change was. It may or may not happen: "
-                    + "GET /v1/stores tells.")
+                "The deadline passed before the change finished. It may still happen:  "
+                    + "check GET /v1/stores.")
         }
     }
 

@@ -5,15 +5,14 @@ internal import Coordination
 internal import Regions
 
 extension Gateway {
-    /// Whether the shard of this core is the one that a read would be sent to, alone and with
-    /// nothing to say of its version.
+    /// Whether the request is a single read, without a consistency option, for this core's shard.
     func asksHere(_ question: borrowing RawQuestion) -> Bool {
         if case .store = leader { return false }
         return question.request.commands.count == 1 && question.request.rule == nil
             && !question.request.commands[0].isWrite
     }
 
-    /// The region that has the key of such a read.
+    /// The region that has the key of a single read.
     func route(of question: borrowing RawQuestion) -> RegionRoute {
         regions.route(of: question.request.commands[0])
     }
@@ -23,7 +22,7 @@ extension Gateway {
         _ question: consuming RawQuestion, _ found: ShardRead, at now: Now,
         into effects: inout Effects
     ) {
-        let served = Served(ReplicaStamp(role: found.role), store: facts.store)
+        let served = Served(ReplicaStamp(role: found.role), store: info.store)
         let byteCount = found.outcome.byteCount
         let isRefused = if case .refused = found.outcome { true } else { false }
         guard byteCount < Limits.sharedAnswerBytes, !isRefused else {

@@ -15,14 +15,14 @@ extension Gateway {
     }
 
     mutating func noteDeadline(_ deadline: Instant) {
-        // Alone in hand: what was noted before is over.
+        // With only one request in progress, every earlier deadline is obsolete.
         earliestDeadline =
-            inHand == 1 ? deadline : min(earliestDeadline, deadline)
+            requestCount == 1 ? deadline : min(earliestDeadline, deadline)
     }
 
-    /// Tells the shard to give up what is due, which then replies at once with what it knows.
+    /// Expires overdue requests. Their shard replies at once with the outcomes that it knows.
     mutating func expireDue(at now: Now, into effects: inout Effects) {
-        // A turn for deferred work asks often, and looking costs all that is in hand.
+        // Deferred work calls this often, and the search visits every request.
         guard earliestDeadline <= now.instant else { return }
         earliestDeadline = .distantFuture
         for handle in exchanges.handles {
@@ -46,7 +46,7 @@ extension Gateway {
         }
     }
 
-    /// The shard's reply will end the exchange; one that waits for its turn ends here.
+    /// Ends a waiting exchange now. An exchange at a shard ends with the shard's reply.
     private mutating func giveUp(
         _ handle: RawExchange.Handle, at now: Now, into effects: inout Effects
     ) {

@@ -1,10 +1,8 @@
-/// Where a gateway sends commands when several stores have the group, and what it does when nobody
-/// takes them.
+/// How a gateway finds the leader, and how it retries when there is none.
 ///
-/// Commands go to whoever leads, here or on another store, and never from there to a third. A run
-/// that was refused as a whole, because nobody led there, has not happened: it waits a little for a
-/// leader and is sent again, and its client notices nothing of an election. What is not known to
-/// have been refused is answered as unknown.
+/// Commands go to the leader and are never forwarded a second time. A run that was refused because
+/// its target did not lead had no effect. It waits briefly and is sent again, which hides elections
+/// from clients. A write without a definite reply is reported as unknown.
 internal import Base
 internal import Coordination
 internal import DequeModule
@@ -18,13 +16,13 @@ extension Gateway {
         if place != .unknown { sendParked(at: now, into: &effects) }
     }
 
-    /// Everything that waits, to whoever leads now; whoever does not refuses it again.
+    /// Sends every parked run to the current leader.
     mutating func sendParked(at now: Now, into effects: inout Effects) {
         retryAt = .distantFuture
         var waiting: Deque<RawExchange.Handle> = []
         swap(&waiting, &parked)
         for handle in waiting {
-            // nil: its time was over, or its client left.
+            // nil: its deadline passed, or its client left.
             guard let exchange = exchanges[handle], exchange.target == nil else { continue }
             send(
                 exchange.run, by: exchange.rule, of: handle, until: exchange.deadline,
@@ -32,11 +30,11 @@ extension Gateway {
         }
     }
 
-    /// What of a run its target's program understands. The rest is refused here, with the name of
-    /// that store: one unknown command would end the connection to it, and leave every write that
-    /// is on it with an unknown outcome.
-    /// - Returns: nil if nothing is left to be sent; the reply that ends the run is on its way.
-    // Hot path: nothing is looked at while all programs are of one level.
+    /// Returns the commands of a run that the target's program supports, and refuses the others
+    /// here. An unknown command would close the connection and leave every write on it with an
+    /// unknown outcome.
+    /// - Returns: nil if nothing is left to be sent; the reply that ends the run is in flight.
+    // Hot path: nothing is checked while all programs are of one level.
     mutating func understood(
         _ run: [RawCommand], _ route: RegionRoute, by target: UnitAddress,
         of handle: RawExchange.Handle, into effects: inout Effects
@@ -57,7 +55,7 @@ extension Gateway {
         return nil
     }
 
-    /// From another store. One that comes behind its request's time counts as expired already.
+    /// Counts a reply from another store. A late reply was already counted as expired.
     mutating func count(_ reply: RegionReply) {
         guard exchanges[RawExchange.Handle(number: reply.number)]?.target?.store != nil else {
             return
@@ -66,7 +64,7 @@ extension Gateway {
         counters.forwarded[isRefused ? .refused : .answered, default: 0] += 1
     }
 
-    /// Whether the run goes somewhere else, or waits, after a reply that nothing has happened.
+    /// Redirects or parks a refused run; returns false if the refusal is final.
     mutating func movesOn(
         _ refusal: Refusal, _ reply: RegionReply, _ handle: RawExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
@@ -101,8 +99,8 @@ extension Gateway {
         return true
     }
 
-    /// A read that may be answered by a store that was not asked: by a follower, when a leader was;
-    /// by the leader, when the store here cannot and any will do.
+    /// Redirects a read to a follower that the leader named, or to the leader if any replica is
+    /// allowed and the local one cannot serve it.
     private mutating func detours(
         _ refusal: Refusal, _ rule: ReadRule, _ handle: RawExchange.Handle, from store: StoreID?,
         into effects: inout Effects
@@ -114,7 +112,7 @@ extension Gateway {
         let next: UnitAddress
         switch (refusal, rule.replica) {
         case (.notFollower(let other?), .follower):
-            next = other == facts.store ? shard : UnitAddress(core: 0, unit: .shard, store: other)
+            next = other == info.store ? shard : UnitAddress(core: 0, unit: .shard, store: other)
         case (.noLeader, .any), (.replicaTooStale, .any):
             guard store == nil, case .store(let leading) = leader else { return false }
             next = UnitAddress(core: 0, unit: .shard, store: leading)
@@ -129,15 +127,15 @@ extension Gateway {
         return true
     }
 
-    /// Whether the reply says that nothing has happened, and a leader may yet be found in time.
+    /// Parks a run that had no effect, unless it has waited too long for a leader.
     mutating func parks(
         _ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
         guard let exchange = exchanges[handle], exchange.target?.store == store,
             !exchange.isExpired, reply.outcomes.allSatisfy(\.letsSendAgain)
         else { return false }
-        // A read that a follower may answer has looked for a leader since it came: who was asked
-        // did, or stood still while this store lost its lead. It is not to wait twice.
+        // A follower read has already waited for a leader at the replica, so its wait is counted
+        // from the start of the run.
         let mayAskFollower = exchange.rule.map { $0.replica != .leader } ?? false
         let begin = mayAskFollower && leader != .here ? exchange.askedAt : now.instant
         let since = exchange.leaderlessSince ?? begin
@@ -146,17 +144,17 @@ extension Gateway {
         return true
     }
 
-    /// The same for some writes of a run, while the others have their outcomes.
+    /// Parks the refused writes of a run whose other writes have their outcomes.
     mutating func parksRest(
         _ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
         let refusedCount = reply.outcomes.count(where: \.letsSendAgain)
-        // Without any progress it is a leader that was not found in time.
+        // If every write was refused, `parks` has already given up on finding a leader.
         guard refusedCount > 0, refusedCount < reply.outcomes.count,
             exchanges[handle]?.target?.store == store, exchanges[handle]?.isExpired == false,
             let rest = exchanges[handle]?.batch.rest(after: reply.outcomes)
         else { return false }
-        if let stamp = reply.stamp { exchanges[handle]?.note(stamp, of: store ?? facts.store) }
+        if let stamp = reply.stamp { exchanges[handle]?.note(stamp, of: store ?? info.store) }
         exchanges[handle]?.run = rest
         for case .refused(.staleRoute(let known)) in reply.outcomes { regions.learn(known) }
         park(handle, since: now.instant, at: now)
@@ -171,7 +169,7 @@ extension Gateway {
         parked.append(handle)
     }
 
-    /// What is on its way there and back does not arrive.
+    /// Ends the runs that were in flight on a broken connection.
     mutating func lost(_ store: StoreID, at now: Now, into effects: inout Effects) {
         for handle in exchanges.handles where exchanges[handle]?.target?.store == store {
             counters.forwarded[.lost, default: 0] += 1
@@ -179,7 +177,7 @@ extension Gateway {
         }
     }
 
-    /// Goes on as if the other store had said that it does not know.
+    /// Continues as if the other store had replied that the outcomes are unknown.
     mutating func answerUnknown(
         _ handle: RawExchange.Handle, reads: Refusal, at now: Now, into effects: inout Effects
     ) {
@@ -189,7 +187,7 @@ extension Gateway {
         let writes = Refusal.outcomeUnknown("store \(store) had the write and did not answer")
         let outcomes = exchange.run.map { RawOutcome.refused($0.isWrite ? writes : reads) }
         let reply = RegionReply(number: handle.number, outcomes: outcomes)
-        // What may still be carried out must not come after what follows it in its request.
+        // A write that may still be applied must not be overtaken by later commands of its request.
         let ends = exchange.run.contains(where: \.isWrite)
         received(reply, from: store, endsRequest: ends, at: now, into: &effects)
     }

@@ -1,4 +1,4 @@
-/// What a gateway answers by itself: everything that is about the node and not about keys.
+/// Requests about the node itself, which a gateway answers without a shard.
 internal import API
 package import Base
 internal import Failpoints
@@ -16,7 +16,7 @@ extension Gateway {
         case .status(let pretty):
             return .status(report(at: now), pretty: pretty, requestID: requestID)
         case .root(let pretty):
-            return .root(version: facts.version, pretty: pretty, requestID: requestID)
+            return .root(version: info.version, pretty: pretty, requestID: requestID)
         case .openAPI(let form): return .openAPI(form, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
         case .readiness(let verbose):
@@ -28,8 +28,8 @@ extension Gateway {
         }
     }
 
-    /// Ready means: takes requests and can store what they bring. An election elsewhere unreadies
-    /// nobody, else one dead node would take all the others out of service for a second.
+    /// A ready node accepts requests and can store their data. An election does not affect
+    /// readiness; otherwise one dead node would take all others out of service for a second.
     private var checks: [HealthCheck] {
         let space = disk.map { disk in
             disk.lacksFiles
@@ -45,7 +45,7 @@ extension Gateway {
             switch (hasCaughtUp, leader) {
             case (true, _): "yes"
             case (false, .unknown): "no store is known to lead since this one started"
-            case (false, _): "what was committed before this store started is still coming"
+            case (false, _): "entries committed before this store started are still missing"
             }
         let failure = storeFailure.map { "a write failed, the node ends: \($0)" }
         return [
@@ -55,7 +55,7 @@ extension Gateway {
             HealthCheck(
                 name: "not_drained", isPassing: !isDrained,
                 detail: isDrained
-                    ? "this store was drained; it is ready again when it leads or is started anew"
+                    ? "this store was drained; it is ready again when it leads or restarts"
                     : "yes"),
             HealthCheck(name: "caught_up", isPassing: hasCaughtUp, detail: progress),
             HealthCheck(
@@ -71,16 +71,16 @@ extension Gateway {
     private func report(at now: Now) -> NodeReport {
         let leader: StoreID? =
             switch leader {
-            case .here: facts.store
+            case .here: info.store
             case .store(let store): store
             case .unknown: nil
             }
         return NodeReport(
-            version: facts.version, revision: facts.revision, nodeID: facts.nodeID,
-            store: facts.store, leader: leader,
-            startedAt: facts.startedAt.wall,
-            uptime: now.instant.since(facts.startedAt.instant), engine: facts.engine,
-            memoryBoundBytes: facts.memoryBoundBytes,
+            version: info.version, revision: info.revision, nodeID: info.nodeID,
+            store: info.store, leader: leader,
+            startedAt: info.startedAt.wall,
+            uptime: now.instant.since(info.startedAt.instant), engine: info.engine,
+            memoryBoundBytes: info.memoryBoundBytes,
             diskFreeBytes: disk?.freeBytes ?? 0,
             diskCapacityBytes: disk?.capacityBytes ?? 0, checks: checks)
     }
@@ -164,12 +164,12 @@ extension Gateway {
     }
 }
 
-/// What another cluster says of this store.
+/// Another cluster's claim on this store or its address.
 package struct OutsideClaim: Hashable, Sendable {
     /// The fact and the next step, for an operator.
     package var reason: String
     /// Whether requests for keys are refused, and not only readiness withdrawn. A store that has
-    /// the keys goes on answering, since the other cluster may be the one that is wrong.
+    /// the keys keeps answering, since the other cluster may be the one that is wrong.
     package var refusesKeys: Bool
 
     package init(reason: String, refusesKeys: Bool) {
@@ -178,7 +178,7 @@ package struct OutsideClaim: Hashable, Sendable {
     }
 }
 
-/// What never changes while the node runs.
+/// Information about a node that is constant while it runs.
 package struct NodeFacts: Sendable {
     package var version: String
     package var revision: String

@@ -1,11 +1,9 @@
-/// How far a batch goes in one turn of the loop, and how it goes on in the next.
+/// Limits the work for batches in one turn of the event loop.
 ///
-/// A run of reads that memory can answer comes back in the turn in which it was sent. Without a
-/// bound a batch of ten thousand would hold its loop from the first run to the last, and nobody
-/// would look at its deadline, at its client's leaving, or at anyone else's socket. So what batches
-/// cost is added up over a turn, and past `Limits.batchWeightPerTurn` the next run waits for the
-/// next turn, behind those of other batches that wait already. The host learns of it by
-/// `nextDeadline`, which is then a time that has come.
+/// Cached reads return in the turn in which they were sent, so a large batch could block the loop,
+/// including deadlines and other sockets. The gateway adds up the cost of batches in a turn. Above
+/// `Limits.batchWeightPerTurn` it queues further runs for the next turn, which it requests through
+/// `nextDeadline`.
 internal import API
 internal import Base
 internal import Coordination
@@ -35,11 +33,11 @@ extension Gateway {
         }
     }
 
-    /// History: forty reads of 4 MiB of control characters, which become 24 MiB each, came in one
-    /// turn, and nobody else was answered for half a minute.
-    /// - Returns: false if too much waits already: a read is refused then, and what was written is
-    ///   told at once.
-    mutating func putOff(_ exchange: inout RawExchange, at now: Now) -> Bool {
+    /// Defers a large response to a later turn. History: forty reads of 4 MiB of control characters
+    /// (24 MiB each as JSON) arrived in one turn and blocked other clients for half a minute.
+    /// - Returns: false if the queue is full. Reads are then refused, and writes are answered at
+    ///   once.
+    mutating func deferResponse(_ exchange: inout RawExchange, at now: Now) -> Bool {
         guard unansweredBytes + exchange.answerBytes <= Limits.unansweredBytes else {
             exchange.answerBytes = 0
             if exchange.request.commands.allSatisfy({ !$0.isWrite }) {
@@ -61,12 +59,12 @@ extension Gateway {
         return true
     }
 
-    /// The large answers that wait, in their order, as far as this turn goes.
+    /// Sends deferred responses in order, within this turn's budget.
     mutating func answerDeferred(at now: Now, into effects: inout Effects) {
         while answerBytes < Limits.answerBytesPerTurn, let handle = unanswered.popFirst() {
-            // One whose client left is here still, and `finish` only lets go of it.
+            // A cancelled exchange stays in the queue; `finish` releases it.
             guard let exchange = exchanges.remove(handle) else {
-                invariant(false, "nobody else takes what was put off")
+                invariant(false, "a deferred response keeps its exchange")
                 continue
             }
             finish(exchange, at: now, into: &effects)
@@ -74,10 +72,10 @@ extension Gateway {
         if !unanswered.isEmpty { deferredAt = now.instant }
     }
 
-    /// One run of each that waits, as far as this turn goes.
+    /// Sends one run of each deferred batch, within this turn's budget.
     mutating func sendDeferred(into effects: inout Effects) {
         while turnWeight < turnWeightLimit, let handle = deferred.popFirst() {
-            // nil: its time was over, or its client left.
+            // nil: its deadline passed, or its client left.
             guard let run = exchanges[handle]?.deferredRun.take(),
                 let deadline = exchanges[handle]?.deadline
             else { continue }

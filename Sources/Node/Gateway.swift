@@ -1,9 +1,8 @@
 /// The client side of a node on one core: routes requests, asks shards, answers.
 ///
 /// A request goes: route → commands → envelopes to the shard that owns them → outcomes → response.
-/// The gateway owns what a client is promised: order within a batch, the deadline, the request id,
-/// one answer for each request, and an answer that says what is known. It never waits: what is not
-/// there yet is in `exchanges`.
+/// The gateway guarantees the order within a batch, the deadline, the request id, and exactly one
+/// response per request. It never blocks: requests in progress are kept in `exchanges`.
 ///
 /// It leaves out bytes on the wire (`HTTP`), what the routes and answers look like (`API`), and
 /// storage (`Shard`).
@@ -22,49 +21,49 @@ package struct Gateway {
     let shard: UnitAddress
     /// Which region has a key.
     var regions = RegionMap()
-    /// Where its commands are taken.
+    /// Where the leader is.
     var leader = LeaderPlace.here
-    /// What waits for a leader, oldest first, and when it is tried again without a word of one.
+    /// Runs that wait for a leader, oldest first. They are retried at `retryAt` at the latest.
     var parked: Deque<RawExchange.Handle> = []
     var retryAt = Instant.distantFuture
-    /// What other stores' programs understand.
+    /// The feature levels of other stores.
     var levels = ClusterLevel()
-    let facts: NodeFacts
+    let info: NodeFacts
     let router: Router
 
     var exchanges = Slab<RawExchange>()
     var scrapes = Slab<ScrapeExchange>()
-    /// What is in hand, by what the connection calls it: for one whose client leaves.
+    /// Finds a request in progress when its client leaves.
     var places: [ExchangeID: Place] = [:]
-    /// No request in hand has an earlier deadline; it may be too early.
+    /// A lower bound on the deadlines of all requests in progress.
     var earliestDeadline = Instant.distantFuture
     var names: RequestNames
     var largeValues = LargeValues()
     var disk: DiskSpace?
-    /// Set for good when the store has failed.
+    /// Set permanently when the store has failed.
     var storeFailure: StorageError?
-    /// Why this store is no member any more; nil while nobody has said so.
+    /// Why this store is no longer a member; nil unless it was removed.
     var removal: String?
     /// Set while another cluster claims this store or its address.
     var claim: OutsideClaim?
     var isStopping = false
-    /// Until it leads again.
+    /// Set from a drain until this store leads again.
     var isDrained = false
     var hasSlowDisk = false
     /// Whether this store has what was committed when it started.
     var hasCaughtUp = false
     package internal(set) var counters = GatewayCounters()
 
-    /// What batches have cost in this turn, and those that go on in the next one.
+    /// The cost of batches in this turn.
     var turnWeight = 0
     let turnWeightLimit: Int
     var deferred: Deque<RawExchange.Handle> = []
-    /// When the last of them was put off: the next turn is due from then on.
+    /// When work was deferred last; the next turn is due from then on.
     var deferredAt = Instant.origin
-    /// Bytes of what was answered in this turn, and the large answers that wait for the next one.
+    /// The bytes of responses in this turn.
     var answerBytes = 0
     var unanswered: Deque<RawExchange.Handle> = []
-    /// Of their values, less what answers share.
+    /// The unshared bytes of the deferred responses in `unanswered`.
     var unansweredBytes = 0
 
     enum Place: Sendable {
@@ -76,14 +75,14 @@ package struct Gateway {
     ///   - turnWeightLimit: a simulation sets it smaller than production does.
     ///   - generator: gives this gateway's request ids their unique part.
     package init(
-        address: UnitAddress, shard: UnitAddress, facts: NodeFacts,
+        address: UnitAddress, shard: UnitAddress, info: NodeFacts,
         turnWeightLimit: Int = Limits.batchWeightPerTurn, generator: inout SeededGenerator
     ) {
         self.turnWeightLimit = turnWeightLimit
         self.address = address
         self.shard = shard
-        self.facts = facts
-        router = Router(hasFailpoints: facts.hasFailpoints)
+        self.info = info
+        router = Router(hasFailpoints: info.hasFailpoints)
         names = RequestNames(generator: &generator)
     }
 
@@ -96,9 +95,9 @@ package struct Gateway {
     }
 
     /// Whether every request has its answer.
-    package var isIdle: Bool { inHand == 0 }
+    package var isIdle: Bool { requestCount == 0 }
 
-    var inHand: Int { exchanges.count + scrapes.count }
+    var requestCount: Int { exchanges.count + scrapes.count }
 
     package mutating func step(
         _ event: consuming Event, at now: Now, into effects: inout Effects
@@ -118,7 +117,7 @@ package struct Gateway {
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow
             case .request, .expire, .raft, .serving, .servingSeen:
-                invariant(false, "a gateway is sent replies, and who leads")
+                invariant(false, "a gateway receives only replies and notifications")
             }
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
@@ -143,13 +142,13 @@ package struct Gateway {
         case .peerLost(let store): lost(store, at: now, into: &effects)
         case .levels(let levels): self.levels = levels
         case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable:
-            invariant(false, "a gateway gets nothing that is a replica's")
+            invariant(false, "a gateway receives no replica events")
         }
     }
 
     // MARK: From a request to its answer
 
-    /// - Returns: what is to be asked of a shard; nil if the request needs none.
+    /// - Returns: the work for a shard; nil if the request needs none.
     mutating func begin(
         _ request: Request, _ exchange: ExchangeID, at now: Now, into effects: inout Effects
     ) -> RawQuestion? {
@@ -228,9 +227,8 @@ package struct Gateway {
         effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
     }
 
-    /// Writes are ordered in one place. A read needs none: what was acknowledged before it began is
-    /// in the store that all cores read from, so it stays on the core that has its connection.
-    /// With a rule the replica has to say what it has, so the shard that has it is asked.
+    /// Chooses the shard for a run. Writes and reads with a consistency option need the replica.
+    /// Other reads stay on this core, because all cores share the engine.
     private func owner(of run: [RawCommand], _ rule: ReadRule?) -> UnitAddress {
         if let rule, rule.replica != .leader { return shard }
         if case .store(let store) = leader {
@@ -239,8 +237,7 @@ package struct Gateway {
         return run[0].isWrite || rule != nil ? shard : UnitAddress(core: address.core, unit: .shard)
     }
 
-    // Hot path: taken out and, if the batch goes on, put back under a new name, so that nothing is
-    // copied.
+    // Hot path: the exchange is moved out of the slab and back in, so that it is not copied.
     mutating func received(
         _ reply: RegionReply, from store: StoreID?, endsRequest: Bool = false, at now: Now,
         into effects: inout Effects
@@ -255,7 +252,7 @@ package struct Gateway {
         // nil: the request has been answered already, or is with another store by now.
         guard exchanges[handle]?.target?.store == store, var exchange = exchanges.remove(handle)
         else { return }
-        if let stamp = reply.stamp { exchange.note(stamp, of: store ?? facts.store) }
+        if let stamp = reply.stamp { exchange.note(stamp, of: store ?? info.store) }
         turnWeight += exchange.batch.received(reply.outcomes)
         if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
         if endsRequest { exchange.batch.abandon(.noLeader) }
@@ -266,8 +263,8 @@ package struct Gateway {
         }
     }
 
-    /// Every command has its outcome.
-    // Hot path: nearly every answer is small, and none of those is put off.
+    /// Responds to a request whose commands all have an outcome.
+    // Hot path: nearly every answer is small, and none of those is deferred.
     mutating func finish(
         _ exchange: consuming RawExchange, at now: Now, into effects: inout Effects
     ) {
@@ -281,11 +278,11 @@ package struct Gateway {
         let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
         if byteCount >= Limits.sharedAnswerBytes, exchange.answer == nil {
             let shared = largeValues.share(&outcomes, for: exchange.request.commands)
-            // Behind those that wait, whatever room this turn has.
+            // Deferred responses go first, even if this turn has budget left.
             if !unanswered.isEmpty || answerBytes >= Limits.answerBytesPerTurn {
                 exchange.answer = outcomes
                 exchange.answerBytes = byteCount - shared
-                if putOff(&exchange, at: now) { return }
+                if deferResponse(&exchange, at: now) { return }
                 outcomes = exchange.answer ?? outcomes
             }
         }

@@ -1,4 +1,4 @@
-/// What a gateway counts: plain integers and histograms of its own, read by a scrape.
+/// The counters and histograms of one gateway.
 internal import API
 internal import Base
 internal import Regions
@@ -32,22 +32,22 @@ package struct GatewayCounters: Sendable {
     private var responseSize = Histogram(.size)
     /// Requests whose client left before the answer.
     var cancelled: UInt64 = 0
-    /// What became of a run that was sent to another store. The raw values are frozen: dashboards
-    /// name them.
+    /// The result of a run that was sent to another store. The raw values are metric labels and
+    /// must not change.
     enum Forwarding: String, CaseIterable, Hashable, Sendable {
         case answered
-        /// It took none of it.
+        /// The other store refused every command.
         case refused
         /// Its connection broke before it had answered.
         case lost
-        /// The time of the request was over first.
+        /// The deadline passed before the reply.
         case expired
     }
 
     var forwarded: [Forwarding: UInt64] = [:]
-    /// Runs that nobody took, and that wait for a leader.
+    /// Runs that were parked to wait for a leader.
     var leaderWaits: UInt64 = 0
-    /// Reads that were done and refused, because too much waited to be answered.
+    /// Completed reads that were refused because too many large responses were queued.
     var answersRefused: UInt64 = 0
 
     init() {}
@@ -98,6 +98,6 @@ package struct GatewayCounters: Sendable {
 extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
-        scrape.add(.httpRequestsInFlight, UInt64(inHand))
+        scrape.add(.httpRequestsInFlight, UInt64(requestCount))
     }
 }

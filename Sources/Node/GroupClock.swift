@@ -1,4 +1,4 @@
-/// What time it is in a group: for what expires there, and for timestamps.
+/// The clock of a Raft group, used for expiries and timestamps.
 ///
 /// An expiry is a wall time, and wall clocks differ, jump and are set back. So a group has one
 /// time: its leader's. The leader sends it with its messages, every replica continues it by the
@@ -18,34 +18,34 @@ package import Raft
 
 package struct GroupClock: Sendable {
     package enum Part {
-        /// Also a replica that is alone, and a shard that only reads.
+        /// Also used by a single replica and by a shard without a replica.
         case leader
         case follower
-        /// Of a known bug: the wall clock as it is.
+        /// The unadjusted wall clock, used only by a known-bug switch.
         case wallClock
     }
 
     /// Nanoseconds by which the group's time is ahead of the monotonic clock; nil while this
     /// replica neither leads nor has heard the time.
     private var offset: Int64?
-    /// The latest time that was shown, in nanoseconds: none that is shown later lies before it.
+    /// The latest reading in nanoseconds; later readings are never lower.
     private var latest: Int64 = 0
-    /// Until when it may jump to the wall clock.
+    /// Until when the clock may jump to the wall clock.
     private var jumpsUntil = Instant.origin
     /// The offset of a wall clock that is ahead, and since when it has been that.
     private var ahead: (offset: Int64, since: Instant)?
     /// When the offset was changed last.
     private var changedAt = Instant.origin
-    /// Of the leader that was heard last.
+    /// The term of the leader that sent the time last.
     private var term: Term = 0
 
     /// The inverse of the share of the passing time by which a leader's time approaches its wall
     /// clock: a lock of 30 seconds ends 3 seconds early or late at most.
     private static let drawnShare: Int64 = 10
-    /// The same for a follower whose clock is the faster one: more than monotonic clocks differ in
-    /// rate.
+    /// The inverse of the rate at which a follower with a fast clock is slowed down. The rate
+    /// exceeds the drift between monotonic clocks.
     private static let heldBackShare: Int64 = 4
-    /// Nanoseconds that a message may have been on its way, so that it says too little.
+    /// The longest message delay, in nanoseconds, that explains a time that is too early.
     private static let lateMax: Int64 = 1_000_000_000
     /// Nanoseconds by which a wall clock may be off and still be the same as before.
     private static let steadyMax: Int64 = 1_000_000_000
@@ -71,7 +71,7 @@ package struct GroupClock: Sendable {
             wall: WallTime(milliseconds: UInt64(max(latest, 0)) / 1_000_000))
     }
 
-    /// A new leader's data says that its time is this at least.
+    /// Sets a lower bound, which a new leader reads from its data.
     package mutating func raise(to time: WallTime) {
         latest = max(latest, Self.nanoseconds(time))
     }
@@ -79,7 +79,7 @@ package struct GroupClock: Sendable {
     private mutating func lead(at now: Now) {
         let instant = Int64(clamping: now.instant.nanoseconds)
         let own = Self.nanoseconds(now.wall) - instant
-        // It goes on from what it has shown, also if that was more than the last leader said.
+        // The clock continues from its last reading, even if the previous leader was behind it.
         let shown = latest - instant
         let most = takeTime(until: now.instant) / Self.drawnShare
         guard let offset else {
@@ -107,10 +107,10 @@ package struct GroupClock: Sendable {
         return now >= ahead.since + ownFor / Self.steadyShare
     }
 
-    /// Another replica says what time it is: the leader, or a voter to a candidate.
+    /// Adopts the time that the leader, or a voter to a candidate, has sent.
     ///
-    /// The latest word of a leader counts, because the others were longer on their way. What is
-    /// shown stands still until the time that was heard has come to it.
+    /// The highest time from a leader counts, because it had the shortest delay. Readings pause
+    /// instead of going backwards.
     /// - Parameter leading: the sender's term, if it is the leader.
     package mutating func hear(_ time: WallTime, leading: Term?, at now: Instant) {
         let heard = Self.nanoseconds(time) - Int64(clamping: now.nanoseconds)
@@ -128,7 +128,7 @@ package struct GroupClock: Sendable {
         term = leading ?? 0
     }
 
-    /// Nanoseconds since the offset was changed last, which is now.
+    /// Returns the nanoseconds since the last adjustment, and restarts that interval.
     private mutating func takeTime(until now: Instant) -> Int64 {
         guard now > changedAt else { return 0 }
         defer { changedAt = now }
@@ -138,14 +138,14 @@ package struct GroupClock: Sendable {
     /// Whether this replica has led or has heard the time.
     package var isKnown: Bool { offset != nil }
 
-    /// A clock of the year 2200 shows the last moment that fits.
+    /// Converts a wall time, clamped to the year 2200 so that it fits.
     private static func nanoseconds(_ wall: WallTime) -> Int64 {
         Int64(min(wall.milliseconds, 7_258_118_400_000)) * 1_000_000
     }
 }
 
 extension RaftMessage.Body {
-    /// What only a leader says.
+    /// Whether only a leader sends this message.
     var isOfLeader: Bool {
         switch self {
         case .append, .heartbeat, .snapshot, .timeoutNow, .readIndexReply: true
@@ -155,7 +155,7 @@ extension RaftMessage.Body {
         }
     }
 
-    /// Whether it tells a replica that may lead next what time it is.
+    /// Whether this message carries the group's time.
     var tellsTime: Bool {
         switch self {
         case .preVoteReply, .voteReply: true

@@ -1,10 +1,10 @@
 /// Lets answers that carry the same large value share one copy of it.
 ///
-/// A hundred clients that ask for one value of 4 MiB and read slowly would else hold 400 MiB of
-/// equal bytes. The last few large values that were answered are remembered; one that is read again
-/// and is still equal is replaced by the remembered array, which Swift shares by reference. So is
-/// its fingerprint, which costs three times as much as to compare. Bounded by count, so by 32 MiB a
-/// core.
+/// A hundred clients that ask for one value of 4 MiB and read slowly would otherwise hold 400 MiB
+/// of equal bytes. The last few large values that were answered are remembered; one that is read
+/// again and is still equal is replaced by the remembered array, which Swift shares by reference.
+/// So is its fingerprint, which costs three times as much as to compare. Bounded by count, so by 32
+/// MiB a core.
 internal import API
 internal import Base
 internal import Regions
@@ -14,7 +14,7 @@ struct LargeValues: Sendable {
 
     private var recent: [(key: Key, value: Bytes, fingerprint: Fingerprint?)] = []
 
-    /// - Returns: the bytes that others have too.
+    /// - Returns: the number of bytes that are shared with other responses.
     mutating func share(_ outcomes: inout [RawOutcome], for commands: [RawCommand]) -> Int {
         var sharedBytes = 0
         for index in outcomes.indices {
@@ -29,7 +29,7 @@ struct LargeValues: Sendable {
         return sharedBytes
     }
 
-    /// nil if this is the first of it.
+    /// Returns the cached copy of an equal value, or caches this one and returns nil.
     private mutating func remembered(_ key: Key, _ value: Bytes) -> Bytes? {
         if let index = recent.firstIndex(where: { $0.key == key }) {
             let entry = recent.remove(at: index)
@@ -43,7 +43,7 @@ struct LargeValues: Sendable {
         return nil
     }
 
-    /// Of the one value that is answered as it is; nil if it is not remembered.
+    /// The fingerprint of a single-value response; nil if the value is not cached.
     mutating func fingerprint(
         of outcomes: [RawOutcome], for lane: RawAnswer.Lane
     ) -> Fingerprint? {
@@ -57,7 +57,7 @@ struct LargeValues: Sendable {
 }
 
 extension Bytes {
-    /// True only of equal bytes, without a look at them.
+    /// Whether both arrays use the same buffer, which implies that they are equal.
     fileprivate func sharesStorage(with other: Bytes) -> Bool {
         count == other.count
             && withUnsafeBytes { a in

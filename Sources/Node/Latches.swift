@@ -1,4 +1,4 @@
-/// Keeps writes of one key from overtaking a decision about it.
+/// Per-key latches that keep a key unchanged while a conditional write is decided.
 ///
 /// A write that is decided blindly holds its key *shared*: the order of such writes is the order in
 /// which they enter the log, and any order is a legal one. A write whose rule reads the key first
@@ -27,7 +27,7 @@ struct Latches: Sendable {
         var shared = 0
         var exclusive = false
         var waiting: Deque<(waiter: Waiter, mode: Mode)> = []
-        /// Of those that wait.
+        /// How many entries of `waiting` were withdrawn.
         var withdrawnCount = 0
 
         func admits(_ mode: Mode) -> Bool {
@@ -45,21 +45,20 @@ struct Latches: Sendable {
         }
     }
 
-    /// Names of waiters that gave up, before it is worth while to walk over a queue for them.
+    /// The least number of withdrawn waiters for which a queue is swept.
     static let sweptAtOnce = 64
 
     private var slots: [Slot]
-    /// Withdrawn and still in a queue: taking each out of a long one as it goes would make ten
-    /// thousand that go a matter of their square.
+    /// Withdrawn waiters that are still queued. Removing each at once would take quadratic time.
     private var withdrawn: Set<Waiter> = []
 
-    /// Whether nobody holds a latch or waits for one.
+    /// Whether no latch is held or waited for.
     var areFree: Bool {
         slots.allSatisfy { $0.shared == 0 && !$0.exclusive && $0.waiting.isEmpty }
     }
 
-    /// Keys that share one wait for each other without need: with a thousand writes in hand, one in
-    /// five meets another. A power of two, so that a mask picks the slot.
+    /// Keys that share one wait for each other without need: with a thousand writes in progress,
+    /// one in five meets another. A power of two, so that a mask picks the slot.
     private static let slotCount = 4_096
 
     init() { slots = Array(repeating: Slot(), count: Self.slotCount) }
@@ -72,8 +71,7 @@ struct Latches: Sendable {
         return Int(truncatingIfNeeded: hash ^ (hash >> 32)) & (slots.count - 1)
     }
 
-    /// True if the latch is held now; otherwise the waiter stands in the queue and is named by a
-    /// later release.
+    /// Returns true if the latch is acquired. Otherwise queues the waiter for a later release.
     mutating func acquire(_ slot: Int, _ mode: Mode, _ waiter: Waiter) -> Bool {
         guard slots[slot].waiting.isEmpty, slots[slot].admits(mode) else {
             slots[slot].waiting.append((waiter, mode))
@@ -104,8 +102,7 @@ struct Latches: Sendable {
         admit(slot, &admitted)
     }
 
-    /// Who holds the latch may hold it for as long as a disk hangs: names of those that gave up
-    /// meanwhile may not pile up.
+    /// Removes withdrawn waiters, which would pile up while the holder waits for a stalled disk.
     private mutating func sweep(_ slot: Int) {
         let count = slots[slot].withdrawnCount
         guard count >= Self.sweptAtOnce, count * 2 > slots[slot].waiting.count else { return }
@@ -117,7 +114,7 @@ struct Latches: Sendable {
         slots[slot].withdrawnCount = 0
     }
 
-    /// Names in queues, those of who gave up included.
+    /// The number of queued waiters, including withdrawn ones.
     var queuedCount: Int { slots.reduce(0) { $0 + $1.waiting.count } }
 
     private mutating func admit(_ slot: Int, _ admitted: inout [Waiter]) {

@@ -7,7 +7,7 @@ internal import Base
 internal import Regions
 
 package enum Mutation: String, CaseIterable, Hashable, Sendable {
-    /// A stale read is answered from whatever is there.
+    /// A stale read ignores its age bound.
     case staleReadsHaveNoBound
     /// A leader reads under its lease though others may have applied more.
     case leaderReadsBehind
@@ -42,7 +42,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     /// The first completion of the disk stands for all that were handed over (docs/bugs.md row
     /// 20).
     case firstCompletionForAll
-    /// A write at the disk whose time is over is reported as not done (row 95).
+    /// A write at the disk whose deadline has passed is reported as not done (row 95).
     case timeoutMeansNotDone
     /// A write whose condition failed keeps its latch.
     case failedConditionKeepsLatch
@@ -62,29 +62,28 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case withdrawnDeleteKeepsRange
     /// A write that is refused, for a full disk or a full queue, is carried out nevertheless.
     case refusedIsWritten
-    /// Every read of a batch takes the newest state, whenever it comes about.
+    /// Each read of a batch sees the newest state at the time at which it runs.
     case readsHaveNoOrder
-    /// The bound on unsynced bytes is not looked at.
+    /// The bound on unsynced bytes is not checked.
     case unsyncedIsUnbounded
-    /// The bound on waiting reads is not looked at.
+    /// The bound on waiting reads is not checked.
     case readsAreUnbounded
     /// The disk's error is taken for success.
     case failureIsSuccess
-    /// Requests are taken as soon as the replica leads, before it has applied what was acknowledged
-    /// under others, or in an earlier life.
+    /// A new leader accepts requests before it has applied the entries of earlier terms.
     case servesTooEarly
     /// A write that has waited is decided by a replica that leads again, before it has applied what
     /// was acknowledged meanwhile.
     case decidesBeforeServing
-    /// What was decided and not proposed yet is proposed by a replica that leads again.
+    /// A batch that was decided in one term is proposed in a later one.
     case decidedOutlivesTerm
     /// A request that has expired is carried out nevertheless.
     case expiredIsCarriedOut
-    /// A change of the members that is refused stays under way (row 33).
+    /// A change of the members that is refused stays in progress (row 33).
     case refusedChangeStays
     /// The shards of other cores read without asking for ever (row 44).
     case readersKeepTheirLease
-    /// That a condition failed is answered without asking whether this replica still leads.
+    /// A failed condition is reported without confirming the leadership.
     case failedConditionIsNotAsked
     /// A transaction reserves the keys that it writes, and not those that it reads (row 94).
     case readKeysAreNotReserved
@@ -94,7 +93,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case expiryIsNoConflict
     /// Timestamps are issued without asking whether this replica still leads (row 76).
     case timestampsWithoutLead
-    /// Timestamps are told before the log contains their bound (row 75).
+    /// Timestamps are returned before the log contains their bound (row 75).
     case boundIsNotRecorded
     /// The timestamps of a new leader do not begin at the recorded bound (row 80).
     case boundIsForgotten
@@ -115,7 +114,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     /// A full disk stops the cleanup.
     case cleanupNeedsSpace
 
-    /// Whether it shows only where others can lead.
+    /// Whether the bug needs several stores to show.
     package var isOfCluster: Bool {
         switch self {
         case .failedConditionIsNotAsked, .staleReadsHaveNoBound, .ignoresMinVersion,
@@ -152,7 +151,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         }
     }
 
-    /// Of docs/bugs.md; nil: it has none like it.
+    /// The matching row of docs/bugs.md, if there is one.
     package var row: Int? {
         switch self {
         case .answeredBeforeDurable: 2

@@ -1,9 +1,9 @@
-/// Requests that a shard has in hand: what is known of each command, and where an outcome belongs.
+/// Requests in progress at a shard, and the state of their commands.
 internal import Base
 internal import Raft
 internal import Regions
 
-/// A request of which not every command has its outcome.
+/// A request with at least one unfinished command.
 struct PendingRequest: Sendable {
     typealias Handle = Slab<PendingRequest>.Handle
 
@@ -12,14 +12,14 @@ struct PendingRequest: Sendable {
     var deadline: Instant
     var commands: [CommandState]
     var missing: Int
-    /// Of reads: the request itself, in case that they have to be carried out again.
+    /// The original request if it has reads, kept in case they must be repeated.
     var reads: RegionRequest?
-    /// By what those decide then; nil the first time.
+    /// The time by which repeated reads decide expiry; nil on the first attempt.
     var time: ReadTime?
-    /// What its outcomes rest on, as far as they are there.
+    /// The log index that the outcomes so far reflect.
     var version: LogIndex = 0
     var ageMilliseconds: UInt32?
-    /// What the replica was when it was read; nil: that does not matter, and what it is now.
+    /// The replica's role when it was read; nil to report its current role.
     var role: ServingRole?
 
     init(_ request: RegionRequest, from requester: UnitAddress) {
@@ -42,7 +42,7 @@ struct PendingRequest: Sendable {
     }
 }
 
-/// How far a command of a request has come, and what has to be taken back if the client has left.
+/// The progress of a command, with the handle that is needed to cancel it.
 enum CommandState: Sendable {
     case begun
     case reading(PendingRead.Handle)
@@ -50,7 +50,7 @@ enum CommandState: Sendable {
     case done(RawOutcome)
 }
 
-/// What a requester calls a request.
+/// Identifies a request among those of all requesters.
 struct RequestName: Hashable, Sendable {
     var requester: UnitAddress
     var number: RegionRequest.Number
@@ -61,7 +61,7 @@ struct RequestName: Hashable, Sendable {
     }
 }
 
-/// Where an outcome belongs: a request, and the command's place in it.
+/// Identifies a command by its request and its index.
 struct CommandPlace: Hashable, Sendable {
     var request: PendingRequest.Handle
     var index: Int

@@ -1,4 +1,4 @@
-/// Lets a range be counted and deleted as one step while writes elsewhere go on.
+/// Lets a range be counted and deleted as one step while writes elsewhere continue.
 ///
 /// From the moment a range delete arrives, later writes into its range wait for it; it begins once
 /// every write that was admitted before it is durable. Epochs tell "before": each range delete ends
@@ -22,12 +22,12 @@ struct RangeGate: Sendable {
 
     private(set) var closed: [Closed] = []
     private var epoch: UInt64 = 0
-    /// At least as many as names of writes that gave up.
+    /// An upper bound on the withdrawn writes that are still queued.
     private var withdrawnCount = 0
-    /// Writes under way in each epoch that has any.
+    /// Writes in progress in each epoch that has any.
     private var underWay: [UInt64: Int] = [:]
 
-    /// Whether no range is closed and no write is under way.
+    /// Whether no range is closed and no write is in progress.
     var isIdle: Bool { closed.isEmpty && underWay.isEmpty }
 
     /// True if the write has to wait for a range delete; it is queued there.
@@ -38,7 +38,7 @@ struct RangeGate: Sendable {
         return true
     }
 
-    /// Counts a write in; the result is what `leave` wants back.
+    /// Registers a write, and returns the epoch to pass to `leave`.
     mutating func enter() -> UInt64 {
         underWay[epoch, default: 0] += 1
         return epoch
@@ -82,7 +82,7 @@ struct RangeGate: Sendable {
         epoch += 1
     }
 
-    /// The deletes for which everything older is over; each is named once.
+    /// Returns, once each, the closed ranges whose older writes have all finished.
     mutating func takeReady(despiteOlder: Bool) -> [Closed] {
         guard !closed.isEmpty else { return [] }
         let oldest = despiteOlder ? .max : underWay.keys.min() ?? .max
@@ -94,11 +94,11 @@ struct RangeGate: Sendable {
         return ready
     }
 
-    /// Names in queues, those of who gave up included.
+    /// The number of queued writes, including withdrawn ones.
     var queuedCount: Int { closed.reduce(0) { $0 + $1.waiting.count } }
 
-    /// One that waited gave up; its name stays until there are many such names: a range may be
-    /// closed for as long as a disk hangs.
+    /// Counts a withdrawn write, and sweeps the queues when there are many. A stalled disk can keep
+    /// a range closed for long.
     mutating func noteWithdrawn(_ writes: Slab<WriteTask>) {
         withdrawnCount += 1
         guard withdrawnCount >= Latches.sweptAtOnce, withdrawnCount * 2 > queuedCount else {
@@ -110,7 +110,7 @@ struct RangeGate: Sendable {
         }
     }
 
-    /// Opens the range again; who waited for it may go on.
+    /// Reopens a range, and returns the writes that waited for it.
     mutating func open(_ delete: WriteTask.Handle) -> [WriteTask.Handle] {
         guard let index = closed.firstIndex(where: { $0.delete == delete }) else { return [] }
         return closed.remove(at: index).waiting

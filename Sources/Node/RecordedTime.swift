@@ -1,20 +1,19 @@
-/// The record of the group's time as its leader keeps it: what the data has, and what the next
-/// entry of the log has to add.
+/// The leader's view of the group's `TimeRecord`: the applied record and the next one.
 ///
 /// A leader answers by a time only if the record covers it, because the next leader's clock begins
 /// at the record. That holds for expiries (`expired`) and for timestamps (`bound`):
 ///
 ///     if time.covers(timestamp) { issue it } else { time.raiseBound(to: later) }
 ///
-/// What is asked for goes into the next entry, with `take`, and counts once that is `applied`.
+/// `take` moves a pending change into the next entry. It takes effect with `applied`.
 package import Base
 package import Raft
 package import Regions
 
 package struct RecordedTime: Hashable, Sendable {
-    /// In the data here, and so in that of every later leader.
+    /// The applied record, which every later leader has too.
     package private(set) var record: TimeRecord
-    /// What the last entry has that was proposed, and what was asked for since.
+    /// The last proposed record plus pending changes.
     private var next: TimeRecord
     /// Whether the next entry has to have the record.
     package private(set) var isDue = false
@@ -35,7 +34,7 @@ package struct RecordedTime: Hashable, Sendable {
         isDue = true
     }
 
-    /// What has expired by now counts for every reader, once the next entry is applied.
+    /// Makes the next entry record the current time, so that all readers see the same expiries.
     package mutating func recordExpired() { isDue = true }
 
     /// A value with that expiry is in the next entry.
@@ -44,7 +43,7 @@ package struct RecordedTime: Hashable, Sendable {
         isDue = true
     }
 
-    /// Whether a value may still expire of which no record says so.
+    /// Whether some value expires after the recorded time.
     package var isBehind: Bool { next.expired < next.lastExpiry }
 
     /// The record for the next entry; nil if it needs none.

@@ -1,16 +1,14 @@
-/// Whether this store has, since it started, caught up with what its group had committed: the last
-/// thing that `/readyz` waits for, so that whoever restarts a cluster store by store, and waits for
-/// each to be ready, never takes down the second one that has a write while the first is behind.
+/// Detects when this store has caught up after its start. `/readyz` waits for that, so that a
+/// rolling restart never stops a second store while the first is behind.
 ///
-/// Found out as a reader would: by asking for a read index, which is answered when everything that
-/// was committed at that moment is applied here. Once it is, it stays so: a store that falls
-/// behind later answers by the leader, and is not taken out of service for it.
+/// The replica requests a read index and waits until it is applied. The state is never reset: a
+/// store that falls behind later forwards to the leader and stays in service.
 internal import Base
 internal import Raft
 internal import Regions
 
 enum CatchUp: Sendable {
-    /// Nobody leads, as far as this store knows, or the last question was not answered.
+    /// No leader is known, or the last read index request failed.
     case behind
     case asked
     case done

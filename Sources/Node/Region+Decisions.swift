@@ -1,8 +1,7 @@
-/// The decision of a write: its rule speaks, and what it wrote is in the next batch.
+/// Decides a write: evaluates its condition and adds its changes to the next batch.
 ///
-/// A write that is proposed proves by being committed that its replica still led. One that writes
-/// nothing, because its condition failed, is a read, and as stale as one: it is answered under the
-/// lease, else when a majority has said that this replica leads. History: (1) the leader hands over
+/// The commit of a write proves that its replica still led. A write whose condition fails changes
+/// nothing, so it is a read and needs the lease or a read index. History: (1) the leader hands over
 /// and hears nothing more, (2) its successor takes an if-absent put, (3) the old leader answers an
 /// if-present one from what it has: that the key is absent.
 internal import Base
@@ -11,8 +10,8 @@ internal import Regions
 internal import Storage
 
 extension Region {
-    /// Lets the rule speak. What it wrote is in the next batch; the latch stays until that is
-    /// durable.
+    /// Evaluates a write and adds its changes to the next batch. The write keeps its latch until
+    /// that batch is applied.
     /// - Parameter recordsTime: the current value has expired by the clock alone. The next batch
     ///   has the record of that, and the write is answered with it, whatever its condition says.
     mutating func decide(
@@ -20,10 +19,7 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard let task = shard.writes[write] else { return }
-        guard
-            settings.mutations.has(.expiredIsCarriedOut)
-                || shard.requests.contains(task.place.request)
-        else {
+        guard shard.requests.contains(task.place.request) || !rules.dropsExpiredWrites else {
             // Its requester gave up while the value was being read: nothing may happen any more.
             abandon(write, .deadlineExceeded, at: now, on: &shard)
             return
@@ -45,7 +41,7 @@ extension Region {
         if recordsTime { time.recordExpired() }
         guard nextBatch.count > before || recordsTime else {
             shard.writes[write]?.outcome = outcome
-            answerUnwritten(write, at: now, on: &shard)
+            answerUnchanged(write, at: now, on: &shard)
             return
         }
         if nextBatch.count > before, let seconds = task.command.timeToLive {
@@ -54,44 +50,44 @@ extension Region {
         shard.writes[write]?.outcome = outcome
         shard.writes[write]?.state = .atDisk
         joinNext(write, at: now)
-        if settings.mutations.has(.answeredBeforeDurable) {
+        if !rules.answersAfterApply {
             complete(task.place, outcome, on: &shard)
         }
-        if settings.mutations.has(.latchReleasedEarly) {
+        if !rules.holdsLatchUntilApplied {
             shard.releaseLatch(of: task)
             shard.writes[write]?.slot = nil
         }
     }
 
-    /// Whether this replica has led since the value was read that a write is decided by. If not,
-    /// somebody else may have written it meanwhile, and its latch was no protection.
+    /// Whether this replica has led without interruption since the write read its value. A latch
+    /// does not protect against writes under another leader.
     func isOfThisTerm(_ task: WriteTask) -> Bool {
         guard task.read != nil, let replica else { return true }
         return replica.raft.role == .leader && replica.raft.term == task.term
     }
 
     /// Answers a write that changes nothing, once it is certain that this replica still leads.
-    mutating func answerUnwritten(
+    mutating func answerUnchanged(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
-        if now.instant < leaseEnd || settings.mutations.has(.failedConditionIsNotAsked) {
-            finishUnwritten(write, at: now, on: &shard)
+        if now.instant < leaseEnd || !rules.confirmsFailedConditions {
+            finishUnchanged(write, at: now, on: &shard)
         } else {
             askBeforeAnswering(write, at: now, on: &shard)
         }
     }
 
-    private mutating func finishUnwritten(
+    private mutating func finishUnchanged(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
         guard let task = shard.writes[write], let outcome = task.outcome else { return }
         shard.counters.count(task.command, outcome)
         complete(task.place, outcome, on: &shard)
-        if settings.mutations.has(.failedConditionKeepsLatch) { shard.writes[write]?.slot = nil }
+        if !rules.failedConditionReleasesLatch { shard.writes[write]?.slot = nil }
         leave(write, at: now, on: &shard)
     }
 
-    /// It keeps its latch: what it found stays true until it is answered.
+    /// Waits for a read index. The write keeps its latch, so that its outcome stays valid.
     private mutating func askBeforeAnswering(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
@@ -106,20 +102,20 @@ extension Region {
         shard.writes[write]?.state = .reading
         shard.writes[write]?.read = nil
         shard.writes[write]?.term = replica?.raft.term ?? 0
-        indexReads.add(.unwritten(write))
+        indexReads.add(.failedCondition(write))
     }
 
-    /// A majority has said that whoever leads has led since.
+    /// Answers a write that changes nothing, after its read index was confirmed.
     mutating func confirmed(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
         guard let task = shard.writes[write] else { return }
-        // As a follower it asked somebody else, who knows of later writes.
+        // A follower got the index from another leader, which may have accepted later writes.
         let leads = replica?.raft.role == .leader && replica?.raft.term == task.term
         guard leads else {
             abandon(write, .noLeader, at: now, on: &shard)
             return
         }
-        finishUnwritten(write, at: now, on: &shard)
+        finishUnchanged(write, at: now, on: &shard)
     }
 }

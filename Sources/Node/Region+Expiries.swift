@@ -46,7 +46,7 @@ struct ExpiryRounds: Sendable {
         searchAt = now.instant + max(wait, Limits.expiryRoundPause)
     }
 
-    /// What is written from now on is noted again; the search reports the rest.
+    /// Starts a search. It finds existing values; `note` reports those that are written later.
     mutating func beginSearch(at now: Now) {
         phase = .searching
         dueAt = Self.never

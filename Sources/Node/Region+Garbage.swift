@@ -3,7 +3,7 @@
 /// A round first records the safe point in the log, and then deletes what no read at the safe point
 /// or above can see, by one entry after the other. So every replica removes the same, views that
 /// exist keep what they show, and nothing is removed by a compaction. A round stops when this
-/// replica leads no more, and the next leader's first round does the rest.
+/// replica no longer leads, and the next leader's first round does the rest.
 internal import Base
 internal import Regions
 internal import Storage
@@ -12,10 +12,10 @@ internal import Transactions
 struct GarbageRounds: Sendable {
     enum Phase: Sendable {
         case idle
-        /// The safe point is in that entry; before it, an older one is valid.
+        /// That entry records the new safe point; `before` is valid until it is applied.
         case recording(entry: UInt64, before: Timestamp)
         case searching
-        /// What was found is deleted by that entry; the search goes on from there.
+        /// That entry deletes the garbage found; the search continues at `next`.
         case deleting(entry: UInt64, next: Key?)
     }
 
@@ -25,10 +25,10 @@ struct GarbageRounds: Sendable {
     var safePoint = Timestamp.zero
     /// When the next round over recorded outcomes begins; nil if there are none.
     var outcomesAt: Instant?
-    /// That round deletes older ones.
+    /// The round over outcomes deletes those below this timestamp.
     var outcomesBelow = Timestamp.zero
     var holds = SnapshotHolds()
-    /// From the settings of the cluster; nil for the default.
+    /// How long history is kept according to the cluster's settings; nil for the default.
     private(set) var historyKept: Duration?
     /// The entry that contains a change of the settings, until it is applied or refused.
     var settingsEntry: UInt64?
@@ -36,16 +36,16 @@ struct GarbageRounds: Sendable {
     /// it has not looked yet.
     var settledAt: WallTime?
 
-    /// The round ends early, and the next one begins anew, even if nothing is written until then.
+    /// The round ends early, and the next one begins again, even if nothing is written until then.
     mutating func giveUp() {
         if case .recording(_, let before) = phase { safePoint = before }
         phase = .idle
         settledAt = nil
     }
 
-    /// That entry was refused although this replica leads on. History: (1) a leader that hands over
-    /// proposes a safe point, and the entry is refused; (2) it deletes the versions below all the
-    /// same; (3) reads find the old safe point, and lack keys without an error.
+    /// That entry was refused although this replica still leads. History: (1) a leader that hands
+    /// over proposes a safe point, and the entry is refused; (2) it deletes the versions below
+    /// anyway; (3) reads find the old safe point, and lack keys without an error.
     mutating func refused(_ entry: UInt64) {
         switch phase {
         case .recording(entry, _), .deleting(entry, _): giveUp()
@@ -69,9 +69,9 @@ struct GarbageRounds: Sendable {
 }
 
 extension Region {
-    /// What the leader before has recorded. History that this prevents: (1) the safe point is 200,
-    /// and another replica begins to lead, (2) a client asks it for version 100, which holds the
-    /// next safe point back to 100, (3) reads at 100 pass and lack keys.
+    /// Reads the safe point that the previous leader recorded. History that this prevents: (1) the
+    /// safe point is 200, and another replica begins to lead, (2) a client asks it for version 100,
+    /// which holds the next safe point back to 100, (3) reads at 100 pass and lack keys.
     func safePointRecorded(
         in engine: any KeyValueEngine
     ) throws(StorageError) -> Timestamp {
@@ -82,7 +82,7 @@ extension Region {
     }
 
     /// How long a snapshot that is read page by page stays readable after each page: a client that
-    /// pauses for longer than history is kept can go on.
+    /// pauses for longer than history is kept can continue.
     var snapshotHeld: Duration { settings.historyKept * 2 }
 
     mutating func hold(_ version: Timestamp, at now: Now) {
@@ -114,7 +114,7 @@ extension Region {
         return isSettled ? .distantFuture : garbage.nextAt ?? .distantFuture
     }
 
-    /// At the end of each turn. A new leader waits until the holds of the one before it are over.
+    /// Schedules the first round of a new leader, after the holds of its predecessor have ended.
     mutating func planGarbage(at now: Now) {
         guard knowsTime else {
             garbage = GarbageRounds()
@@ -165,7 +165,7 @@ extension Region {
         }
     }
 
-    /// After an entry was applied.
+    /// Continues a round whose entry was applied.
     mutating func goOnWithGarbage(at now: Now, on shard: inout ShardState) {
         switch garbage.phase {
         case .recording(let entry, _) where isApplied(entry):

@@ -1,25 +1,23 @@
-/// What a region does as a member of its group: who leads, what that means for gateways and for
-/// the shards of other cores, and what goes to other stores and comes from there.
+/// A region as a member of its Raft group: leadership, peer messages and the group's time.
 ///
-/// Requests from other stores are taken by a leader only and never passed on to a third: so a
-/// request makes one hop, whatever anyone believes of who leads.
+/// Requests from other stores are never forwarded again, so a request makes at most one hop even if
+/// stores disagree about the leader.
 internal import Base
 internal import Raft
 internal import Regions
 
 extension Region {
-    // MARK: Who leads
+    // MARK: Leadership
 
-    /// Tells those who rely on it, when it changes.
+    /// Reports a change of the leader to the gateways and to the shards of other cores.
     ///
-    /// What the shards of other cores may do without asking ends only when the group gets a second
-    /// replica, so that they need no clock: with others in the group they pass every read on. A
-    /// lease that they held would have to end before this replica may vote for somebody else.
+    /// Those shards read directly only while the group has one replica, so they need no lease. With
+    /// more replicas they forward every read.
     mutating func noteLeader(at now: Now, on shard: inout ShardState) {
         let standing = replica?.standing ?? .none
-        isServing = isLedHastily || standing.isServing && knowsTime
+        isServing = servesBeforeApplying || standing.isServing && knowsTime
         hasFollowers = standing.hasFollowers
-        leaseEnd = isLedHastily ? .distantFuture : standing.leaseEnd ?? .origin
+        leaseEnd = servesBeforeApplying ? .distantFuture : standing.leaseEnd ?? .origin
         if isServing { caughtUp(on: &shard) }
         let place: LeaderPlace =
             if isServing {
@@ -45,8 +43,8 @@ extension Region {
         }
     }
 
-    var isLedHastily: Bool {
-        settings.mutations.has(.servesTooEarly) && replica?.raft.role == .leader
+    var servesBeforeApplying: Bool {
+        !rules.appliesBeforeServing && replica?.raft.role == .leader
     }
 
     // MARK: Other stores
@@ -59,7 +57,7 @@ extension Region {
         shard.send(.raft(message), to: peer)
     }
 
-    /// Whether there is room for it; else it is answered.
+    /// Returns whether a remote request fits into the queue, and refuses it otherwise.
     mutating func admits(
         _ request: RegionRequest, from requester: UnitAddress, on shard: inout ShardState
     ) -> Bool {
@@ -72,7 +70,7 @@ extension Region {
         return false
     }
 
-    /// Nobody knows what has arrived there.
+    /// Tells Raft that messages to that store may have been lost.
     mutating func unreachable(_ store: StoreID, at now: Now, on shard: inout ShardState) {
         let members = replica?.raft.membership.everyone ?? []
         for member in members where member.store == store && member != replica?.raft.id {
@@ -85,7 +83,7 @@ extension Region {
     /// `now`, with the group's time in the place of the node's wall clock.
     mutating func groupTime(_ now: Now) -> Now { clock.read(now, as: clockPart) }
 
-    /// The same for who looks on; nil while this replica does not know the time.
+    /// Reads the group's time without changing the clock; nil while it is unknown.
     func shownTime(at now: Now) -> WallTime? {
         var clock = clock
         let now = clock.read(now, as: clockPart)
@@ -94,28 +92,28 @@ extension Region {
 
     private var clockPart: GroupClock.Part {
         guard hasFollowers || isServing || replica == nil else { return .follower }
-        return settings.mutations.has(.leaderGoesByItsClock) ? .wallClock : .leader
+        return rules.continuesGroupTime ? .leader : .wallClock
     }
 
-    /// What the leader of an earlier term says counts no more.
+    /// Adopts the time in a message, unless the message is from an earlier term.
     mutating func hearTime(of message: PeerMessage, at now: Instant) {
         if case .readIndex = message.message.body { return }
         guard let time = message.time, message.message.term >= replica?.raft.term ?? .max,
-            !settings.mutations.has(.timeIsNotHeard)
+            rules.adoptsLeaderTime
         else { return }
         let leading = message.message.body.isOfLeader ? message.message.term : nil
         clock.hear(time, leading: leading, at: now)
     }
 }
 
-/// What the shards of other cores were told of reading without asking, and whether they know it.
+/// Tracks whether the shards of other cores may read directly, and their acknowledgements.
 struct ReaderShards: Sendable {
-    /// At such a shard: whether it was told anything.
+    /// On a core without the replica: whether a `serving` message has arrived.
     var isTold = false
     private let own: Int
     private var mayRead: Bool?
     private var number: UInt64 = 0
-    /// By core: the last that it has seen.
+    /// The last sequence number that each core has acknowledged.
     private var seen: [UInt64]
 
     init(cores: Int, own: Int) {
@@ -123,7 +121,7 @@ struct ReaderShards: Sendable {
         seen = Array(repeating: 0, count: cores)
     }
 
-    /// The number under which they have to be told; nil if that is what they were told last.
+    /// Returns the sequence number for a new `serving` message; nil if nothing has changed.
     mutating func tell(_ mayRead: Bool) -> UInt64? {
         guard mayRead != self.mayRead else { return nil }
         self.mayRead = mayRead
@@ -133,7 +131,7 @@ struct ReaderShards: Sendable {
 
     mutating func saw(_ number: UInt64, core: Int) { seen[core] = max(seen[core], number) }
 
-    /// Whether each of them acts as it was told last.
+    /// Whether every core has acknowledged the last message.
     var haveSeen: Bool {
         seen.indices.allSatisfy { $0 == own || seen[$0] == number }
     }

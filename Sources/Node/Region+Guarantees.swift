@@ -18,7 +18,7 @@ extension Region {
         return footprint
     }
 
-    /// A transaction decides anew if a value that it has read expires before its own version.
+    /// A transaction decides again if a value that it has read expires before its own version.
     func isOutdated(_ decision: TransactionDecision, at version: Timestamp) -> Bool {
         guard let end = decision.validUntil else { return false }
         return end <= version.wall && !settings.mutations.has(.expiryIsNoConflict)
@@ -32,7 +32,7 @@ extension Region {
             || settings.mutations.has(.timestampsWithoutLead) && request.needsTimestamp && knowsTime
     }
 
-    /// A timestamp is told once the data contains a bound that is not lower.
+    /// A timestamp is returned once the data contains a bound that is not lower.
     func isRecorded(_ version: Timestamp) -> Bool {
         time.covers(version.wall) || settings.mutations.has(.boundIsNotRecorded)
     }

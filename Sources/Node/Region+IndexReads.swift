@@ -1,10 +1,10 @@
-/// Reads that have to ask first whether this replica still leads: all of one turn ask together, and
-/// are carried out when the data has everything that was committed when they came (ReadIndex).
+/// Reads without a lease (ReadIndex). The reads of one turn share one request, and run when every
+/// entry that was committed at their arrival is applied.
 ///
-/// Who does not lead may ask in vain, or be told of entries that never come. So what has not begun
-/// there within `Limits.leaderWait` is refused, whatever it waits for, and others may answer.
-/// History: (1) reads on a follower had their index, (2) it was removed, and was sent nothing more,
-/// (3) they waited for as long as their clients did, and so did the end of the node.
+/// A follower may get no reply, or an index that it never reaches. It refuses reads after
+/// `Limits.leaderWait`, so that another store can serve them. History: (1) reads on a follower had
+/// their index, (2) it was removed, and was sent nothing more, (3) they waited for as long as their
+/// clients did, and so did the node's shutdown.
 internal import Base
 internal import Raft
 internal import Regions
@@ -13,7 +13,7 @@ struct IndexedRead: Sendable {
     var handle: PendingRequest.Handle
     var request: RegionRequest
     var cameAt: Instant
-    /// It waits for the record of the group's time as well.
+    /// Whether the read also waits for the record of the group's time.
     var needsTime = false
 }
 
@@ -21,12 +21,12 @@ struct IndexReads: Sendable {
     enum Waiting: Sendable {
         case request(IndexedRead)
         /// A write whose condition failed.
-        case unwritten(WriteTask.Handle)
+        case failedCondition(WriteTask.Handle)
     }
 
-    /// Of this turn.
+    /// The reads that arrived in this turn.
     var turn: [Waiting] = []
-    /// Asked for, in order.
+    /// Read index requests in flight, oldest first.
     var asked: [(id: ReadID, at: Instant, reads: [Waiting])] = []
     var count = 0
     private var lastID: UInt64 = 0
@@ -123,7 +123,7 @@ extension Region {
                     readIndexed(waiting, at: now, on: &shard)
                 }
             case .request: break
-            case .unwritten(let write): confirmed(write, at: now, on: &shard)
+            case .failedCondition(let write): confirmed(write, at: now, on: &shard)
             }
         }
     }
@@ -153,8 +153,8 @@ extension Region {
         waitingForData = []
     }
 
-    /// When the first that waits has waited for long enough. A leader's reads wait for its disk at
-    /// most, and nobody else could answer them.
+    /// When the oldest waiting read times out. Reads at a leader do not, because no other replica
+    /// could serve them.
     var readsDeadline: Instant {
         guard !indexReads.isEmpty || !waitingForData.isEmpty,
             replica?.standing.isLeader == false
@@ -167,7 +167,7 @@ extension Region {
 
     mutating func expireReads(at now: Now, on shard: inout ShardState) {
         guard readsDeadline <= now.instant else { return }
-        let late = Refusal.replicaTooStale("what was committed has not come here in time")
+        let late = Refusal.replicaTooStale("committed entries did not arrive in time")
         for (id, reads) in indexReads.takeExpired(at: now.instant) {
             replica?.forget(id)
             shard.counters.expiredReads += UInt64(reads.count)
@@ -186,7 +186,7 @@ extension Region {
         for waiting in reads {
             switch waiting {
             case .request(let waiting): refuse(waiting, refusal, at: now, on: &shard)
-            case .unwritten(let write): abandon(write, refusal, at: now, on: &shard)
+            case .failedCondition(let write): abandon(write, refusal, at: now, on: &shard)
             }
         }
     }

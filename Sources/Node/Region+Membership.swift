@@ -1,21 +1,20 @@
-/// Changes of a group's members, as a leader takes them: one at a time.
+/// Membership changes and leadership transfers. A leader runs one at a time.
 ///
-/// A new replica begins as a learner; any leader makes it a voter once it has caught up, so that an
-/// election in between leaves nothing half done. A store that was removed comes back under a new
-/// name: its replica's id is spent.
+/// A new replica begins as a learner. Any leader promotes it once it has caught up, so an election
+/// leaves nothing half done. The id of a removed replica is never reused.
 internal import Base
 internal import Raft
 package import Regions
 internal import Storage
 
 package enum GroupChange: Hashable, Sendable {
-    /// A replica on that store, which begins as a learner.
+    /// Adds a learner on that store.
     case add(StoreID)
     case remove(StoreID)
-    /// Let the replica there lead.
+    /// Transfers the leadership to that store.
     case transfer(to: StoreID)
-    /// Let whichever other has most lead, and lead no more while another can. Of a replica that
-    /// does not lead, or has nobody beside it, it is done at once.
+    /// Transfers the leadership to the most up-to-date voter, and lowers this replica's election
+    /// priority. Completes at once on a follower or a single replica.
     case yield
 }
 
@@ -24,34 +23,34 @@ package struct GroupChangeID: Hashable, Sendable {
     package init(_ number: UInt64) { self.number = number }
 }
 
-/// What became of a change. Of a transfer `done` says that this store leads no longer, or is the
-/// one that was to lead.
+/// The result of a change. For a transfer, `done` means that this store no longer leads or was the
+/// target.
 package enum GroupChangeResult: Hashable, Sendable {
     case done
     /// Ask that store, if it is known. Nothing was done.
     case notLeader(StoreID?)
-    /// Another one is not over. Nothing was done.
+    /// Another change is in progress. Nothing was done.
     case underWay
-    /// The log takes no more just now. Nothing was done.
+    /// The log's queue is full. Nothing was done.
     case overloaded
-    /// It leads to no membership, or to nobody. Nothing was done.
+    /// The resulting membership or the transfer target is invalid. Nothing was done.
     case impossible(String)
-    /// A transfer whose target did not get so far in time.
+    /// The transfer target did not catch up in time.
     case timedOut
     /// This replica lost its leadership meanwhile.
     case unknown
 }
 
-/// The change that a leader has in hand.
+/// The change that a leader has in progress.
 struct ChangeUnderWay: Sendable {
-    /// nil: nobody asked for it.
+    /// nil for a change that the leader started by itself.
     var id: GroupChangeID?
     var action: Action
     /// The shards of other cores have to know first that the group will be more than one replica.
     var waitsForReaders: Bool
-    /// To be in the log before it, so that no number is given twice.
+    /// The table to propose before the change, so that no store id is assigned twice.
     var table: StoreTable?
-    /// Once it is done this store leads no more while another can.
+    /// Whether the replica lowers its election priority after the change.
     var yields = false
 
     enum Action: Sendable {
@@ -61,19 +60,19 @@ struct ChangeUnderWay: Sendable {
 }
 
 extension Region {
-    /// No slab of writes ever gets so far.
+    /// The proposal id of membership changes; no slab handle reaches this value.
     private static let proposal = ProposalID(.max)
 
     mutating func change(
         _ id: GroupChangeID, _ change: GroupChange, keeping table: StoreTable?, at now: Now,
         on shard: inout ShardState
     ) {
-        let isHasty =
+        let skipsWait =
             replica?.raft.settings.mutations.has(.changesEarly) == true
             && replica?.raft.role == .leader
-        guard let replica, isServing || isHasty else {
+        guard let replica, isServing || skipsWait else {
             let isDone = change == .yield && replica?.raft.role != .leader
-            if isDone { stand(back: true, at: now, on: &shard) }
+            if isDone { setDrained(true, at: now, on: &shard) }
             shard.effects.append(.changed(id, isDone ? .done : .notLeader(leader?.store)))
             return
         }
@@ -84,7 +83,7 @@ extension Region {
         let members = replica.raft.membership.everyone
         switch change {
         case .add(let store):
-            // Of a voter it would take the vote.
+            // Adding a voter as a learner would demote it.
             guard !members.contains(where: { $0.store == store }) else {
                 return refuse(id, "store \(store) has a replica already", on: &shard)
             }
@@ -107,35 +106,35 @@ extension Region {
         case .yield:
             let others = members.filter { $0 != replica.raft.id }
             guard others.contains(where: { replica.raft.membership.isVoter($0) }) else {
-                // There is nobody to leave it to.
+                // No other replica can lead.
                 shard.effects.append(.changed(id, .done))
                 return
             }
-            guard let heir = heir(of: replica.raft, at: now) else {
+            guard let target = transferTarget(of: replica.raft, at: now) else {
                 return refuse(id, "no other store can lead just now", on: &shard)
             }
-            begin(id, .transfer(heir.id), yields: true, at: now, on: &shard)
+            begin(id, .transfer(target.id), yields: true, at: now, on: &shard)
         }
     }
 
     private mutating func refuse(
         _ id: GroupChangeID, _ reason: String, on shard: inout ShardState
     ) {
-        if settings.mutations.has(.refusedChangeStays) {
+        if !rules.endsRefusedChanges {
             changeUnderWay = ChangeUnderWay(action: .membership([]), waitsForReaders: false)
         }
         shard.effects.append(.changed(id, .impossible(reason)))
     }
 
-    /// The voter that has most: of those that were heard lately, for one that has just gone had all
-    /// of it too; in a group that sleeps, of all. Whoever stands back comes last, but
-    /// before those that lack what is committed, for writes would wait until they have it.
-    func heir(of raft: borrowing RaftGroup, at now: Now) -> Progress? {
-        let heirs = raft.followers.filter {
+    /// Chooses the voter that should lead next. Prefers, in this order, voters that responded
+    /// recently, that have every committed entry (writes wait until the target has), that have a
+    /// high priority, and that have a long log.
+    func transferTarget(of raft: borrowing RaftGroup, at now: Now) -> Progress? {
+        let voters = raft.followers.filter {
             raft.membership.isVoter($0.id) && $0.state == .replicating
         }
-        let heard = heirs.filter { isHeard($0, in: raft, at: now) }
-        let candidates = heard.isEmpty ? heirs : heard
+        let heard = voters.filter { isHeard($0, in: raft, at: now) }
+        let candidates = heard.isEmpty ? voters : heard
         let ready = candidates.filter { $0.match >= raft.commit }
         return (ready.isEmpty ? candidates : ready).max {
             ($0.priority, $0.match, $1.id) < ($1.priority, $1.match, $0.id)
@@ -156,7 +155,7 @@ extension Region {
         goOnWithChange(at: now, on: &shard)
     }
 
-    /// Once no shard of another core reads without asking.
+    /// Proposes the change once the shards of other cores have stopped reading directly.
     mutating func goOnWithChange(at now: Now, on shard: inout ShardState) {
         guard let change = changeUnderWay, change.waitsForReaders, readers.haveSeen else { return }
         changeUnderWay?.waitsForReaders = false
@@ -171,7 +170,7 @@ extension Region {
         }
     }
 
-    /// False if the proposal is one of writes.
+    /// Completes a membership change; returns false for any other proposal.
     mutating func settleChange(
         _ id: ProposalID, _ fate: ProposalFate, at now: Now, on shard: inout ShardState
     ) -> Bool {
@@ -196,13 +195,13 @@ extension Region {
         case .notLeader(let leader):
             finishChange(.notLeader(leader?.store), at: now, on: &shard)
         case .noTransferTarget:
-            finishChange(.impossible("that replica is no voter"), at: now, on: &shard)
+            finishChange(.impossible("that replica is not a voter"), at: now, on: &shard)
         default: finishChange(.underWay, at: now, on: &shard)
         }
     }
 
-    /// The replica has another role: a transfer is over, and so is what had not begun. What is in
-    /// the log is settled there.
+    /// Ends a transfer, or a change that was not proposed yet. A proposed change ends with its
+    /// entry.
     mutating func leadershipEnded(at now: Now, on shard: inout ShardState) {
         if sendsSnapshots, let group = replica?.group {
             sendsSnapshots = false
@@ -216,14 +215,14 @@ extension Region {
         }
     }
 
-    /// A drain holds until the store leads again: somebody told it to, or nobody else could.
-    /// History: (1) a store was drained, (2) it was told to lead, (3) it led, its priority stayed
-    /// below the others' and `/readyz` kept clients away from it.
-    mutating func stand(back isDrained: Bool, at now: Now, on shard: inout ShardState) {
-        guard standingBack.isDrained != isDrained else { return }
-        standingBack.isDrained = isDrained
+    /// Sets whether this store is drained. A drain ends when the store leads again. History: (1) a
+    /// store was drained, (2) it was told to lead, (3) it led, its priority stayed below the
+    /// others' and `/readyz` kept clients away from it.
+    mutating func setDrained(_ isDrained: Bool, at now: Now, on shard: inout ShardState) {
+        guard preference.isDrained != isDrained else { return }
+        preference.isDrained = isDrained
         shard.tellGateways(.drained(isDrained))
-        stepReplica(.setPriority(standingBack.priority), at: now, on: &shard)
+        stepReplica(.setPriority(preference.priority), at: now, on: &shard)
     }
 
     private mutating func finishChange(
@@ -232,26 +231,26 @@ extension Region {
         guard let change = changeUnderWay else { return }
         changeUnderWay = nil
         if change.yields, result == .done {
-            stand(back: true, at: now, on: &shard)
+            setDrained(true, at: now, on: &shard)
         }
         if let id = change.id { shard.effects.append(.changed(id, result)) }
     }
 
-    /// In the group's data, where every store finds it. Nobody waits: the change behind it in the
-    /// log tells that it is there. False if it is not in the log.
+    /// Proposes the table of stores, and returns false if that is refused. The commit of the
+    /// following change implies that of the table.
     private mutating func keeps(
         _ table: StoreTable, at now: Now, on shard: inout ShardState
     ) -> Bool {
         guard isServing, shard.failure == nil else { return false }
-        // What came before in this turn is a proposal of its own, and its fate as well.
+        // Earlier writes of this turn get an entry of their own.
         proposeNext(at: now, on: &shard)
         nextBatch.put(.meta, StoreTable.key, table.encoded)
         guard let proposal = proposeNext(at: now, on: &shard) else { return false }
         return proposals[proposal] != nil
     }
 
-    /// Learners that have nearly everything become voters, all of them at once: a group of two
-    /// voters is worth less than either one or three.
+    /// Promotes all learners that have nearly caught up in one change, because two voters are less
+    /// available than one or three.
     mutating func promoteLearners(at now: Now, on shard: inout ShardState) {
         guard isServing, changeUnderWay == nil, replica?.standing.hasLearners == true, let replica,
             !replica.raft.membership.isJoint

@@ -1,9 +1,8 @@
-/// What a region has in its log: the next batch becomes an entry, and its writes are answered when
-/// that is applied.
+/// Proposals of a region: the next batch becomes a log entry, and its writes are answered when that
+/// entry is applied.
 ///
-/// A batch that is proposed cannot be refused any more, neither by a full disk nor by a queue: all
-/// that is looked at before. What came of it is known when its place in the log is applied, or
-/// never, if the store fails first.
+/// Disk space and queue limits are checked before a write joins a batch. The outcome of a proposal
+/// is known when its log index is applied; it stays unknown if the store fails first.
 internal import Base
 internal import Raft
 internal import Regions
@@ -11,17 +10,16 @@ internal import Storage
 internal import Telemetry
 
 extension Region {
-    /// Whether the batch stays for another turn: until as many writes wait as are on their way, or
-    /// those are done.
+    /// Whether the batch waits another turn, because it has fewer writes than are in flight.
     ///
-    /// An entry costs every store a sync and some messages, whatever is in it. Under load entries
-    /// grow so by half; a write that comes alone waits for nobody, and none for more than the
-    /// entries before it. A batch that is applied on the loop is as large as it should become.
+    /// Every entry costs each store a sync and some messages. Waiting makes entries about 50%
+    /// larger under load. A lone write never waits, and no write waits longer than the entries
+    /// before it take. A batch stops growing at the size that can be applied on the event loop.
     var waitsForMore: Bool {
         nextWrites.count < writesProposed && nextBatch.byteCount < Limits.appliedAtOnceBytes
     }
 
-    /// What the write changes is in the next batch, and it is answered with that.
+    /// Registers a write whose changes are in the next batch.
     mutating func joinNext(_ write: WriteTask.Handle, at now: Now) {
         if nextWrites.isEmpty { nextBegan = now.instant }
         nextWrites.append(write)
@@ -60,7 +58,7 @@ extension Region {
         return (proposal, batch)
     }
 
-    /// What was decided and not proposed is in no log, and never will be.
+    /// Discards the next batch and refuses its writes.
     private mutating func refuseNext(
         _ refusal: Refusal, at now: Now, on shard: inout ShardState
     ) {
@@ -111,11 +109,11 @@ extension Region {
             if report.leader != leader { shard.counters.leaderChanges += 1 }
             leader = report.leader
             if report.role == .leader {
-                stand(back: false, at: now, on: &shard)
+                setDrained(false, at: now, on: &shard)
             } else {
                 // History: (1) a write is decided and waits for more, (2) another store leads and
                 // acknowledges a write of that key, (3) this one leads again and proposes its own.
-                if !settings.mutations.has(.decidedOutlivesTerm) {
+                if rules.dropsBatchWithLeadership {
                     refuseNext(.noLeader, at: now, on: &shard)
                 }
                 leadershipEnded(at: now, on: &shard)
@@ -149,14 +147,14 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard let proposal = takeOut(handle) else {
-            invariant(false, "what is settled was proposed, and is settled once")
+            invariant(false, "a proposal is settled exactly once")
             return
         }
         let refusal: Refusal? =
             switch fate {
             case .applied: nil
             case .superseded: .noLeader
-            case .unknown: .outcomeUnknown("another store leads, and its log begins behind it")
+            case .unknown: .outcomeUnknown("a snapshot from the new leader replaced the entry")
             case .refused(let refusal): Self.refusal(of: refusal)
             }
         if refusal == nil {
@@ -180,7 +178,7 @@ extension Region {
         goOnWithSnapshots(at: now, on: &shard)
         goOnWithGarbage(at: now, on: &shard)
         followSettings(on: &shard)
-        if settings.mutations.has(.firstCompletionForAll) {
+        if !rules.settlesEachProposal {
             for proposal in proposals.handles.compactMap({ proposals[$0] }) {
                 for task in proposal.writes.compactMap({ shard.writes[$0] }) {
                     if let outcome = task.outcome { complete(task.place, outcome, on: &shard) }
@@ -197,9 +195,9 @@ extension Region {
             guard let task = shard.writes[write], let decided = task.outcome else { continue }
             let outcome = refusal.map { .refused($0) } ?? decided
             shard.counters.count(task.command, outcome)
-            // They are applied in the order of the log, so that it only rises.
+            // Entries are applied in log order, so the version only rises.
             if version > 0 { shard.requests[task.place.request]?.version = version }
-            if !settings.mutations.has(.answeredBeforeDurable) {
+            if rules.answersAfterApply {
                 complete(task.place, outcome, on: &shard)
             }
             leave(write, at: now, on: &shard)
@@ -216,11 +214,11 @@ extension Region {
 
     // MARK: The store
 
-    /// The log or the data could not be written. What was proposed may be in the log or not; only a
-    /// new start can tell.
+    /// Handles a failed write to the log or the data. The outcome of every proposal is unknown
+    /// until a restart.
     mutating func fail(_ error: StorageError, at now: Now, on shard: inout ShardState) {
         guard shard.failure == nil else { return }
-        if settings.mutations.has(.failureIsSuccess) {
+        if !rules.reportsStorageFailures {
             for handle in proposals.handles { settle(handle, .applied(0), at: now, on: &shard) }
         }
         shard.failure = error

@@ -1,7 +1,7 @@
 /// Deleting a range: wait for older writes, count, then one delete of the range.
 ///
 /// The count in the answer is exact and the delete is one atomic write: later writes into the range
-/// wait (`RangeGate`), so nothing comes between the count and the delete. What goes is bounded,
+/// wait (`RangeGate`), so nothing comes between the count and the delete. The size is bounded,
 /// because the engine deletes key by key.
 internal import Base
 internal import Regions
@@ -25,7 +25,7 @@ extension Region {
 
     mutating func startReadyDeletes(at now: Now, on shard: inout ShardState) {
         for ready in ranges.takeReady(
-            despiteOlder: settings.mutations.has(.rangeDoesNotWait))
+            despiteOlder: !rules.rangeWaitsForOlderWrites)
         {
             guard mayDecide else {
                 abandon(ready.delete, .noLeader, at: now, on: &shard)
@@ -57,7 +57,7 @@ extension Region {
             abandon(write, .rangeTooLarge, at: now, on: &shard)
             return
         }
-        // Only now is it known how much it becomes.
+        // The size of the delete is known only now.
         guard !hasTooMuchUnsynced else {
             abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
             return

@@ -21,7 +21,7 @@ enum PendingRead: Sendable {
 
     /// The outcome is the command's answer.
     case answer(CommandPlace, RawCommand)
-    /// The value is what a conditional write is decided by.
+    /// The current value for a conditional write.
     case decide(WriteTask.Handle)
     /// The count of a range that is then deleted.
     case countRange(WriteTask.Handle)
@@ -31,14 +31,14 @@ enum PendingRead: Sendable {
     case expire
 }
 
-/// What a shard found at once, and as whom.
+/// The outcome of an inline read, and the role of the replica that served it.
 struct ShardRead: Sendable {
     var outcome: RawOutcome
     var role: ServingRole
 }
 
 extension Region {
-    /// A request of one read without a rule, if this shard may answer it now and memory can.
+    /// Serves a single read from memory under the lease; nil if that is not possible.
     mutating func readAtOnce(
         _ command: RawCommand, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
@@ -82,19 +82,19 @@ extension Region {
             request, shard.insert(request, from: requester), isCold: isCold, at: now, on: &shard)
     }
 
-    /// Whether nobody can have seen what the data here lacks. The lease alone is not enough.
-    /// History: (1) a follower hears that an entry is committed, applies it and shows it to a
-    /// client, (2) the leader, whose disk was slower, has not applied it and shows what was there
-    /// before.
+    /// Whether the local data has every entry that a follower may have applied. The lease alone
+    /// does not guarantee that. History: (1) a follower hears that an entry is committed, applies
+    /// it and shows it to a client, (2) the leader, whose disk was slower, has not applied it and
+    /// shows what was there before.
     var isCurrent: Bool {
         !hasFollowers || replica?.standing.isCurrent != false
-            || settings.mutations.has(.leaderReadsBehind)
+            || !rules.leaseReadsWaitForApply
     }
 
-    /// What is here now is what a read is to find.
+    /// Runs the reads of a request. The caller has checked that the local data is fresh enough.
     /// - Parameters:
-    ///   - given: what to read, if that is settled.
-    ///   - isCold: memory was asked in vain.
+    ///   - given: the view to read, if one was already taken.
+    ///   - isCold: a read from memory has already missed.
     mutating func read(
         _ request: RegionRequest, _ handle: PendingRequest.Handle,
         of given: (any EngineView)? = nil, isCold: Bool, at now: Now, on shard: inout ShardState
@@ -112,7 +112,7 @@ extension Region {
                 continue
             }
             if view == nil, index + 1 < request.commands.count,
-                !settings.mutations.has(.readsHaveNoOrder)
+                rules.ordersReadsOfRequest
             {
                 view = shard.engine.view()
             }
@@ -122,7 +122,7 @@ extension Region {
     }
 
     /// The outcome if it can be had without waiting.
-    /// - Parameter looksAgain: who gets nil asks a second time, which is when it counts as cold.
+    /// - Parameter looksAgain: the caller retries after nil, so this miss is not counted.
     mutating func readInline(
         _ command: RawCommand, of view: (any EngineView)? = nil, looksAgain: Bool = false,
         by time: ReadTime, on shard: inout ShardState
@@ -133,10 +133,10 @@ extension Region {
         case .transaction(let transaction) where !transaction.isPointRead: return nil
         case .get, .scan, .put, .delete, .compareAndSwap, .touch, .increment, .transaction: break
         }
-        // History: a hundred reads of 4 MiB, all of it in memory, held up the loop for a second.
+        // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
         do {
-            let time = settings.mutations.has(.expiredIsShown) ? .never : time
+            let time = rules.cachedReadsHideExpired ? time : .never
             let outcome = try command.read.run(on: shard.engine, view, at: time, tier: .cached)
             guard let outcome else {
                 if !looksAgain { shard.counters.readsCold += 1 }
@@ -156,10 +156,7 @@ extension Region {
         _ read: RawRead, of view: (any EngineView)? = nil, _ pending: PendingRead, at now: Now,
         on shard: inout ShardState
     ) {
-        guard
-            settings.mutations.has(.readsAreUnbounded)
-                || shard.reads.count < settings.readsWaitingLimit
-        else {
+        guard shard.reads.count < settings.readsWaitingLimit || !rules.boundsWaitingReads else {
             conclude(pending, .failure(.overloaded(resource: .readerQueue)), at: now, on: &shard)
             return
         }
@@ -175,7 +172,7 @@ extension Region {
             shard.writes[write]?.read = handle
             shard.writes[write]?.term = replica?.raft.term ?? 0
         }
-        if settings.mutations.has(.expiredIsShownFromDisk) { time = .never }
+        if !rules.diskReadsHideExpired { time = .never }
         shard.effects.append(.read(handle.number, read, view, time))
     }
 

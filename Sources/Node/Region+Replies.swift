@@ -1,5 +1,5 @@
 /// Answers of a region: one outcome for each command of a request, once all of them are there or
-/// the request's time is over.
+/// the request's deadline has passed.
 internal import Base
 internal import Raft
 internal import Regions
@@ -33,10 +33,7 @@ extension Region {
     ) {
         guard shard.requests.contains(place.request) else { return }
         if case .done? = shard.requests[place.request]?.commands[place.index] {
-            let isWanted =
-                settings.mutations.has(.refusedIsWritten)
-                || settings.mutations.has(.firstCompletionForAll)
-            invariant(isWanted, "a command has one outcome")
+            invariant(!rules.completesCommandsOnce, "a command has one outcome")
             return
         }
         shard.requests[place.request]?.commands[place.index] = .done(outcome)
@@ -54,7 +51,8 @@ extension Region {
                 invariant(false, "a request is answered when each command has its outcome")
                 return .refused(.outcomeUnknown(Self.stillAtDisk))
             }
-            // Nothing came of it, and its own store does not fail: it may wait for who leads next.
+            // The command had no effect and the requester's store is healthy, so it can retry at
+            // the next leader.
             if shard.failure != nil, request.requester.store != nil,
                 case .refused(.storageFailed) = outcome
             {
@@ -67,7 +65,7 @@ extension Region {
             ageMilliseconds: request.ageMilliseconds, role: request.role, on: &shard)
     }
 
-    /// Replies at once with what is known of a request whose time is over.
+    /// Replies at once with what is known of a request whose deadline has passed.
     mutating func expire(
         _ number: RegionRequest.Number, from requester: UnitAddress, on shard: inout ShardState
     ) {
@@ -100,8 +98,8 @@ extension Region {
     ) -> RawOutcome {
         guard let task = shard.writes[write] else { return .refused(.deadlineExceeded) }
         guard !task.isAtDisk else {
-            let isSaid = !settings.mutations.has(.timeoutMeansNotDone)
-            return .refused(isSaid ? .outcomeUnknown(Self.stillAtDisk) : .deadlineExceeded)
+            guard rules.reportsUnknownOutcomes else { return .refused(.deadlineExceeded) }
+return .refused(.outcomeUnknown(Self.stillAtDisk))
         }
         if task.state == .reading, let read = task.read {
             shard.effects.append(.stopRead(read.number))
@@ -111,5 +109,5 @@ extension Region {
     }
 
     private static let stillAtDisk =
-        "the write was on its way into the log when its time was over"
+        "the deadline passed while the write was being replicated"
 }

@@ -2,8 +2,8 @@
 ///
 /// The leader takes the timestamp, and answers when everything that it has ordered before is
 /// applied. History that this prevents: (1) the leader gives a transfer between `a` and `b` the
-/// timestamp 101, and its entry is on its way; (2) a read at 102 finds the old `a`; (3) the entry
-/// is applied, and the read finds the new `b`.
+/// timestamp 101, and its entry is in flight; (2) a read at 102 finds the old `a`; (3) the entry is
+/// applied, and the read finds the new `b`.
 internal import Base
 internal import Regions
 internal import Storage
@@ -12,9 +12,9 @@ internal import Transactions
 struct SnapshotRead: Sendable {
     var handle: PendingRequest.Handle
     var request: RegionRequest
-    /// Of what the leader has ordered, the last entry that the timestamp may cover.
+    /// The last proposal that may contain a commit below the timestamp.
     var entry: UInt64
-    /// For commands that name no version.
+    /// The timestamp for commands that name no version.
     var version: Timestamp
 }
 
@@ -27,7 +27,7 @@ extension RegionRequest {
 }
 
 extension Region {
-    /// The requester leads, or a majority has confirmed that it does.
+    /// Starts a snapshot read. The caller has confirmed the leadership.
     mutating func beginSnapshot(
         _ request: RegionRequest, _ handle: PendingRequest.Handle, at now: Now,
         on shard: inout ShardState
@@ -96,11 +96,11 @@ extension Region {
             && proposals.handles.allSatisfy { (proposals[$0]?.number ?? .max) > entry }
     }
 
-    /// After an entry was applied, or was refused although this replica leads on.
+    /// Continues the snapshot reads whose entries were applied or refused.
     ///
     /// History: (1) a leader that hands over issues a timestamp, and the entry with the bound above
-    /// it is refused; (2) the read is answered all the same; (3) the next leader knows only the old
-    /// bound and commits at a lower timestamp, so the snapshot changes.
+    /// it is refused; (2) the read is answered anyway; (3) the next leader knows only the old bound
+    /// and commits at a lower timestamp, so the snapshot changes.
     mutating func goOnWithSnapshots(at now: Now, on shard: inout ShardState) {
         guard !snapshotReads.isEmpty else { return }
         let waiting = snapshotReads
@@ -115,7 +115,7 @@ extension Region {
         }
     }
 
-    /// Another store may lead, or the log took no more entries.
+    /// Refuses all waiting snapshot reads, after a loss of leadership or a storage failure.
     mutating func refuseSnapshots(_ refusal: Refusal, on shard: inout ShardState) {
         let refused = snapshotReads
         snapshotReads = []

@@ -16,12 +16,12 @@ internal import Regions
 internal import Storage
 internal import Transactions
 
-/// What goes on once a record of that time or a later one is applied.
+/// Work that continues when a record of this time or later is applied.
 struct TimeWaiter: Sendable {
     enum Work: Sendable {
         /// A request whose reads are carried out again.
         case request(PendingRequest.Handle)
-        /// A follower's question for a read index: the answer covers the record.
+        /// A follower's request for a read index: the answer covers the record.
         case readIndex(PeerMessage)
     }
 
@@ -35,8 +35,7 @@ extension Region {
 
     // MARK: The leader
 
-    /// After each step of the replica. A new leader's clock begins at the record, before the first
-    /// command is taken.
+    /// Loads the recorded time when this replica begins to serve, before it accepts a command.
     mutating func learnTime(on shard: inout ShardState) {
         guard replica?.standing.isServing == true else {
             knowsTime = false
@@ -44,8 +43,8 @@ extension Region {
         }
         guard !knowsTime else { return }
         do throws(StorageError) {
-            // Memory nearly always has it. One small read for each time that this replica begins to
-            // lead is worth less than a leader that waits for it.
+            // The record is nearly always cached. One small blocking read per term is cheaper than
+            // delaying the new leader.
             var record = try TimeRecord(shard.engine.get(.raw, TimeRecord.key, tier: .cached))
             if record == nil {
                 record = try TimeRecord(shard.engine.get(.raw, TimeRecord.key, tier: .disk))
@@ -59,14 +58,14 @@ extension Region {
             // Timestamps begin in the next millisecond, and what has expired for a snapshot must
             // have expired for every reader.
             let next = WallTime(milliseconds: start.milliseconds + 1)
-            if !settings.mutations.has(.timeStartsAnew) { clock.raise(to: next) }
+            if rules.startsAtRecordedTime { clock.raise(to: next) }
         } catch {
             shard.effects.append(.damaged(error))
         }
     }
 
-    /// When the record has to be written although no request needs it; or now, if a request needs
-    /// it since the last entry was made and no entry is under way that brings another turn.
+    /// When the record must be written: periodically, or now if a request needs it and no entry in
+    /// flight will cause another turn.
     var timeDeadline: Instant {
         guard isServing else { return .distantFuture }
         if time.isDue, proposals.isEmpty { return .origin }
@@ -87,7 +86,7 @@ extension Region {
         return record
     }
 
-    /// An entry with that record is applied: what waited for it goes on.
+    /// Continues the work that waited for this applied record.
     mutating func timeRecorded(
         _ record: TimeRecord, at now: Now, on shard: inout ShardState
     ) {
@@ -104,7 +103,7 @@ extension Region {
         }
     }
 
-    /// This replica leads no more, or its log took no record. A follower asks again by itself.
+    /// Ends the waits for a record that was not written. Followers retry by themselves.
     mutating func refuseTimeWaiters(
         _ refusal: Refusal, at now: Now, on shard: inout ShardState
     ) {
@@ -122,7 +121,7 @@ extension Region {
         }
     }
 
-    /// A follower that has found an expiry without a record says so with its question for a read
+    /// A follower that has found an expiry without a record says so with its request for a read
     /// index. The released program ignores that.
     mutating func holdsForTime(_ message: PeerMessage, at now: Now) -> Bool {
         guard case .readIndex = message.message.body, let asked = message.time, isServing,
@@ -135,12 +134,12 @@ extension Region {
 
     // MARK: Reads that need the record
 
-    /// By what a read decides that nothing was recorded for.
+    /// The time by which the first attempt of a read decides expiry.
     func firstTime(at now: Now) -> ReadTime {
-        ReadTime(now.wall, settings.mutations.has(.expiryIsNotRecorded) ? .clock : .record)
+        ReadTime(now.wall, rules.recordsExpiries ? .record : .clock)
     }
 
-    /// By what the reads of a request decide.
+    /// The time by which the reads of a request decide expiry.
     func readTime(
         of request: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) -> ReadTime {
@@ -178,7 +177,7 @@ extension Region {
         _ handle: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) {
         if timeWaiters.count >= Limits.readsForIndex {
-            // Those whose time is over were answered, and leave their names while the log hangs.
+            // Expired requests leave stale handles here while the log is stalled.
             let requests = shard.requests
             timeWaiters.removeAll {
                 if case .request(let handle) = $0.work { !requests.contains(handle) } else { false }
@@ -211,8 +210,8 @@ extension Region {
         }
     }
 
-    /// No leader can be asked. A stale read may show what was there as long ago as its bound
-    /// allows, and so it needs a record of what had expired by then only.
+    /// Serves a stale read when no leader can record the time. The read only needs the expiries up
+    /// to the start of its age bound.
     /// - Returns: false if the read is no such read.
     mutating func readWithoutRecord(
         _ waiting: IndexedRead, at now: Now, on shard: inout ShardState

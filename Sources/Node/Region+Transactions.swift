@@ -10,15 +10,15 @@ internal import Regions
 internal import Storage
 internal import Transactions
 
-/// What a transaction holds or waits for, beside its place in a closed range's queue.
+/// The latches that a transaction holds or waits for.
 struct TransactionHold: Sendable {
-    /// Ascending, each once.
+    /// Latch slots in ascending order, without duplicates.
     var slots: [Int]
     /// Shared if the transaction reads nothing: then every order of such writes is right.
     var mode: Latches.Mode
     /// How many of the slots are held.
     var heldCount = 0
-    /// It waits for the next slot, in that slot's queue.
+    /// Whether the transaction is queued for the next slot.
     var isQueued = false
     /// The time by which the rule has decided what has expired.
     var decidedAt = WallTime(milliseconds: 0)
@@ -32,8 +32,8 @@ extension Region {
     ) {
         let footprint = reserved(by: transaction)
         guard !versionedRanges.holdsBack(footprint.keys, footprint.ranges, write) else { return }
-        // Latches are shared with the raw space, in which the same key is another one.
-        // So has the record of the outcome: of two requests with one name the second waits.
+        // A versioned key uses another slot than the raw key with the same bytes. The outcome
+        // record is latched too, so that a duplicate request waits for the first.
         let record = transaction.identity.map { [OutcomeSpace.prefix(of: $0)] } ?? []
         let slots = Set((footprint.keys + record).map { shard.latches.slot(of: $0) ^ 1 }).sorted()
         let mode: Latches.Mode = transaction.isBlind ? .shared : .exclusive
@@ -47,7 +47,7 @@ extension Region {
         }
     }
 
-    /// Those for whose ranges every older write is over.
+    /// Continues the transactions whose ranges have no older write in progress.
     mutating func startReadyTransactions(at now: Now, on shard: inout ShardState) {
         for ready in versionedRanges.takeReady(despiteOlder: false) {
             takeLatches(ready.delete, at: now, on: &shard)
@@ -99,8 +99,8 @@ extension Region {
 
     // MARK: The decision
 
-    /// By when values have expired for a decision or a snapshot: a time up to which timestamps may
-    /// be issued already, unless that is long ago.
+    /// The time by which a decision or a snapshot decides expiry: the recorded time, unless that
+    /// lags too far behind.
     func decisionTime(at now: Now) -> WallTime {
         let recorded = time.record.start
         let isOld = now.wall.milliseconds > recorded.milliseconds + Limits.recordedTimeLag
@@ -181,7 +181,7 @@ extension Region {
         }
     }
 
-    /// The rule has spoken.
+    /// Acts on the result of evaluating a transaction.
     mutating func settle(
         _ write: WriteTask.Handle, _ ruling: TransactionRuling, at now: Now,
         on shard: inout ShardState
@@ -200,11 +200,11 @@ extension Region {
         case .recorded(let outcome):
             if outcome.isReplayed { shard.counters.replays += 1 }
             shard.writes[write]?.outcome = .transacted(outcome)
-            answerUnwritten(write, at: now, on: &shard)
+            answerUnchanged(write, at: now, on: &shard)
         // Without an identity the two are answered at once, else when they are recorded.
         case .notIncremented(let number) where task.command.identity == nil:
             shard.writes[write]?.outcome = .notIncremented(number)
-            answerUnwritten(write, at: now, on: &shard)
+            answerUnchanged(write, at: now, on: &shard)
         case .notIncremented(let number):
             let decision = TransactionDecision(failure: .notIncremented(number))
             commit(decision, of: write, task, at: now, on: &shard)
@@ -215,7 +215,7 @@ extension Region {
                 return commit(decision, of: write, task, at: now, on: &shard)
             }
             shard.writes[write]?.outcome = .transacted(TransactionOutcome(conflicts: conflicts))
-            answerUnwritten(write, at: now, on: &shard)
+            answerUnchanged(write, at: now, on: &shard)
         case .rangeTooLarge: abandon(write, .rangeTooLarge, at: now, on: &shard)
         case .answerTooLarge: abandon(write, .answerTooLarge, at: now, on: &shard)
         case .versionExpired(let oldest):
@@ -233,14 +233,15 @@ extension Region {
         let identity = task.command.identity
         guard !decision.writes.isEmpty || identity != nil else {
             let version = timestamps.snapshot(at: task.hold?.decidedAt ?? now.wall)
-            // Others have committed while a reader thread looked, and it is later than it was.
+            // Other transactions may have advanced the time while a reader thread evaluated this
+            // one.
             if isOutdated(decision, at: version) {
                 decideTransaction(write, by: version.wall, at: now, on: &shard)
                 return
             }
             shard.writes[write]?.outcome = .transacted(decision.outcome(at: version))
             if isRecorded(version) {
-                answerUnwritten(write, at: now, on: &shard)
+                answerUnchanged(write, at: now, on: &shard)
             } else {
                 raiseBound(for: version)
                 shard.writes[write]?.state = .atDisk
@@ -286,14 +287,14 @@ extension Region {
     /// The next entry has the record that lets this timestamp be issued.
     mutating func raiseBound(for version: Timestamp) {
         time.raiseBound(to: version.wall)
-        // The record of an entry that is on its way may cover the version already; the answer waits
-        // for the next entry all the same.
+        // The record of an entry that is in flight may cover the version already; the answer waits
+        // for the next entry anyway.
         time.recordExpired()
     }
 }
 
 extension RawCommand {
-    /// Of a request with an `Idempotency-Key`.
+    /// The identity of a request with an `Idempotency-Key`.
     fileprivate var identity: TransactionIdentity? {
         if case .transaction(let transaction) = self { transaction.identity } else { nil }
     }

@@ -14,24 +14,24 @@ struct WriteTask: Sendable {
     /// Which latch the task holds or waits for; nil for the delete of a range.
     var slot: Int?
     var mode: Latches.Mode = .shared
-    /// Of a transaction that was admitted, in place of the slot.
+    /// The latches of an admitted transaction, which does not use `slot`.
     var hold: TransactionHold?
-    /// It has the latch, and not only a place in its queue.
+    /// Whether the latch is held rather than waited for.
     var holdsLatch = false
     var state: State = .waiting
-    /// Which range deletes it is older than (`RangeGate`).
+    /// The `RangeGate` epoch in which the write was admitted.
     var epoch: UInt64 = 0
-    /// What its rule waits for, or waited for.
+    /// The read of the current value, if the write needed a reader thread.
     var read: PendingRead.Handle?
-    /// In which this replica led when that read began, or when it asked whether it still leads.
+    /// The term in which that read, or the leadership confirmation, began.
     var term: Term = 0
     /// The answer, once decided.
     var outcome: RawOutcome?
 
     enum State: Hashable, Sendable {
-        /// For a latch or for a range delete; it holds nothing and may be withdrawn.
+        /// Waits for a latch or a closed range, and may be withdrawn.
         case waiting
-        /// Holds its latch; its rule waits for a read, or its answer for a majority.
+        /// Holds its latch, and waits for a read or a leadership confirmation.
         case reading
         /// In a batch: the next one, or one at the disk.
         case atDisk
@@ -50,7 +50,7 @@ extension Region {
             let place = CommandPlace(request: handle, index: index)
             if let refusal = refusal(after: shard.failure) {
                 complete(place, shard.refuse(command, refusal), on: &shard)
-                guard settings.mutations.has(.refusedIsWritten) else { continue }
+                if rules.dropsRefusedWrites { continue }
                 let write = shard.writes.insert(WriteTask(place: place, command: command))
                 admit(write, at: now, on: &shard)
                 continue
@@ -61,36 +61,37 @@ extension Region {
         }
     }
 
-    /// Why a write is not even begun; nil if it may be.
+    /// Why a new write is refused; nil if it is accepted.
     private func refusal(after failure: StorageError?) -> Refusal? {
         if let failure { return Self.refusal(of: failure) }
         guard replica != nil, isServing else { return .noLeader }
         return hasTooMuchUnsynced ? .overloaded(resource: .unsyncedWrites) : nil
     }
 
-    /// What is here is what was acknowledged. Looked at when a write begins and again when it is
-    /// decided. History: (1) a put of a key is under way, and a compare-and-swap waits for its
-    /// latch; (2) another store leads, takes the put over and acknowledges a second write of that
-    /// key; (3) this one leads again and has not applied that, but the put, which lets the
-    /// compare-and-swap in: it finds the value that the put left, and undoes the second write.
+    /// Whether this leader has applied every acknowledged write. Checked when a write begins and
+    /// again when it is decided. History: (1) a put of a key is in progress, and a compare-and-swap
+    /// waits for its latch; (2) another store leads, takes the put over and acknowledges a second
+    /// write of that key; (3) this one leads again and has not applied that, but the put, which
+    /// lets the compare-and-swap in: it finds the value that the put left, and undoes the second
+    /// write.
     ///
-    /// Nor while it hands over: the write could not be proposed, and those of its key behind it
-    /// would be decided without it.
+    /// False during a leadership transfer too: the write could not be proposed, and later writes of
+    /// its key would be decided without it.
     var mayDecide: Bool {
-        let isHasty =
-            isLedHastily || (settings.mutations.has(.decidesBeforeServing) && replica != nil)
+        let skipsWait =
+            servesBeforeApplying || (!rules.appliesBeforeDeciding && replica != nil)
         let standing = replica?.standing ?? .none
-        return isHasty || standing.isServing && !standing.isHandingOver
+        return skipsWait || standing.isServing && !standing.isHandingOver
     }
 
-    /// Subtracts what a write will take from the space that is free; what cannot be refused any
-    /// more must find room. A failed condition takes it too, until the next look at the disk.
+    /// Reserves disk space for a write, because a proposed write cannot be refused. A failed
+    /// condition keeps its reservation until the next disk check.
     /// - Parameter freesSpace: Also true for a write that turned out to delete only.
     mutating func takeSpace(
         for command: RawCommand, _ byteCount: Int, freesSpace: Bool = false,
         on shard: inout ShardState
     ) -> Refusal? {
-        guard !settings.mutations.has(.refusedIsWritten) else { return nil }
+        guard rules.dropsRefusedWrites else { return nil }
         let freesSpace = freesSpace || command.freesSpace
         if !freesSpace, let shortageOfOthers { return .diskFull(shortageOfOthers) }
         guard let shortage = shard.disk?.admit(byteCount, storesNothing: freesSpace) else {
@@ -102,7 +103,7 @@ extension Region {
     }
 
     var hasTooMuchUnsynced: Bool {
-        !settings.mutations.has(.unsyncedIsUnbounded)
+        rules.boundsUnsyncedBytes
             && unappliedBytes + nextBatch.byteCount >= settings.unsyncedBytesLimit
     }
 
@@ -118,10 +119,10 @@ extension Region {
             return
         }
         guard let key = task.command.writtenKey else { return }
-        if !settings.mutations.has(.writesPassRange), ranges.holdsBack(key, write) { return }
+        if rules.writesWaitForRange, ranges.holdsBack(key, write) { return }
         let slot = shard.latches.slot(of: key)
         let isExclusive =
-            task.command.needsCurrentValue && !settings.mutations.has(.conditionalIsShared)
+            task.command.needsCurrentValue && rules.conditionsLatchExclusively
         let mode: Latches.Mode = isExclusive ? .exclusive : .shared
         shard.writes[write]?.slot = slot
         shard.writes[write]?.mode = mode
@@ -133,7 +134,7 @@ extension Region {
         latched(write, at: now, on: &shard)
     }
 
-    /// Goes on with a write that holds its latch now.
+    /// Continues with a write that holds its latch now.
     mutating func latched(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
@@ -143,7 +144,7 @@ extension Region {
         }
         guard let task = shard.writes[write], let key = task.command.writtenKey else { return }
         // A range delete may have come while the write waited for its latch.
-        if !settings.mutations.has(.writesPassRange), !settings.mutations.has(.latchedPassesRange),
+        if rules.writesWaitForRange, rules.rechecksRangeAfterLatch,
             ranges.holdsBack(key, write)
         {
             shard.releaseLatch(of: task)
@@ -166,8 +167,8 @@ extension Region {
         }
         shard.writes[write]?.state = .reading
         let read = RawRead.get(key)
-        let time = settings.mutations.has(.expiredIsPresent) ? .never : firstTime(at: now)
-        // History: a batch of hundreds of conditions that fail, all on one large value, held up the
+        let time = rules.conditionsIgnoreExpired ? firstTime(at: now) : .never
+        // History: a batch of hundreds of conditions that fail, all on one large value, blocked the
         // loop for seconds: none of them waits for the disk, so each let the next one in.
         guard shard.conditionBytes < Limits.conditionBytesPerTurn else {
             readElsewhere(read, .decide(write), at: now, on: &shard)
@@ -203,13 +204,12 @@ extension Region {
     /// Takes back a write that has not begun; one whose rule is waiting for a read ends when that
     /// returns.
     ///
-    /// It may hold its latch already. History: (1) two writes of one key in one batch wait for it,
-    /// (2) the batch is withdrawn, (3) the first one's going lets the second one in, (4) the second
-    /// one is withdrawn before it could go on. What it holds has to be given back, or nobody will
-    /// write that key again.
+    /// The write may already hold its latch. History: (1) two writes of one key in one batch wait
+    /// for the latch, (2) the batch is withdrawn, (3) withdrawing the first grants the latch to the
+    /// second, (4) the second is withdrawn without releasing it, and the key stays blocked.
     mutating func withdraw(_ write: WriteTask.Handle, on shard: inout ShardState) {
         guard let task = shard.writes[write], task.state == .waiting else { return }
-        // Behind a range delete its name stays in the queue, and names nothing any more.
+        // The queue of a closed range keeps the stale handle.
         shard.writes.remove(write)
         if let hold = task.hold {
             release(hold, of: write, task, on: &shard)
@@ -217,10 +217,10 @@ extension Region {
             versionedRanges.noteWithdrawn(shard.writes)
             return
         } else if case .deleteRange = task.command {
-            if settings.mutations.has(.withdrawnDeleteKeepsRange) { return }
+            if !rules.withdrawalOpensRange { return }
             for next in ranges.open(write) { shard.runnable.append(.admit(next)) }
         } else if let slot = task.slot {
-            guard !task.holdsLatch || settings.mutations.has(.withdrawnKeepsLatch) else {
+            guard !task.holdsLatch || !rules.withdrawalReleasesLatch else {
                 shard.releaseLatch(of: task)
                 return
             }
@@ -232,7 +232,7 @@ extension Region {
         ranges.noteWithdrawn(shard.writes)
     }
 
-    /// A write that was admitted is over: who waited for it goes on.
+    /// Ends an admitted write, and wakes the writes that waited for it.
     mutating func leave(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {

@@ -1,10 +1,9 @@
-/// One Raft group as its replica on this store sees it: who leads, what time it is there, what is
-/// on its way into the log, and what waits for that.
+/// This store's replica of one Raft group, with its leadership, time, proposals and waiting reads.
 ///
 /// A write goes: latch → rule → the next batch → one entry of the group's log (`Replica`) →
 /// committed → applied → reply. What arrives in one turn of the loop, or in several while others
-/// are on their way, becomes one entry, so that a busy core pays one sync for many writes. A read
-/// is answered from memory at once, or by a reader thread, while the group's leader is here.
+/// are in flight, becomes one entry, so that a busy core pays one sync for many writes. A read is
+/// answered from memory at once, or by a reader thread, while the group's leader is here.
 ///
 /// A region takes its steps on the state of its shard (`ShardState`), which has what all regions of
 /// a core share: `region.step(event, at: now, on: &state)`. On a core without the replica a region
@@ -18,7 +17,7 @@ internal import Transactions
 
 struct Region {
     let settings: ShardSettings
-    /// Which keys it has, and at which epoch.
+    /// The region's key range and epoch.
     let descriptor: RegionDescriptor
 
     // MARK: The group
@@ -28,7 +27,7 @@ struct Region {
     var clock: GroupClock
     /// The replica that leads, as this one heard last.
     var leader: ReplicaID?
-    /// What the gateways were told last.
+    /// The leader's place as last reported to the gateways.
     var leaderPlace = LeaderPlace.here
     /// Whether this replica leads and has applied everything that was acknowledged.
     var isServing = false
@@ -36,13 +35,13 @@ struct Region {
     var leaseEnd = Instant.origin
     /// Whether this replica leads others, which may have applied entries that it has not.
     var hasFollowers = false
-    /// What the shards of other cores were told, which read without a replica.
+    /// The read permission of the shards on other cores.
     var readers: ReaderShards
     var catchUp = CatchUp.behind
     var changeUnderWay: ChangeUnderWay?
-    /// Whether a follower needed a snapshot in this leadership; it may be on its way.
+    /// Whether a follower needed a snapshot in this leadership; it may be in flight.
     var sendsSnapshots = false
-    var standingBack = StandingBack()
+    var preference = LeadershipPreference()
 
     // MARK: Time and versions
 
@@ -72,16 +71,16 @@ struct Region {
     var ranges = RangeGate()
     /// Closed ranges of versioned keys, whose writes are all transactions.
     var versionedRanges = RangeGate()
-    /// What goes into the next entry, and the writes that are answered with it.
+    /// The changes for the next entry; `nextWrites` are answered with it.
     var nextBatch = WriteBatch()
     var nextWrites: [WriteTask.Handle] = []
-    /// When the first of them was decided.
+    /// When the first write of the next batch was decided.
     var nextBegan = Instant.origin
     /// Entries that are proposed and not settled.
     var proposals = Slab<EntryProposal>()
-    /// How many writes those entries have.
+    /// The number of writes in `proposals`.
     var writesProposed = 0
-    /// How many bytes those entries have.
+    /// The number of bytes in `proposals`.
     var unappliedBytes = 0
     /// How many entries this replica has proposed since it started, whatever became of them.
     var entriesProposed: UInt64 = 0
@@ -98,7 +97,7 @@ struct Region {
         readers = ReaderShards(cores: settings.cores, own: core)
     }
 
-    /// When something that waits here wants `deadlineReached`, the replica apart.
+    /// The earliest deadline apart from that of the replica.
     var waitersDeadline: Instant {
         min(readsDeadline, timeDeadline, garbageDeadline, expiryDeadline)
     }
@@ -109,8 +108,7 @@ struct Region {
         return isServing || !replica.isAlone
     }
 
-    /// What arrived in this turn of the loop becomes an entry of the log, and its questions are
-    /// asked.
+    /// Proposes the writes of this turn, and requests a read index for its reads.
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
         planGarbage(at: now)
         if !waitsForMore { proposeNext(at: now, on: &shard) }
@@ -119,8 +117,8 @@ struct Region {
         promoteLearners(at: now, on: &shard)
         stepReplica(.turnEnded, at: now, on: &shard)
         shard.syncPace.look(at: now.instant)
-        if shard.syncPace.slowSince != nil || standingBack.isSlow {
-            standBackIfUnwell(at: now, on: &shard)
+        if shard.syncPace.slowSince != nil || preference.isSlow {
+            updatePreference(at: now, on: &shard)
         }
     }
 
@@ -154,19 +152,19 @@ struct Region {
             stepReplica(.received(message), at: groupTime(now), on: &shard)
         case .serving(let isServing, let number, let time):
             clock.raise(to: time)
-            let isKept = settings.mutations.has(.readersKeepTheirLease)
-            leaseEnd = isServing ? .distantFuture : isKept ? leaseEnd : .origin
+            if isServing { leaseEnd = .distantFuture }
+if !isServing, rules.revokesDirectReads { leaseEnd = .origin }
             readers.isTold = true
             shard.send(.servingSeen(number: number), to: envelope.from)
         case .servingSeen(let number):
             readers.saw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
         case .reply, .leader, .caughtUp, .drained, .slowDisk:
-            invariant(false, "a shard is sent nothing that is a gateway's")
+            invariant(false, "a shard receives no gateway messages")
         }
     }
 
-    /// Goes on with work that waited for something which a step has brought.
+    /// Continues work that a step has unblocked.
     mutating func goOn(with next: Runnable, at now: Now, on shard: inout ShardState) {
         switch next {
         case .latched(let write): latched(write, at: now, on: &shard)
@@ -182,8 +180,8 @@ struct EntryProposal: Sendable {
     var writes: [WriteTask.Handle]
     var byteCount: Int
     var proposedAt: Instant
-    /// Counted from this replica's start.
+    /// The value of `entriesProposed` for this entry.
     var number: UInt64 = 0
-    /// What the entry has of the group's time.
+    /// The time record in the entry, if it has one.
     var time: TimeRecord?
 }

@@ -1,11 +1,10 @@
-/// What a shard holds for someone, asked by tests and by the simulator when nothing is under way
-/// any more: whatever is left then is a leak that would one day hold up a client.
+/// Leak detection for tests and the simulator: an idle shard must hold no resources.
 internal import Base
 internal import DequeModule
 internal import Storage
 
 extension Shard {
-    /// A name for something that is held; nil if nothing is.
+    /// Describes one resource that is still held; nil if there is none.
     package var heldResource: String? {
         if !state.requests.isEmpty { return "\(state.requests.count) requests" }
         if !state.writes.isEmpty { return "\(state.writes.count) writes" }

@@ -1,4 +1,4 @@
-/// How a shard's replica stands, for those who show it or check it.
+/// The status of a shard's replica, for reports and checks.
 package import Raft
 package import Regions
 
@@ -15,7 +15,7 @@ package struct GroupStatus: Hashable, Sendable {
     package var hasYielded: Bool
     /// Syncs of its log are slow, so it leads only if no other can.
     package var hasSlowDisk: Bool
-    /// The log begins behind it.
+    /// The index before the first entry of the log.
     package var base: LogIndex
     package var last: LogIndex
     package var commit: LogIndex
@@ -37,7 +37,7 @@ extension Shard {
     package var fullReplicas: Set<ReplicaID> {
         guard let replica = region.replica else { return [] }
         var full = Set(replica.raft.followers.filter(\.hasNoRoom).map(\.id))
-        if region.standingBack.hasNoRoom { full.insert(replica.raft.id) }
+        if region.preference.hasNoRoom { full.insert(replica.raft.id) }
         return full
     }
 
@@ -48,7 +48,7 @@ extension Shard {
         return GroupStatus(
             group: replica.group, replica: raft.id, role: raft.role, term: raft.term,
             leader: raft.leader, membership: raft.membership, isServing: region.isServing,
-            hasYielded: region.standingBack.isDrained, hasSlowDisk: region.standingBack.isSlow,
+            hasYielded: region.preference.isDrained, hasSlowDisk: region.preference.isSlow,
             base: raft.trail.base.index, last: raft.trail.lastIndex, commit: raft.commit,
             applied: replica.applied)
     }

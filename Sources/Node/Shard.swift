@@ -1,7 +1,7 @@
 /// The owner of a part of the key space on one core: the state that all its regions share
 /// (`ShardState`), and the regions, each of which is one Raft group (`Region`).
 ///
-/// A shard hands each event to the region that it is for, and afterwards lets work go on that
+/// A shard hands each event to the region that it is for, and afterwards lets work continue that
 /// waited for the step. How a region orders writes and serves reads is in `Region`.
 ///
 /// It leaves out: routing and deadlines (the gateway's), files and threads (the host's).
@@ -26,8 +26,7 @@ package struct Shard {
 
     package var counters: ShardCounters { state.counters }
 
-    /// When a region wants `deadlineReached`, or when the time of a request from another store is
-    /// over: for other requests their gateway cares.
+    /// The earliest deadline of a region or a remote request. Gateways expire local requests.
     package var nextDeadline: Instant? {
         let requests = min(state.peerDeadline, region.waitersDeadline)
         let replicas = state.failure == nil ? region.replica?.standing.nextDeadline : nil
@@ -35,7 +34,7 @@ package struct Shard {
         return replicas.map { min($0, requests) } ?? requests
     }
 
-    /// Whether no request is in hand.
+    /// Whether no request is in progress.
     package var isIdle: Bool {
         state.requests.isEmpty && region.proposals.isEmpty && !region.hasNext
     }
@@ -54,7 +53,7 @@ package struct Shard {
         region.timeOfExpiry(at: now, in: state.engine)
     }
 
-    /// A request of one read without a rule, if this shard may answer it now and memory can.
+    /// Serves a single read from memory under the lease; nil if that is not possible.
     // Hot path: every small GET.
     mutating func readAtOnce(
         _ command: RawCommand, in route: RegionRoute, at now: Now
@@ -87,7 +86,7 @@ package struct Shard {
             region.finishRead(token, result, at: now, on: &state)
         case .diskSpace(let disk):
             region.observe(disk, on: &state)
-            region.standBackIfUnwell(at: now, on: &state)
+            region.updatePreference(at: now, on: &state)
         case .deadlineReached:
             expirePeers(at: now.instant)
             region.stepReplica(.deadlineReached, at: now, on: &state)
@@ -107,14 +106,14 @@ package struct Shard {
         case .storeFailed(let error): region.fail(error, at: now, on: &state)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
             .stores:
-            invariant(false, "a shard gets nothing that is a gateway's")
+            invariant(false, "a shard receives no gateway events")
         }
         while let next = state.runnable.popFirst() {
             region.goOn(with: next, at: now, on: &state)
         }
     }
 
-    /// The connection is gone by which that store asked: its answers would be lost.
+    /// Expires the requests of a store whose connection broke, because replies would be lost.
     private mutating func forgetRequests(of store: StoreID) {
         for handle in state.requests.handles {
             guard let request = state.requests[handle], request.requester.store == store else {
@@ -124,7 +123,7 @@ package struct Shard {
         }
     }
 
-    /// A store that is cut off cannot say that the time of its requests is over.
+    /// Expires overdue remote requests, because a partitioned store cannot send `expire`.
     private mutating func expirePeers(at now: Instant) {
         guard state.peerDeadline <= now else { return }
         state.peerDeadline = .distantFuture
@@ -155,7 +154,7 @@ package struct ShardSettings: Sendable {
     package var garbageRoundPause = Limits.garbageRoundPause
     package var mutations = Mutations()
 
-    /// - Parameter cores: of the node, which share the limit on reads.
+    /// - Parameter cores: the node's cores, which share the limit on reads.
     package init(
         cores: Int = 1,
         unsyncedBytesLimit: Int = Limits.unsyncedBytes,

@@ -1,4 +1,4 @@
-/// What a shard counts: plain integers of its own, read by a scrape.
+/// The counters and histograms of one shard.
 package import Regions
 package import Telemetry
 internal import Transactions
@@ -23,21 +23,20 @@ package struct ShardCounters: Sendable {
         repeating: 0, count: Operation.allCases.count * Result.allCases.count)
     /// Reads that memory could not answer.
     package var readsCold: UInt64 = 0
-    /// Requests of reads: under the leader's lease; by an index that the leader was asked for; by
-    /// what a replica had; and those that were refused because that was too old.
+    /// Read requests by method: lease, read index, stale, and refused as too stale.
     package var leaseReads: UInt64 = 0
     package var indexReads: UInt64 = 0
     package var staleReads: UInt64 = 0
     package var staleRefusals: UInt64 = 0
-    /// Reads that waited for `Limits.leaderWait` in vain.
+    /// Reads that timed out after `Limits.leaderWait`.
     package var expiredReads: UInt64 = 0
     /// Writes that had to wait for another write of their key.
     package var latchWaits: UInt64 = 0
     /// Times that the replica here learnt of another leader, or of none.
     package var leaderChanges: UInt64 = 0
-    /// Times that the lead was offered to another store because the disk here was full or slow.
+    /// Leadership transfers that were started because of a full or slow disk.
     package var leadsOffered: UInt64 = 0
-    /// Messages with entries that were dropped for want of space.
+    /// Messages with entries that were dropped for lack of space.
     package var appendsWithoutRoom: UInt64 = 0
     /// From the first write of an entry until its proposal.
     package var batchWait = Histogram(.syncDuration)

@@ -1,4 +1,4 @@
-/// What a shard tells a scrape.
+/// The metrics of a shard.
 internal import Base
 internal import Raft
 internal import Regions
@@ -36,7 +36,7 @@ extension Shard {
         }
         scrape.add(.leaderChanges, state.counters.leaderChanges)
         scrape.add(.leadsOffered, state.counters.leadsOffered)
-        scrape.add(.diskSlow, region.standingBack.isSlow ? 1 : 0)
+        scrape.add(.diskSlow, region.preference.isSlow ? 1 : 0)
         scrape.add(.appendsWithoutRoom, state.counters.appendsWithoutRoom)
         scrape.add(.raftReads, state.counters.leaseReads, ["lease"])
         scrape.add(.raftReads, state.counters.indexReads, ["index"])

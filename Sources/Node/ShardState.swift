@@ -1,8 +1,7 @@
-/// What a shard has for all of its regions: requests in hand, latches, the budgets of a turn, the
-/// disk, counters, and the effects of the present step.
+/// The state that the regions of a shard share: requests, latches, per-turn budgets, the disk,
+/// counters, and the effects of the current step.
 ///
-/// The regions of one core share it, so that they share its limits, and so that a latch is one
-/// whatever region its keys are in. A region changes it during a step and keeps nothing of it.
+/// Sharing it makes limits apply per core, and keeps a key's latch independent of its region.
 internal import Base
 internal import DequeModule
 internal import Regions
@@ -14,15 +13,15 @@ struct ShardState {
     let settings: ShardSettings
 
     var requests = Slab<PendingRequest>()
-    /// Finds a request that expires among ten thousand.
+    /// Finds a request by its requester's number, for `expire`.
     var names: [RequestName: PendingRequest.Handle] = [:]
     var writes = Slab<WriteTask>()
     var reads = Slab<PendingRead>()
     var latches = Latches()
-    /// Work that may go on, taken in a loop at the end of each step: ten thousand waiters of one
+    /// Work that may continue, taken in a loop at the end of each step: ten thousand waiters of one
     /// key must not become ten thousand nested calls.
     var runnable: Deque<Runnable> = []
-    /// What the present step wants done; empty between two steps.
+    /// The effects of the current step; empty between steps.
     var effects: Effects = []
 
     /// The first deadline of requests from other stores, or an earlier time.
@@ -38,11 +37,11 @@ struct ShardState {
     var disk: DiskGuard?
     /// How long the syncs of the store's log take.
     var syncPace = SyncPace()
-    /// Whether the host was told, since the last look at the disk, that something found no room.
+    /// Whether `refusedForSpace` was sent since the last disk check.
     var hasReportedShortage = false
-    /// Set for good when the store has failed.
+    /// Set permanently when the store has failed.
     var failure: StorageError?
-    /// What the other members' programs understand. Asked before the first use of a new record.
+    /// The feature levels of the other members, checked before a new record type is used.
     var levels = ClusterLevel()
     var counters = ShardCounters()
 
@@ -52,7 +51,7 @@ struct ShardState {
         self.settings = settings
     }
 
-    // MARK: Requests in hand
+    // MARK: Requests in progress
 
     mutating func insert(
         _ request: RegionRequest, from requester: UnitAddress
@@ -109,14 +108,14 @@ struct ShardState {
         for core in 0..<settings.cores { send(body, to: UnitAddress(core: core, unit: .gateway)) }
     }
 
-    /// To the shard that has the replica, which answers the requester itself.
+    /// Forwards to the shard with the replica, which replies to the requester directly.
     mutating func passOn(_ body: Envelope.Body, from requester: UnitAddress) {
         let owner = UnitAddress(core: 0, unit: .shard)
         effects.append(.send(Envelope(from: requester, to: owner, body: body)))
     }
 }
 
-/// Work that goes on at the end of a step.
+/// Work that continues at the end of a step.
 enum Runnable: Sendable {
     /// The write holds its latch now.
     case latched(WriteTask.Handle)

@@ -1,8 +1,8 @@
 /// Items by small integer handles that go stale when their item is removed.
 ///
 /// Removal frees a place for the next item and raises the place's generation, so that a late
-/// completion that names a removed item finds nothing instead of a stranger. No allocation once it
-/// has grown. It lives beside its users: a generic type of another module is not specialised for
+/// completion that names a removed item finds nothing instead of another item. No allocation once
+/// it has grown. It lives beside its users: a generic type of another module is not specialised for
 /// them, and costs ten times as much.
 internal import Base
 
@@ -52,7 +52,7 @@ struct Slab<Item: Sendable>: Sendable {
 
     /// The item; nil if the handle is stale. Setting through a stale handle does nothing.
     subscript(_ handle: Handle) -> Item? {
-        // Lent, so that whoever asks for a part of it does not copy all.
+        // Yields a borrow, so that reading one field does not copy the item.
         _read {
             if contains(handle) {
                 yield items[Int(handle.index)]

@@ -1,17 +1,15 @@
-/// The changes of the stores that are asked of this one: which may begin, what number a new store
-/// gets, and who waits for what became of each.
+/// Validates changes of the cluster's stores, assigns store ids, and tracks the waiting requests.
 ///
-/// One change at a time is asked of the shard; a second one is told to come again. Who asked may
-/// have gone by the time the shard answers: that answer goes nowhere, and the change is over all
-/// the same. The node's own end is beside those: it lets another store lead, and asks again for as
-/// long as something is in the way that passes.
+/// One change runs at a time; a second one is refused and can be retried. A change completes even
+/// if its client has left. A stopping node also transfers its leadership here, and retries while
+/// the obstacle is temporary.
 package import API
 package import Base
 internal import Raft
 package import Regions
 
 package struct StoreChanges: Sendable {
-    /// Who waits for the answer.
+    /// The request that waits for a result.
     package struct Asker: Hashable, Sendable {
         package var core: Int
         package var token: ScrapeToken
@@ -22,17 +20,17 @@ package struct StoreChanges: Sendable {
         }
     }
 
-    /// How things stand when something is asked.
+    /// The state of the cluster when a change is requested.
     package struct View: Sendable {
         package var own: StoreID
         package var ownAddress: String?
         package var status: GroupStatus
         package var table: StoreTable
-        /// Where members are, as far as it is known.
+        /// The known addresses of members.
         package var addresses: [StoreID: String]
-        /// Those that have called since this one started: they know who they are.
+        /// Stores that have connected since this one started, and therefore know their ids.
         package var called: Set<StoreID>
-        /// Members that cannot be talked to.
+        /// Unreachable members.
         package var absent: Set<StoreID>
 
         package init(
@@ -58,33 +56,33 @@ package struct StoreChanges: Sendable {
 
     package enum Event: Sendable {
         case asked(Change, Asker, View)
-        /// The shard's word.
+        /// The shard reports the result of a change.
         case told(GroupChangeID, GroupChangeResult)
-        /// The node ends.
+        /// The node is stopping.
         case ends(GroupStatus)
         case deadlineReached
     }
 
     package enum Effect: Hashable, Sendable {
-        /// Ask the shard. The table is to be written down before it.
+        /// Pass the change to the shard, which proposes the table first.
         case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
         case learn(StoreID, address: String)
-        /// It has been removed.
+        /// Forget the address of a removed store.
         case forget(StoreID)
         /// `about`: the store that the answer is about; nil: the region.
         case done(Asker, about: StoreID?)
         case refused(Asker, Problem)
-        /// Nothing is left to be done before the end.
+        /// The leadership transfer before a stop has ended.
         case yielded
     }
 
     private struct Waiting: Sendable {
         var asker: Asker
         var store: StoreID?
-        /// Of one that joins.
+        /// The address of a joining store.
         var address: String?
         var removes: StoreID?
-        /// Said once it is done, to who asked for something else.
+        /// The problem to report after success, if this change only prepares the requested one.
         var then: Problem?
         var own: StoreID
         var addresses: [StoreID: String]
@@ -94,7 +92,7 @@ package struct StoreChanges: Sendable {
         var id: GroupChangeID
         var group: GroupID
         var until: Instant
-        /// nil while the shard has it.
+        /// When to retry; nil while the shard works on the transfer.
         var again: Instant?
     }
 
@@ -103,7 +101,7 @@ package struct StoreChanges: Sendable {
     private var yield: Yield?
     private var vacated = VacatedPlaces()
 
-    /// What is in the way of a yield ends soon: another change, or that nobody else can lead yet.
+    /// The retry interval of a yield. Its obstacles, another change or a lagging target, are brief.
     private static let yieldsAgain = Duration.milliseconds(50)
 
     package init() {}
@@ -126,7 +124,7 @@ package struct StoreChanges: Sendable {
         }
     }
 
-    // MARK: What may begin
+    // MARK: Validation
 
     private mutating func begin(
         _ change: Change, _ asker: Asker, _ view: View, at now: Instant,
@@ -140,7 +138,7 @@ package struct StoreChanges: Sendable {
                 return
             }
             switch vacated.former(at: address, view, at: now) {
-            case .nobody: break
+            case .noMember: break
             case .mayCome(let store):
                 throw Problem(
                     .changeInProgress,
@@ -187,8 +185,8 @@ package struct StoreChanges: Sendable {
         }
     }
 
-    /// The number that was given to who asks again. Not of one that votes, nor of one that has
-    /// called: that one has a directory that says who it is, and who asks has none.
+    /// The id that an earlier attempt of this join received. Voters and stores that have connected
+    /// are excluded: they have a data directory, and the joining store has none.
     private func known(_ nonce: String?, _ view: View) -> StoreID? {
         guard let nonce, let store = view.table.store(withNonce: nonce),
             view.status.membership.learners.contains(where: { $0.store == store }),
@@ -247,7 +245,7 @@ package struct StoreChanges: Sendable {
         }
     }
 
-    /// The change would wait for a majority that is not there, and nobody could take it back.
+    /// Refuses a removal that leaves no reachable majority; it could neither commit nor be undone.
     private func mustLeaveMajority(without store: StoreID, _ view: View) throws(Problem) {
         let membership = view.status.membership
         let voters = membership.everyone.filter { membership.isVoter($0) }.map(\.store)
@@ -272,7 +270,7 @@ package struct StoreChanges: Sendable {
                 + "never will (DELETE /v1/stores/\(learners[0])).")
     }
 
-    // MARK: What became of it
+    // MARK: Results
 
     private mutating func told(
         _ id: GroupChangeID, _ result: GroupChangeResult, at now: Instant,
@@ -293,7 +291,7 @@ package struct StoreChanges: Sendable {
         }
     }
 
-    /// nil if it was done.
+    /// The problem for a result; nil for success.
     private static func problem(_ result: GroupChangeResult, _ change: Waiting) -> Problem? {
         switch result {
         case .done: nil
@@ -301,20 +299,20 @@ package struct StoreChanges: Sendable {
         case .underWay: inProgress
         case .overloaded:
             Problem(
-                .overloaded, "Too much waits to be written already. Nothing was done.")
+                .overloaded, "Too many writes are queued. Nothing was done.")
         case .impossible(let reason):
-            Problem(.membershipConflict, "The stores cannot change so: \(reason).")
+            Problem(.membershipConflict, "This change is not possible: \(reason).")
         case .timedOut:
             Problem(
-                .deadlineExceeded, "The other store did not get so far in time.")
+                .deadlineExceeded, "The other store did not catch up in time. Try again.")
         case .unknown:
             Problem(
-                .outcomeUnknown, "This store lost its lead meanwhile; GET /v1/stores tells.")
+                .outcomeUnknown, "This store lost its leadership; check GET /v1/stores.")
         }
     }
 
     private static let inProgress = Problem(
-        .changeInProgress, "Another change of the stores is not over yet. Nothing was done.")
+        .changeInProgress, "Another change of the stores is in progress. Nothing was done.")
 
     private static func elsewhere(
         _ leader: StoreID?, _ own: StoreID?, _ addresses: [StoreID: String]
@@ -327,7 +325,7 @@ package struct StoreChanges: Sendable {
             .notLeader, "Store \(leader) leads\(place); ask it.", leader: addresses[leader])
     }
 
-    /// Whoever joins would have to call it.
+    /// A joining store needs the leader's address.
     private static func hasNoAddress(_ store: StoreID) -> Problem {
         Problem(
             .membershipConflict,
@@ -337,23 +335,23 @@ package struct StoreChanges: Sendable {
 
     private static func removesItself(_ view: View) -> Problem {
         let membership = view.status.membership
-        let heirs = membership.everyone.filter { $0.store != view.own && membership.isVoter($0) }
-        let present = heirs.filter { !view.absent.contains($0.store) }
-        let heir = (present.isEmpty ? heirs : present).map(\.store.number).min()
-        guard let heir else {
+        let voters = membership.everyone.filter { $0.store != view.own && membership.isVoter($0) }
+        let present = voters.filter { !view.absent.contains($0.store) }
+        let target = (present.isEmpty ? voters : present).map(\.store.number).min()
+        guard let target else {
             return Problem(
                 .membershipConflict,
-                "Store \(view.own) is all that can lead here, and cannot be removed.")
+                "Store \(view.own) is the only voter, and cannot be removed.")
         }
         return Problem(
             .storeLeads,
             "Store \(view.own) leads, and a leader does not remove itself. Let another lead first: "
-                + "martlet transfer-leader \(heir), or POST "
+                + "martlet transfer-leader \(target), or POST "
                 + "/v1/regions/\(view.status.group.number)/transfer-leader with "
-                + "{\"store_id\":\"\(heir)\"}.")
+                + "{\"store_id\":\"\(target)\"}.")
     }
 
-    // MARK: Before the end
+    // MARK: Stopping
 
     private mutating func end(
         _ status: GroupStatus, at now: Instant, into effects: inout [Effect]

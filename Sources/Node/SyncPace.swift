@@ -1,20 +1,18 @@
 /// Decides when the disk of a store's log counts as slow, from how long its syncs take.
 ///
-/// A sync is slow from `Limits.slowSync` on, and one that goes on is counted once more each time
-/// that it has taken as long again. One alone is what any disk does now and then; several in a row
-/// are a slow disk, and only a long time without any is a quick one again, so that a disk that is
-/// slow in bursts does not change its mind with each.
+/// A sync counts as slow once for every `Limits.slowSync` that it takes. Several slow syncs in a
+/// row mark the disk as slow. Only a long period without any clears the mark, so that bursts do not
+/// make it flap.
 ///
-/// It counts what it sees when it is asked: of a process that stood still for a minute, one slow
-/// sync. What other disks do is not its business.
+/// Each check counts at most one slow sync, so a paused process does not look like a slow disk.
 package import Base
 package import Raft
 
 package struct SyncPace: Hashable, Sendable {
     private var handedOver = DurabilityToken(number: 0)
-    /// When the sync began that is under way, or was counted last.
+    /// When the current sync began or was last counted.
     private var since: Instant?
-    /// Until that write is done the log waits for a snapshot, and nobody for the log.
+    /// A write that waits for a snapshot to be installed. Syncs are not timed until it ends.
     private var snapshot: DurabilityToken?
     private var slowCount = 0
     private var slowAt = Instant.origin

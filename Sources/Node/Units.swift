@@ -1,15 +1,13 @@
-/// The two units of one core as the one value that a host steps.
+/// The gateway and the shard of one core, as one value that a host steps.
 ///
-/// They talk by envelopes, like units of different cores and stores. Only here both are at hand,
-/// and that is worth something to the commonest request of all: a read of one key that memory can
-/// answer is answered in the step that brought it. It is the same read, under the same lease, as
-/// one that takes the way by envelopes; nothing has to be remembered in between.
+/// They normally exchange envelopes. As a shortcut, a cached read of one key is answered in the
+/// step that received it, under the same lease.
 ///
-/// What a step wants done is handed to the host effect by effect when the step is over. The host
-/// may not step again meanwhile: an effect that brings about an event puts it into a queue.
+/// The host receives the effects after the step. It must not step again meanwhile, and queues any
+/// events that the effects cause.
 ///
-/// It cannot be copied, so that a core has one state. The units could, were they not in here: the
-/// compiler's check of two structs with so many fields takes longer than all else in this module.
+/// The type is noncopyable, so that a core has one state. The units themselves are copyable only
+/// because the compiler's ownership check of such large structs is very slow.
 package import API
 package import Base
 internal import DequeModule
@@ -48,8 +46,8 @@ package struct Units: ~Copyable {
         while let effect = effects.popFirst() { execute(effect) }
     }
 
-    /// A request, which is answered at once if it can be.
-    /// - Parameter clock: asked once it has been read, so that the request has taken its time.
+    /// Handles a request, and answers it in this step if possible.
+    /// - Parameter clock: read after an inline read, to measure the request's duration.
     // Hot path: every request.
     package mutating func serve(
         _ request: consuming Request, _ exchange: ExchangeID, at now: Now,

@@ -1,21 +1,21 @@
-/// Stores whose address somebody joins from: two cannot be at one place, so the old one has lost
-/// its directory, and whoever joins takes its place.
+/// Detects a store that joins from the address of an unreachable member. That member has lost its
+/// data directory, and the new store replaces it.
 ///
-/// History: a machine lost its directory twice, and each time a member was left that nobody could
-/// reach, until those were as many as the others. But for a while a voter may still come, from
-/// another address or a disk that is slow to appear, and what it has would then be refused.
+/// History: a machine lost its directory twice and left an unreachable member each time, until the
+/// majority was lost. A voter gets a grace period, because it may return from another address or
+/// with a disk that was mounted late.
 internal import Base
 internal import Raft
 internal import Regions
 
 struct VacatedPlaces: Sendable {
     enum Former {
-        case nobody
+        case noMember
         case mayCome(StoreID)
         case isGone(StoreID)
     }
 
-    /// Since somebody else has asked from its address.
+    /// When a store first tried to join from each unreachable member's address.
     private var absentSince: [StoreID: Instant] = [:]
 
     mutating func former(
@@ -23,7 +23,7 @@ struct VacatedPlaces: Sendable {
     ) -> Former {
         absentSince = absentSince.filter { view.absent.contains($0.key) }
         let absent = view.absent.filter { (view.addresses[$0] ?? view.table[$0]) == address }
-        guard let store = absent.min(by: { $0.number < $1.number }) else { return .nobody }
+        guard let store = absent.min(by: { $0.number < $1.number }) else { return .noMember }
         let since = absentSince[store] ?? now
         absentSince[store] = since
         let isLearner = view.status.membership.learners.contains { $0.store == store }

@@ -1,11 +1,9 @@
-/// Reads that say how fresh the data has to be, and whose it is: linearizable ones on a follower,
-/// stale ones, and those that want to see a version.
+/// Reads with a consistency option: follower reads, stale reads, and reads with a minimum version.
 ///
-/// A linearizable read asks for an index wherever no lease makes it needless. A stale one is
-/// answered from the data as it is, if that is fresh enough (`Freshness`) and has the version; if
-/// not it asks for an index as well, which makes the data fresh while a leader can be reached and
-/// wakes a group that sleeps. If none can be, it is refused. All reads of a request find one state,
-/// and its answer says which entry of the log was the last in it.
+/// A linearizable read needs the lease or a read index. A stale read uses the local data if that is
+/// fresh enough (`Freshness`) and has the version. Otherwise it requests a read index too, which
+/// also wakes a sleeping group, and is refused if no leader replies. All reads of a request see one
+/// state, whose log index the reply reports.
 internal import Base
 internal import Raft
 internal import Regions
@@ -53,8 +51,8 @@ extension Region {
         }
     }
 
-    /// One that was heard of lately, another each time. While the group sleeps nobody is heard of,
-    /// and all of them were there when it fell asleep.
+    /// Picks a recently active follower, round-robin. In a sleeping group all followers count,
+    /// because all were active when it fell asleep.
     private mutating func nextFollower(at now: Now) -> StoreID? {
         guard let raft = replica?.raft else { return nil }
         let live = raft.followers.filter {
@@ -68,18 +66,18 @@ extension Region {
     func isFresh(_ rule: ReadRule, at now: Now) -> Bool {
         if now.instant < leaseEnd, isCurrent { return true }
         guard let bound = rule.ageMillisecondsMax else { return false }
-        if settings.mutations.has(.staleReadsHaveNoBound) { return true }
+        if !rules.boundsStaleness { return true }
         guard let age = replica?.freshness.age(at: now.instant) else { return false }
         return age <= .milliseconds(Int64(bound))
     }
 
     private func has(_ rule: ReadRule) -> Bool {
-        settings.mutations.has(.ignoresMinVersion)
+        !rules.waitsForMinVersion
             || replica?.standing.applied ?? 0 >= rule.minVersion
     }
 
-    /// The data has everything that was acknowledged when the read came. What it lacks even so was
-    /// never acknowledged. A stale read that has waited for longer than its bound asks again.
+    /// Continues a read whose read index is applied. A version that is still missing was never
+    /// acknowledged. A stale read that has waited longer than its bound requests another index.
     mutating func readIndexed(
         _ waiting: IndexedRead, by rule: ReadRule, at now: Now, on shard: inout ShardState
     ) {
@@ -95,7 +93,7 @@ extension Region {
         readWhenThere(waiting, at: now, on: &shard)
     }
 
-    /// Now, or when a snapshot has taken the data's place.
+    /// Runs the read now, or after a snapshot that is being installed.
     mutating func readWhenThere(
         _ waiting: IndexedRead, at now: Now, on shard: inout ShardState
     ) {
@@ -119,11 +117,11 @@ extension Region {
             let age = ageMilliseconds(at: now)
             shard.requests[waiting.handle]?.ageMilliseconds = age
         }
-        // History: a reader thread took its time over what the leader was asked for, the lead went
-        // elsewhere, and the answer said that a follower had served it.
+        // History: a reader thread took its time over what the leader was asked for, the leadership
+        // moved, and the answer said that a follower had served it.
         let role = servingRole
         shard.requests[waiting.handle]?.role = role
-        // Nothing is on its way into the data: as long as this turn lasts, it is a view of itself.
+        // No apply is in flight, so the data is constant during this turn and needs no view.
         if standing.isSettled, waiting.request.commands.count == 1,
             let outcome = readInline(
                 waiting.request.commands[0], looksAgain: true,
@@ -140,15 +138,15 @@ extension Region {
             waiting.request, waiting.handle, of: view, isCold: false, at: now, on: &shard)
     }
 
-    /// Rounded up.
+    /// The age of the local data, rounded up.
     private func ageMilliseconds(at now: Now) -> UInt32? {
         if now.instant < leaseEnd, isCurrent { return 0 }
         guard let age = replica?.freshness.age(at: now.instant) else { return nil }
         return UInt32(clamping: (age.wholeNanoseconds + 999_999) / 1_000_000)
     }
 
-    /// The last entry that a view has. While one is on its way into the data only the view itself
-    /// knows; if that cannot be told from memory, what is certain.
+    /// The applied index of a view. During an apply it is read from the view; if that record is not
+    /// cached, the result is a lower bound.
     private func version(of view: any EngineView) -> LogIndex {
         guard let standing = replica?.standing, let group = replica?.group else { return 0 }
         guard !standing.isSettled else { return standing.applied }
@@ -160,22 +158,22 @@ extension Region {
             let record = try AppliedRecord(decoding: bytes)
             return max(standing.applied, record.snapshot.position.index)
         } catch {
-            // The read that follows meets the same device.
+            // The read that follows reports the storage error.
             return standing.applied
         }
     }
 
-    /// After each step of the replica: the data may be readable again.
+    /// Retries the reads that waited for a snapshot to be installed.
     mutating func goOnWithData(at now: Now, on shard: inout ShardState) {
         var waiting: [IndexedRead] = []
         swap(&waiting, &waitingForData)
-        // The others have been answered, because their time was over.
+        // The others have been answered, because their deadline passed.
         for read in waiting where shard.requests.contains(read.handle) {
             readWhenThere(read, at: now, on: &shard)
         }
     }
 
-    /// Why a read has not begun when its time is over.
+    /// Why a read has not begun when its deadline has passed.
     func reasonToWait(_ request: PendingRequest) -> Refusal {
         let applied = replica?.standing.applied ?? .max
         guard let rule = request.reads?.rule, applied < rule.minVersion else {
@@ -185,8 +183,8 @@ extension Region {
             "it is at version \(applied), and min_version is \(rule.minVersion)")
     }
 
-    /// A stale read that found no leader was too old for its bound before, or lacks a version that
-    /// a leader may still bring. History: (1) a follower stood still for a second, (2) a read of a
+    /// Chooses the refusal for a stale read that found no leader. It is "too stale" only if the
+    /// data exceeds the age bound. History: (1) a follower stalled for a second, (2) a read of a
     /// newer version waited there, (3) it was told that no leader had been heard of for ten.
     mutating func reason(
         _ waiting: IndexedRead, orElse refusal: Refusal, at now: Now,
