@@ -179,7 +179,7 @@ package struct OutsideClaim: Hashable, Sendable {
 }
 
 /// Information about a node that is constant while it runs.
-package struct NodeFacts: Sendable {
+package struct NodeInfo: Sendable {
     package var version: String
     package var revision: String
     package var nodeID: String

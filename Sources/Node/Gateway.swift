@@ -28,7 +28,7 @@ package struct Gateway {
     var retryAt = Instant.distantFuture
     /// The feature levels of other stores.
     var levels = ClusterLevel()
-    let info: NodeFacts
+    let info: NodeInfo
     let router: Router
 
     var exchanges = Slab<RawExchange>()
@@ -75,7 +75,7 @@ package struct Gateway {
     ///   - turnWeightLimit: a simulation sets it smaller than production does.
     ///   - generator: gives this gateway's request ids their unique part.
     package init(
-        address: UnitAddress, shard: UnitAddress, info: NodeFacts,
+        address: UnitAddress, shard: UnitAddress, info: NodeInfo,
         turnWeightLimit: Int = Limits.batchWeightPerTurn, generator: inout SeededGenerator
     ) {
         self.turnWeightLimit = turnWeightLimit

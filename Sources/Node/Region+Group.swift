@@ -14,10 +14,10 @@ extension Region {
     /// Those shards read directly only while the group has one replica, so they need no lease. With
     /// more replicas they forward every read.
     mutating func noteLeader(at now: Now, on shard: inout ShardState) {
-        let standing = replica?.standing ?? .none
-        isServing = servesBeforeApplying || standing.isServing && knowsTime
-        hasFollowers = standing.hasFollowers
-        leaseEnd = servesBeforeApplying ? .distantFuture : standing.leaseEnd ?? .origin
+        let status = replica?.status ?? .none
+        isServing = servesBeforeApplying || status.isServing && knowsTime
+        hasFollowers = status.hasFollowers
+        leaseEnd = servesBeforeApplying ? .distantFuture : status.leaseEnd ?? .origin
         if isServing { caughtUp(on: &shard) }
         let place: LeaderPlace =
             if isServing {

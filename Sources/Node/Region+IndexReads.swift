@@ -84,7 +84,7 @@ extension Region {
         _ request: RegionRequest, from requester: UnitAddress, at now: Now,
         on shard: inout ShardState
     ) {
-        guard let leads = replica?.standing.isLeader else {
+        guard let leads = replica?.status.isLeader else {
             shard.passOn(.request(request), from: requester)
             return
         }
@@ -157,7 +157,7 @@ extension Region {
     /// could serve them.
     var readsDeadline: Instant {
         guard !indexReads.isEmpty || !waitingForData.isEmpty,
-            replica?.standing.isLeader == false
+            replica?.status.isLeader == false
         else { return .distantFuture }
         let asked = indexReads.asked.first?.at ?? .distantFuture
         let data = waitingForData.first?.cameAt ?? .distantFuture

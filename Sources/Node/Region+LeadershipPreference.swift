@@ -39,7 +39,8 @@ extension Region {
         guard
             hasNoRoom
                 || isDispensable(in: replica.raft, slowSince: shard.syncPace.slowSince, at: now),
-            let target = transferTarget(of: replica.raft, at: now), target.priority > preference.priority,
+            let target = transferTarget(of: replica.raft, at: now),
+            target.priority > preference.priority,
             // Writes would wait until the target has caught up.
             target.match >= replica.raft.commit
         else { return }

@@ -252,7 +252,7 @@ extension Region {
     /// Promotes all learners that have nearly caught up in one change, because two voters are less
     /// available than one or three.
     mutating func promoteLearners(at now: Now, on shard: inout ShardState) {
-        guard isServing, changeUnderWay == nil, replica?.standing.hasLearners == true, let replica,
+        guard isServing, changeUnderWay == nil, replica?.status.hasLearners == true, let replica,
             !replica.raft.membership.isJoint
         else { return }
         let enough = replica.raft.trail.lastIndex

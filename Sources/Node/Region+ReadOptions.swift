@@ -43,7 +43,7 @@ extension Region {
     }
 
     private mutating func roleRefusal(_ rule: ReadRule, at now: Now) -> Refusal? {
-        let leads = replica?.standing.isLeader == true
+        let leads = replica?.status.isLeader == true
         switch rule.replica {
         case .any: return nil
         case .leader: return leads ? nil : .noLeader
@@ -73,7 +73,7 @@ extension Region {
 
     private func has(_ rule: ReadRule) -> Bool {
         !rules.waitsForMinVersion
-            || replica?.standing.applied ?? 0 >= rule.minVersion
+            || replica?.status.applied ?? 0 >= rule.minVersion
     }
 
     /// Continues a read whose read index is applied. A version that is still missing was never
@@ -97,8 +97,8 @@ extension Region {
     mutating func readWhenThere(
         _ waiting: IndexedRead, at now: Now, on shard: inout ShardState
     ) {
-        guard let rule = waiting.request.rule, let standing = replica?.standing else { return }
-        guard standing.isReadable else {
+        guard let rule = waiting.request.rule, let status = replica?.status else { return }
+        guard status.isReadable else {
             waitingForData.append(waiting)
             return
         }
@@ -122,12 +122,12 @@ extension Region {
         let role = servingRole
         shard.requests[waiting.handle]?.role = role
         // No apply is in flight, so the data is constant during this turn and needs no view.
-        if standing.isSettled, waiting.request.commands.count == 1,
+        if status.isSettled, waiting.request.commands.count == 1,
             let outcome = readInline(
                 waiting.request.commands[0], looksAgain: true,
                 by: readTime(of: waiting.handle, at: now, on: &shard), on: &shard)
         {
-            shard.requests[waiting.handle]?.version = standing.applied
+            shard.requests[waiting.handle]?.version = status.applied
             complete(CommandPlace(request: waiting.handle, index: 0), outcome, on: &shard)
             return
         }
@@ -148,18 +148,18 @@ extension Region {
     /// The applied index of a view. During an apply it is read from the view; if that record is not
     /// cached, the result is a lower bound.
     private func version(of view: any EngineView) -> LogIndex {
-        guard let standing = replica?.standing, let group = replica?.group else { return 0 }
-        guard !standing.isSettled else { return standing.applied }
+        guard let status = replica?.status, let group = replica?.group else { return 0 }
+        guard !status.isSettled else { return status.applied }
         let key = AppliedRecord.key(of: group)
         do {
             guard case .found(let bytes) = try view.get(.meta, key, tier: .cached) else {
-                return standing.applied
+                return status.applied
             }
             let record = try AppliedRecord(decoding: bytes)
-            return max(standing.applied, record.snapshot.position.index)
+            return max(status.applied, record.snapshot.position.index)
         } catch {
             // The read that follows reports the storage error.
-            return standing.applied
+            return status.applied
         }
     }
 
@@ -175,7 +175,7 @@ extension Region {
 
     /// Why a read has not begun when its deadline has passed.
     func reasonToWait(_ request: PendingRequest) -> Refusal {
-        let applied = replica?.standing.applied ?? .max
+        let applied = replica?.status.applied ?? .max
         guard let rule = request.reads?.rule, applied < rule.minVersion else {
             return .deadlineExceeded
         }

@@ -87,7 +87,7 @@ extension Region {
     /// it and shows it to a client, (2) the leader, whose disk was slower, has not applied it and
     /// shows what was there before.
     var isCurrent: Bool {
-        !hasFollowers || replica?.standing.isCurrent != false
+        !hasFollowers || replica?.status.isCurrent != false
             || !rules.leaseReadsWaitForApply
     }
 

@@ -24,7 +24,7 @@ extension Region {
 
     /// Without a replica a region is read only while the group's leader is alone, and on its store.
     var servingRole: ServingRole {
-        replica?.standing.isLeader ?? true ? .leader : .follower
+        replica?.status.isLeader ?? true ? .leader : .follower
     }
 
     /// Notes one command's outcome and replies once the request has all of them.
@@ -99,7 +99,7 @@ extension Region {
         guard let task = shard.writes[write] else { return .refused(.deadlineExceeded) }
         guard !task.isAtDisk else {
             guard rules.reportsUnknownOutcomes else { return .refused(.deadlineExceeded) }
-return .refused(.outcomeUnknown(Self.stillAtDisk))
+            return .refused(.outcomeUnknown(Self.stillAtDisk))
         }
         if task.state == .reading, let read = task.read {
             shard.effects.append(.stopRead(read.number))

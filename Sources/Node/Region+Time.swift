@@ -37,7 +37,7 @@ extension Region {
 
     /// Loads the recorded time when this replica begins to serve, before it accepts a command.
     mutating func learnTime(on shard: inout ShardState) {
-        guard replica?.standing.isServing == true else {
+        guard replica?.status.isServing == true else {
             knowsTime = false
             return
         }
@@ -109,7 +109,7 @@ extension Region {
     ) {
         let waiters = timeWaiters
         timeWaiters = []
-        let isServing = replica?.standing.isServing == true
+        let isServing = replica?.status.isServing == true
         for case .request(let handle) in waiters.map(\.work) {
             guard let request = shard.requests[handle], let reads = request.reads else { continue }
             if reads.rule == nil || isServing || shard.failure != nil {

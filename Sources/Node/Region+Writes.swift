@@ -80,8 +80,8 @@ extension Region {
     var mayDecide: Bool {
         let skipsWait =
             servesBeforeApplying || (!rules.appliesBeforeDeciding && replica != nil)
-        let standing = replica?.standing ?? .none
-        return skipsWait || standing.isServing && !standing.isHandingOver
+        let status = replica?.status ?? .none
+        return skipsWait || status.isServing && !status.isHandingOver
     }
 
     /// Reserves disk space for a write, because a proposed write cannot be refused. A failed

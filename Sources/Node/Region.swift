@@ -153,7 +153,7 @@ struct Region {
         case .serving(let isServing, let number, let time):
             clock.raise(to: time)
             if isServing { leaseEnd = .distantFuture }
-if !isServing, rules.revokesDirectReads { leaseEnd = .origin }
+            if !isServing, rules.revokesDirectReads { leaseEnd = .origin }
             readers.isTold = true
             shard.send(.servingSeen(number: number), to: envelope.from)
         case .servingSeen(let number):

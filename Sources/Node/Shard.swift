@@ -29,7 +29,7 @@ package struct Shard {
     /// The earliest deadline of a region or a remote request. Gateways expire local requests.
     package var nextDeadline: Instant? {
         let requests = min(state.peerDeadline, region.waitersDeadline)
-        let replicas = state.failure == nil ? region.replica?.standing.nextDeadline : nil
+        let replicas = state.failure == nil ? region.replica?.status.nextDeadline : nil
         guard requests < .distantFuture else { return replicas }
         return replicas.map { min($0, requests) } ?? requests
     }

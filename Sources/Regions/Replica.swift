@@ -117,7 +117,7 @@ package struct LogBytesKept: Sendable {
 package struct Replica: Sendable {
     /// The properties that the shard reads at every turn and every read. They are stored after each
     /// step, because computing them through an optional copied the whole replica.
-    package struct Standing: Hashable, Sendable {
+    package struct CachedStatus: Hashable, Sendable {
         package var isLeader = false
         package var isServing = false
         /// Whether proposals are refused until the leadership is transferred or the transfer fails.
@@ -133,10 +133,10 @@ package struct Replica: Sendable {
         package var nextDeadline: Instant?
 
         /// The value without a replica.
-        package static let none = Standing()
+        package static let none = CachedStatus()
     }
 
-    package private(set) var standing = Standing.none
+    package private(set) var status = CachedStatus.none
 
     package let group: GroupID
     package internal(set) var raft: RaftGroup
@@ -218,7 +218,7 @@ package struct Replica: Sendable {
         handedOver = applied
         firstItem = applied + 1
         itemBytes = items.reduce(0) { $0 + $1.record.count }
-        noteStanding()
+        cacheStatus()
     }
 
     package var nextDeadline: Instant? { raft.nextDeadline }
@@ -298,11 +298,11 @@ package struct Replica: Sendable {
         for effect in made { execute(effect, into: &effects) }
         made.removeAll(keepingCapacity: true)
         swap(&made, &raftEffects)
-        noteStanding()
+        cacheStatus()
     }
 
-    private mutating func noteStanding() {
-        standing = Standing(
+    private mutating func cacheStatus() {
+        status = CachedStatus(
             isLeader: raft.role == .leader, isServing: isServing,
             isHandingOver: raft.isHandingOver, isCurrent: isCurrent,
             isReadable: isReadable, isSettled: isSettled, applied: applied,

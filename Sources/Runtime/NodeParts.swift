@@ -82,7 +82,7 @@ struct NodeParts {
             stores: stores,
             logReader: LogReader(log: store.log, thread: threads.catchUp, peers: peers),
             openView: engine.view)
-        let facts = Self.facts(settings, directory, memoryBound: storeMemoryBound)
+        let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)
         let replica = recovered.start(
             Self.raftSettings, generator: SeededGenerator(seed: generator.next()),
@@ -90,14 +90,14 @@ struct NodeParts {
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
             return Self.core(
-                index, loop, frontSettings, facts, engine, index == 0 ? replica : nil,
+                index, loop, frontSettings, info, engine, index == 0 ? replica : nil,
                 coreCount: coreCount, services, logger, using: &generator)
         }
         switchboard.connect(cores)
     }
 
     private static func core(
-        _ index: Int, _ loop: any EventLoop, _ front: FrontSettings, _ facts: NodeFacts,
+        _ index: Int, _ loop: any EventLoop, _ front: FrontSettings, _ info: NodeInfo,
         _ engine: RocksEngine, _ replica: Replica?, coreCount: Int, _ services: Core.Services,
         _ logger: Logger, using generator: inout SeededGenerator
     ) -> Core {
@@ -108,7 +108,7 @@ struct NodeParts {
                 logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
-                shard: UnitAddress(core: 0, unit: .shard), facts: facts, generator: &generator),
+                shard: UnitAddress(core: 0, unit: .shard), info: info, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: replica, settings: ShardSettings(cores: coreCount)),
@@ -159,10 +159,10 @@ struct NodeParts {
         return front
     }
 
-    private static func facts(
+    private static func info(
         _ settings: NodeSettings, _ directory: DataDirectory, memoryBound: Int
-    ) -> NodeFacts {
-        NodeFacts(
+    ) -> NodeInfo {
+        NodeInfo(
             version: settings.build.version, revision: settings.build.revision,
             nodeID: "\(directory.identity.cluster)-\(directory.identity.store)",
             store: StoreID(UInt32(clamping: directory.identity.store)),

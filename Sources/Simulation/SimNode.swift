@@ -113,7 +113,7 @@ final class SimNode {
         // A monotonic clock's origin means nothing: each life gets another.
         let origin = Instant(nanoseconds: generator.next() >> 24)
         clock.restart(at: instant, showing: origin)
-        let facts = NodeFacts(
+        let info = NodeInfo(
             version: "0.0.0", revision: "simulated", nodeID: "sim-\(id)",
             store: store, engine: "memory", memoryBoundBytes: nil,
             startedAt: clock.now(at: instant))
@@ -130,7 +130,7 @@ final class SimNode {
         cores = []
         for index in 0..<count {
             let gateway = Gateway(
-                address: UnitAddress(core: index, unit: .gateway), shard: owner, facts: facts,
+                address: UnitAddress(core: index, unit: .gateway), shard: owner, info: info,
                 turnWeightLimit: Self.turnWeightLimit, generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: disk.engine,

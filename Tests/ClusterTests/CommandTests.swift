@@ -41,7 +41,7 @@ import Testing
         let health = try Program("healthcheck", nodes.url(others[1])).run()
         #expect(
             health.messages == "error[not_ready]: Not ready: this store was drained; it is ready "
-                + "again when it leads or is started anew\n")
+                + "again when it leads or restarts\n")
 
         let now = try await nodes.leader()
         let gone = try #require(ThreeNodes.all.first { $0 != now })

@@ -18,11 +18,11 @@ struct LoneGateway: ~Copyable {
 
     init(turnWeightLimit: Int = 100) {
         var generator = SeededGenerator(seed: 1)
-        let facts = NodeFacts(
+        let info = NodeInfo(
             version: "1", revision: "1", nodeID: "node", store: StoreID(1), engine: "memory",
             memoryBoundBytes: nil, startedAt: now)
         gateway = Gateway(
-            address: UnitAddress(core: 0, unit: .gateway), shard: Self.shard, facts: facts,
+            address: UnitAddress(core: 0, unit: .gateway), shard: Self.shard, info: info,
             turnWeightLimit: turnWeightLimit, generator: &generator)
     }
 

@@ -26,7 +26,7 @@ import Testing
         var gateway = Gateway(
             address: UnitAddress(core: 1, unit: .gateway),
             shard: UnitAddress(core: 0, unit: .shard),
-            facts: NodeFacts(
+            info: NodeInfo(
                 version: "1", revision: "a", nodeID: "n", store: StoreID(1),
                 engine: "memory", memoryBoundBytes: nil, startedAt: now),
             generator: &generator)
@@ -106,7 +106,7 @@ import Testing
         host.handle(.gateway, .deadlineReached)
         for change in changes {
             #expect(host.responses[change]?.first?.problem == .outcomeUnknown)
-            #expect(host.responses[change]?.first?.text.contains("GET /v1/stores tells") == true)
+            #expect(host.responses[change]?.first?.text.contains("check GET /v1/stores") == true)
         }
         for look in looks { #expect(host.responses[look]?.first?.problem == .deadlineExceeded) }
     }

@@ -31,11 +31,11 @@ struct NodeHost: ~Copyable {
 
     init(hasFailpoints: Bool = false) {
         var generator = SeededGenerator(seed: 1)
-        let facts = NodeFacts(
+        let info = NodeInfo(
             version: "1.2.3", revision: "abc", nodeID: "node", store: StoreID(1),
             engine: "memory", memoryBoundBytes: nil, startedAt: now, hasFailpoints: hasFailpoints)
         let gateway = Gateway(
-            address: Self.gatewayAddress, shard: Self.shardAddress, facts: facts,
+            address: Self.gatewayAddress, shard: Self.shardAddress, info: info,
             generator: &generator)
         do {
             let shard = Shard(

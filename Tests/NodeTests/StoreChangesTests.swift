@@ -210,7 +210,7 @@ struct StoreChangesTests {
             (.remove(StoreID(3)), other, .notLeader, "Store 2 leads at http://two"),
             (.remove(StoreID(9)), three, .storeNotFound, "Store 9"),
             (.remove(StoreID(1)), three, .storeLeads, "martlet transfer-leader 2"),
-            (.remove(StoreID(1)), try Self.view([1]), .membershipConflict, "Store 1 is all"),
+            (.remove(StoreID(1)), try Self.view([1]), .membershipConflict, "Store 1 is the only"),
             (.drain(StoreID(99)), three, .storeNotFound, "Store 99"),
             (.drain(StoreID(2)), three, .membershipConflict, "ask store 2, at http://two"),
             (.transfer(region: 2, to: StoreID(2)), three, .regionNotFound, "region 2"),

@@ -166,7 +166,7 @@ import Testing
                 try cluster.set("change.answer=1*return", at: leader)
                 let answer = try await cluster.send(method, path, body, "0.5", at: leader)
                 #expect(answer.status == 504 && has("outcome_unknown", answer), "\(answer.text)")
-                #expect(answer.text.contains("GET /v1/stores tells"))
+                #expect(answer.text.contains("check GET /v1/stores"))
             }
             let join = #"{"address":"http://127.0.0.1:9","nonce":"n3"}"#
             try await loses("POST", "/v1/stores", join)

@@ -4,7 +4,7 @@ import Node
 import Regions
 import Testing
 
-@Suite struct StandingBackTests {
+@Suite struct LeadershipPreferenceTests {
     // Its writes would be refused for want of space, those of the others need not be.
     @Test func whoHasNoRoomGivesTheLeadAway() throws {
         var group = try GroupHost(1...3)
