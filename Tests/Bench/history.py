@@ -13,8 +13,6 @@
 # The exit status is 1 if one of these does not hold.
 import base64
 import hashlib
-import http.client
-import json
 import os
 import shutil
 import sys
@@ -24,6 +22,7 @@ import time
 import bench
 import cluster
 import peers
+from peers import Client
 
 KEYS = int(os.environ.get("KEYS", "1000000"))
 OVERWRITTEN_KEYS = int(os.environ.get("OVERWRITTEN_KEYS", str(max(KEYS // 5, 1000))))
@@ -34,23 +33,6 @@ BATCH = 1000
 PAGE = 10_000
 DELETED_AT_ONCE = 10_000
 OVERWRITES = 10
-
-
-class Client:
-    """One connection for all requests."""
-
-    def __init__(self, port):
-        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=120)
-
-    def call(self, method, target, body=None):
-        headers = {"Content-Type": "application/json"} if body is not None else {}
-        data = json.dumps(body).encode() if body is not None else None
-        self.connection.request(method, target, data, headers)
-        response = self.connection.getresponse()
-        content = response.read()
-        if response.status != 200:
-            raise RuntimeError(f"{method} {target}: {response.status} {content[:500]}")
-        return json.loads(content)
 
 
 def value(index, generation):

@@ -7,7 +7,7 @@ import re
 import subprocess
 import tempfile
 
-from peers import KEYS, ROOT, find
+from peers import KEYS, PROGRAM, find
 
 URIS = 1000  # for h2load, which reads its targets from a file
 
@@ -63,7 +63,7 @@ def wrk(server, request, seconds, connections=64):
     check(done, errors, f"wrk against {server.name}", output)
     return {
         "rate": done / (micros / 1e6), "p50": float(match.group(4)) / 1e3,
-        "p99": float(match.group(5)) / 1e3}
+        "p99": float(match.group(5)) / 1e3, "count": done}
 
 
 def h2load(server, request, seconds, connections=16, streams=32):
@@ -102,9 +102,8 @@ def open_loop(server, kind, rate, seconds, load_keys):
     that stalls cannot hide it by slowing the load (coordinated omission). `martlet bench` does it,
     for every server alike: of the tools at hand only it speaks to all of them without pausing.
     """
-    program = os.path.join(ROOT, ".build/release/martlet")
     command = [
-        program, "bench", f"http://127.0.0.1:{server.port}", "--target", server.name,
+        PROGRAM, "bench", f"http://127.0.0.1:{server.port}", "--target", server.name,
         "--workload", kind, "--rate", f"{rate:.0f}", "--connections", "64",
         "--keys", str(KEYS), "--duration", f"{seconds}s", "--warmup", "1s", "--json"]
     run = subprocess.run(

@@ -3,6 +3,7 @@
 # All run on loopback with data in a directory of this run, and are ended by their process ids. What
 # a server cannot do is missing from its `requests`, and the table leaves that cell empty.
 import base64
+import http.client
 import json
 import os
 import shutil
@@ -16,6 +17,8 @@ KEYS = 20_000
 VALUE = b"v" * 100
 SCAN_LIMIT = 1000
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+PROGRAM = os.path.abspath(os.environ.get("MARTLET_BINARY", f"{ROOT}/.build/release/martlet"))
+JSON = {"Content-Type": "application/json"}
 
 
 def key(index):
@@ -40,6 +43,26 @@ class Request:
         self.body = body or (lambda index: b"")
         self.headers = headers or {}
         self.count = count
+
+
+class Client:
+    """Sends all its requests on one connection."""
+
+    def __init__(self, port):
+        self.connection = http.client.HTTPConnection("127.0.0.1", port, timeout=120)
+
+    def send(self, method, target, body=None, expected=(200,)):
+        """Returns status and content. The body is a dictionary or encoded JSON."""
+        data = json.dumps(body).encode() if isinstance(body, dict) else body
+        self.connection.request(method, target, data, JSON if data else {})
+        response = self.connection.getresponse()
+        content = response.read()
+        if response.status not in expected:
+            raise RuntimeError(f"{method} {target}: {response.status} {content[:500]}")
+        return response.status, content
+
+    def call(self, method, target, body=None):
+        return json.loads(self.send(method, target, body)[1])
 
 
 class Server:
@@ -108,7 +131,7 @@ class Server:
 
 class Martlet(Server):
     name = "martlet"
-    programs = (os.path.join(ROOT, ".build/release/martlet"),)
+    programs = (PROGRAM,)
     port_offset = 0
 
     def start(self):

@@ -15,9 +15,7 @@ import bench
 import cluster
 import load
 import peers
-from peers import KEYS, VALUE, Request, b64, key
-
-JSON = {"Content-Type": "application/json"}
+from peers import JSON, KEYS, VALUE, Request, b64, key
 
 
 class Space:
