@@ -1,12 +1,12 @@
-# Martlet beside what a user would pick instead, in one run, in alternation, at the same durability.
+# Compares Martlet with its alternatives in alternating rounds, at the same durability.
 #
 #   make bench                       all of it, 5 rounds of 10 seconds
 #   ROUNDS=1 SECONDS=2 make bench    a quick look
-#   ONLY=get-h1,scan make bench      some rows; MEMORY=0 leaves out the memory row
+#   ONLY=get-h1,scan make bench      selected rows; MEMORY=0 leaves out the memory row
 #
 # Prints a Markdown table of medians and ratios, and keeps each figure in .build/bench/. A server
-# that is not installed is left out and named. Absolute figures move with the machine and the hour:
-# only the ratios of one run mean something.
+# that is not installed is left out and named. Absolute figures vary with the machine's load:
+# compare only the ratios of one run.
 import datetime
 import json
 import os
@@ -32,7 +32,7 @@ FOLDER = os.path.join(peers.ROOT, ".build", "bench")
 
 
 class Row:
-    """One line of the table: what is measured on whom, and the ratios to reach."""
+    """A row of the table: the measurement, its servers and the target ratios."""
 
     def __init__(self, name, title, measure, servers, targets):
         self.name = name
@@ -48,7 +48,7 @@ class Row:
         return statistics.median(values) if values else None
 
     def ratio(self, peer):
-        """Of Martlet's rate to that peer's in the same round: the machine's speed changes."""
+        """The median ratio of the rates within a round, because the machine's speed varies."""
         pairs = zip(self.figures.get("martlet", []), self.figures.get(peer, []))
         ratios = [mine["rate"] / theirs["rate"] for mine, theirs in pairs]
         return statistics.median(ratios) if ratios else None
@@ -84,7 +84,7 @@ def measure_rounds(table, servers):
     for round_number in range(ROUNDS):
         for row in table:
             present = [name for name in row.servers if name in servers]
-            # The order turns, so that nobody always runs after the same neighbour.
+            # Rotates the order, so that each server runs first equally often.
             turn = round_number % max(1, len(present))
             for name in present[turn:] + present[:turn]:
                 figure = row.measure(servers[name])

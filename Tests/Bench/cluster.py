@@ -1,11 +1,10 @@
-# Three nodes of Martlet beside three members of etcd, all on this machine: what replication costs,
-# and what an idle cluster does.
+# Compares three nodes of Martlet with three members of etcd on this machine, under load and idle.
 #
 #   make bench                            after the lone servers
 #   ROUNDS=5 SECONDS=2 python3 Tests/Bench/cluster.py
 #
-# A write is answered when it is synced on a majority, a read is linearizable; both are asked of the
-# leader, and reads of a follower too. As in bench.py only the ratios of one run mean something.
+# Writes are synced on a majority, and reads are linearizable. Requests go to the leader, and reads
+# also to a follower. Compare only the ratios of one run.
 import datetime
 import json
 import os
@@ -22,7 +21,7 @@ NODES = (1, 2, 3)
 
 
 class View:
-    """One member of a cluster, asked by itself."""
+    """One member of a cluster as a target of load."""
 
     def __init__(self, server, port):
         self.name = server.name
@@ -128,7 +127,7 @@ def processor_seconds(process):
 
 
 def measure_idle(server):
-    """Each node's share of a core while nobody asks anything, in percent."""
+    """Each node's share of a core without requests, in percent."""
     time.sleep(5)
     before = [processor_seconds(process) for process in server.processes]
     time.sleep(IDLE_SECONDS)

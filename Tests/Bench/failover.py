@@ -1,13 +1,12 @@
-# How long three nodes of Martlet take no writes when their leader goes: by kill -9, and by a stop
-# that hands over first.
+# How long three nodes of Martlet accept no writes after kill -9 or a graceful stop of the leader.
 #
 #   make bench                                        after the rates
 #   FAILOVERS=20 python3 Tests/Bench/failover.py
 #
-# Four clients write without a pause worth mentioning, at the two nodes that stay. What counts is
-# the longest time between two answers of success of any of them, from the signal on: it holds the
-# election, the requests that waited for it, and one sync. Writes that the killed leader had in hand
-# are answered `outcome_unknown`; no other may fail. The node comes back before the next round.
+# Four clients write continuously through the two followers. The result is the longest time between
+# two successful responses after the signal. It includes the election, the waiting requests and one
+# sync. Writes that the killed leader had received return `outcome_unknown`; no other write may
+# fail. The node restarts before the next round.
 import datetime
 import http.client
 import json
@@ -30,7 +29,7 @@ TITLES = {signal.SIGKILL: "`kill -9` of the leader", signal.SIGTERM: "graceful s
 
 
 class Writer(threading.Thread):
-    """Writes one key at one node until it is told to end; notes when each write was answered."""
+    """Writes one key at one node until it is stopped, and records the time of each response."""
 
     def __init__(self, port, key):
         super().__init__()
@@ -59,7 +58,7 @@ class Writer(threading.Thread):
 
 
 def is_whole(nodes):
-    """One leads, the others vote, and all of them take requests."""
+    """A cluster is settled if it has a leader, and all nodes vote and accept requests."""
     roles = [store["role"] for store in nodes.stores()]
     return sorted(roles) == ["leader", "voter", "voter"] and all(
         is_ready(port) for port in nodes.ports.values())
@@ -75,7 +74,7 @@ def is_ready(port):
 
 
 def one_round(nodes, kind):
-    """Milliseconds without a written answer, and what was refused."""
+    """Returns the milliseconds without a successful write, and the refusals."""
     cluster.wait("three nodes", lambda: is_whole(nodes))
     leader = next(int(s["store_id"]) for s in nodes.stores() if s["role"] == "leader")
     others = [node for node in cluster.NODES if node != leader]

@@ -5,7 +5,7 @@
 #   HISTORY=60 SETTLE=300 python3 Tests/Bench/history.py space
 #
 # 1. One node: a scan of all keys pauses after its first page while every key is overwritten twice.
-#    It must go on with exactly the state at its first page.
+#    It must continue with exactly the state at its first page.
 # 2. Three nodes: every key is overwritten ten times, and later all are deleted. Within
 #    SETTLE seconds without a request, the data of each node must shrink to 1.3 times the size of
 #    one version, and then to 5 %.
@@ -85,7 +85,7 @@ def check_paused_scan(work):
 
 
 def data_bytes(folder):
-    """What the tables of a node take. RocksDB's own files have a fixed size."""
+    """The size of a node's tables. RocksDB's own files have a fixed size."""
     total = 0
     for base, _, files in os.walk(os.path.join(folder, "db")):
         for file in files:

@@ -34,7 +34,7 @@ end
 
 
 def check(done, errors, what, output):
-    # A run that ends may cut a connection or two off.
+    # The end of a run may interrupt a few requests.
     if done == 0 or errors > done * 0.001:
         raise RuntimeError(f"{what}: {done} answers, {errors} errors\n{output}")
 
@@ -99,8 +99,8 @@ def open_loop(server, kind, rate, seconds, load_keys):
     """p50 and p99 in milliseconds at a fixed rate, each counted from when its request was due.
 
     A request that finds all connections busy waits its turn and the wait counts, so that a server
-    that stalls cannot hide it by slowing the load (coordinated omission). `martlet bench` does it,
-    for every server alike: of the tools at hand only it speaks to all of them without pausing.
+    that stalls cannot hide it by slowing the load (coordinated omission). `martlet bench` generates
+    this load for every server, because the other tools have no open loop.
     """
     command = [
         PROGRAM, "bench", f"http://127.0.0.1:{server.port}", "--target", server.name,

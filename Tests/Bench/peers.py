@@ -1,7 +1,7 @@
 # The servers that are compared: how each is started with durable writes, filled, asked and stopped.
 #
-# All run on loopback with data in a directory of this run, and are ended by their process ids. What
-# a server cannot do is missing from its `requests`, and the table leaves that cell empty.
+# All run on loopback with data in a directory of this run, and are ended by their process ids. An
+# unsupported request is missing from a server's `requests`, and its cell stays empty.
 import base64
 import http.client
 import json
@@ -30,7 +30,7 @@ def b64(data):
 
 
 def find(program):
-    """Servers of Debian live in sbin, which people's PATH often lacks."""
+    """Debian installs servers in sbin, which is often not in PATH."""
     return shutil.which(program) or shutil.which(program, path="/usr/sbin:/sbin")
 
 
@@ -195,7 +195,7 @@ class Etcd(Server):
                      "limit": SCAN_LIMIT}).encode(),
                 json_type, count=(KEYS - SCAN_LIMIT) // 10),
         }
-        # gRPC: h2load sends one prepared message, so one key.
+        # gRPC: h2load sends one prepared message, so all requests use one key.
         grpc = {"content-type": "application/grpc", "te": "trailers"}
         self.h2 = {
             "get": Request(
@@ -245,7 +245,7 @@ class Webdis(Server):
         self.wait_for(self.redis_port)
         config = os.path.join(self.folder, "webdis.json")
         with open(config, "w") as file:
-            # Debian's own settings, but for ports and for staying in the foreground.
+            # Debian's settings, except for the ports and `daemonize`.
             json.dump({
                 "redis_host": "127.0.0.1", "redis_port": self.redis_port,
                 "http_host": "127.0.0.1", "http_port": self.port, "threads": 2,

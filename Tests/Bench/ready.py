@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """How long `martlet serve` takes from its start on an empty directory to its first 200 of /readyz.
 
-A measurement, not a test: the figure is the machine's as well. Usage: ready.py [BINARY [ROUNDS]]
+The result depends on the machine, so it is not a test. Usage: ready.py [BINARY [ROUNDS]]
 """
 import http.client
 import os

@@ -1,11 +1,11 @@
-# What TLS costs the server: processor time of a request, beside itself in clear, and nghttpd's.
+# The server's CPU time per request with TLS, compared with cleartext and with nghttpd.
 #
 #   make bench                            after the clusters
 #   ROUNDS=15 python3 Tests/Bench/tls.py
 #
-# Servers are tied to one processor and the load generator to another, in an order that is drawn for
-# each round: rates over TLS are the client's as much as the server's, and nobody is to disturb whom
-# he is compared with. Everybody serves from one thread, and shakes hands over the same curve.
+# Servers are pinned to one processor and the load generator to another, because TLS costs the
+# client as much as the server. Each round has a random order. All servers use one thread and the
+# same curve for handshakes.
 import datetime
 import glob
 import os
@@ -33,7 +33,7 @@ LOADS = {
     "handshake": ("TLS 1.3 handshake and one GET",
                   [f"-c{HANDSHAKES}", f"-n{HANDSHAKES}", "--groups=P-256"], "small", 100),
 }
-# Load, whom to, least that Martlet over TLS has to come to: processor time as a ratio.
+# The load, the server to compare with, and the highest allowed ratio of CPU time.
 AIMS = [("many", "clear", 1.5), ("one", "clear", 1.9), ("one", "nghttpd", 1.15),
         ("big", "nghttpd", 1.0), ("handshake", "nghttpd", 1.2)]
 
@@ -101,7 +101,7 @@ def start(work):
 
 
 def fill(server):
-    """Also waits until it serves."""
+    """Retries until the server accepts requests."""
     for _, _, key, size in LOADS.values():
         command = ["curl", "--silent", "--fail", "--insecure", "--retry", "50",
                    "--retry-connrefused", "--retry-delay", "0", "--retry-max-time", "10"]
@@ -128,7 +128,7 @@ def report(costs):
         return f"{statistics.median(values):,.1f} µs" if values else ""
 
     def ratio(load, peer):
-        # Of neighbours in time: the machine's speed changes from one round to the next.
+        # Ratios are taken within a round, because the machine's speed varies.
         pairs = zip(costs[load, "tls"], costs[load, peer])
         return statistics.median(mine / theirs for mine, theirs in pairs)
 

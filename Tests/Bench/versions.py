@@ -1,10 +1,9 @@
-# Versioned keys and transactions: beside raw keys on the same node, and beside etcd's transactions.
+# Compares versioned keys with raw keys on the same node, and transactions with those of etcd.
 #
 #   make bench                            after the clusters
 #   ROUNDS=5 SECONDS=2 python3 Tests/Bench/versions.py
 #
-# One node and then three, asked at the leader. As in bench.py only the ratios of one run mean
-# something.
+# Measures one node, then the leader of three. Compare only the ratios of one run.
 import datetime
 import json
 import os
@@ -19,7 +18,7 @@ from peers import JSON, KEYS, VALUE, Request, b64, key
 
 
 class Space:
-    """Some requests to a server that runs already."""
+    """A set of requests to a running server."""
 
     def __init__(self, server, requests):
         self.name = server.name

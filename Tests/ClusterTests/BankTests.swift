@@ -1,5 +1,5 @@
-// Transfers on three real nodes that are killed, paused and restarted. `PartitionTests` has the
-// same while the nodes are cut off from each other.
+// Bank transfers on three nodes that are killed, paused and restarted. `PartitionTests` runs the
+// same workload with partitions.
 import Testing
 
 @Suite(.serialized) struct BankTests {

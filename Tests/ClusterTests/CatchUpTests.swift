@@ -1,11 +1,11 @@
-// A store that was away gets what it lacks out of the log of whoever leads.
+// A store that was down receives its missing entries from the leader's log.
 import Foundation
 import Glibc
 import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct CatchUpTests {
-    // A log that cannot be read is said once and counted, and read again.
+    // A failed read of the log is logged once, counted and repeated.
     @Test func anUnreadableLogIsToldOf() async throws {
         try await withThreeNodes { nodes in
             try nodes.signal(3, SIGTERM)
@@ -13,7 +13,7 @@ import Testing
                 #expect(try await nodes.put("k\(number)", "v", at: 1) == 200)
             }
             for node in 1...2 { try nodes.signal(node, SIGTERM) }
-            // What was written before a start is in the log only.
+            // After a restart, earlier entries are no longer in memory.
             for node in 1...2 { try nodes.start(node, failpoints: "log.read=3*return->off") }
             let leader = try await nodes.leader()
             try nodes.start(3)
@@ -23,7 +23,7 @@ import Testing
             }
             let messages = try #require(nodes.programs[leader]).messages
             #expect(messages.matches(of: /log_unreadable/).count == 1, "\(messages)")
-            // The third is needed for a majority now, with all that it lacked.
+            // A majority now requires store 3, so it must have caught up.
             try nodes.signal(3 - leader, SIGKILL)
             try await nodes.wait("the third to have everything") {
                 try await nodes.put("k", "w", at: leader) == 200

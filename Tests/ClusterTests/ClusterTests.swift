@@ -1,5 +1,4 @@
-// What three nodes promise: any of them answers, any of them may be killed, all of them may
-// restart.
+// The guarantees of three nodes: every node answers, one may be killed, and all may restart.
 import Base
 import Foundation
 import Glibc
@@ -8,8 +7,7 @@ import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct ClusterTests {
-    /// Sends a write until it is answered with success; whatever else comes must say that it may be
-    /// sent again.
+    /// Repeats a write until it succeeds. Every other response must allow a retry.
     private func put(
         _ key: String, _ value: String, at node: Int, _ nodes: ThreeNodes
     ) async throws {
@@ -74,8 +72,8 @@ import Testing
         }
     }
 
-    // Alone it can do nothing, and its log has to say why.
-    @Test func theLastOfThreeSaysThatNobodyLeads() async throws {
+    // A node without a majority cannot serve, and has to log the reason.
+    @Test func theLastOfThreeLogsThatThereIsNoLeader() async throws {
         try await withThreeNodes { nodes in
             for node in [1, 2] { try nodes.signal(node, SIGKILL) }
             try await nodes.wait("the last one to say so") {
@@ -86,7 +84,7 @@ import Testing
         }
     }
 
-    // Their table of stores is in their logs only, and nobody leads who could apply it.
+    // The table of stores is only in the logs, and cannot be applied before an election.
     @Test func allAreKilledAndStartAgain() async throws {
         try await withThreeNodes { nodes in
             for number in 0..<20 {
@@ -106,7 +104,7 @@ import Testing
         }
     }
 
-    // Paused, its connections stand; what was asked of it is answered by somebody else.
+    // A paused leader keeps its connections open. The new leader has to answer instead.
     @Test func theLeaderIsPaused() async throws {
         try await withThreeNodes { nodes in
             let leader = try await nodes.leader()
@@ -116,7 +114,7 @@ import Testing
             let other = try #require(ThreeNodes.all.first { $0 != leader })
             try await put("a", "2", at: other, nodes)
             try nodes.signal(leader, SIGCONT)
-            // What it had when it was paused is over: nothing that it answers may be of then.
+            // The former leader must not answer from the state before its pause.
             try await nodes.wait("the paused one to read what it missed") {
                 let get = ClientRequest("GET", "/v1/raw/kv/a")
                 let answer = try await nodes.send(get, at: leader)
@@ -127,8 +125,7 @@ import Testing
         }
     }
 
-    // Nobody has to wait for an election: the write after the end of the leader is answered by who
-    // leads since before it.
+    // The leader transfers its role before it stops, so the next write waits for no election.
     @Test func aLeaderThatEndsHandsOver() async throws {
         try await withThreeNodes { nodes in
             let leader = try await nodes.leader()
@@ -179,7 +176,7 @@ import Testing
             #expect(try await nodes.send(absent, at: leader).status == 404)
             #expect(try await nodes.stores(leader).count == 2)
             try await put("k", "w", at: leader, nodes)
-            // It has its directory, and hears that it is no member.
+            // The removed store restarts with its directory and learns that it is no member.
             try nodes.start(gone)
             let readiness = ClientRequest("GET", "/readyz?verbose=true")
             try await nodes.wait("the removed one to say so") {
@@ -189,7 +186,7 @@ import Testing
         }
     }
 
-    // A load balancer must not go on sending there, and who waits for it must not wait for long.
+    // A load balancer must stop using the store, and its clients must not wait long.
     @Test func aStoreThatIsRemovedWhileItRunsSaysSo() async throws {
         try await withThreeNodes { nodes in
             #expect(try await nodes.put("k", "v", at: 1) == 200)
@@ -203,7 +200,7 @@ import Testing
                 return answer.status == 503 && answer.text.contains("join again (--join)")
             }
             try await put("k", "w", at: leader, nodes)
-            // History: it was recovered by itself, and took writes beside the cluster.
+            // History: a removed store was recovered, and accepted writes beside the cluster.
             try nodes.signal(gone, SIGTERM)
             let others = ThreeNodes.all.filter { $0 != gone }.map(String.init)
             let refusal = try Program(
@@ -217,8 +214,8 @@ import Testing
         }
     }
 
-    /// History: it was told to send the same again, and did so for ever.
-    @Test func whoAsksAFollowerForAChangeIsSentToTheLeader() async throws {
+    /// History: the response advised a retry, so the client repeated the request forever.
+    @Test func aFollowerRefersChangesToTheLeader() async throws {
         try await withThreeNodes { nodes in
             let leader = try await nodes.leader()
             let follower = try #require(ThreeNodes.all.first { $0 != leader })
@@ -244,14 +241,14 @@ import Testing
         }
     }
 
-    /// From where nobody is.
+    /// A request to join from an address at which no node listens.
     private func joining(_ port: Int) -> ClientRequest {
         ClientRequest(
             "POST", "/v1/stores", headers: [ClientHeader("content-type", "application/json")],
             body: Bytes("{\"address\":\"http://127.0.0.1:\(port)\"}".utf8))
     }
 
-    // Whoever asked to join and never came votes for nothing and keeps few from joining.
+    // A store that asks to join and never connects does not vote, and their number is limited.
     @Test func storesThatNeverCome() async throws {
         try await withThreeNodes { nodes in
             let leader = try await nodes.leader()
@@ -270,7 +267,7 @@ import Testing
         }
     }
 
-    // It had asked and been answered, and had not written down who it is.
+    // The cluster accepted the store, which crashed before it recorded its identity.
     @Test func aJoinerThatDiedIsTheSameStoreAgain() async throws {
         let folder = try makeFolder()
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -285,7 +282,7 @@ import Testing
         #expect(try await nodes.stores(1).map(\.store) == ["1", "2"])
     }
 
-    // Said at once, with what to do: no later try would go better.
+    // The conflict is reported immediately with the next step, because a retry cannot help.
     @Test func aJoinerHearsWhoIsInTheWay() async throws {
         let folder = try makeFolder()
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -315,9 +312,9 @@ import Testing
         }
     }
 
-    // History: entries that were read from the log came in another order than they left, or behind
-    // what the leader still had in memory; each time all that followed was sent again.
-    @Test func whoLagsIsSentWhatItLacksOnce() async throws {
+    // History: entries that were read from the log arrived out of order, or after newer ones from
+    // the leader's memory. Each time, all following entries were sent again.
+    @Test func missingEntriesAreSentOnce() async throws {
         try await withThreeNodes { nodes in
             let leader = try await nodes.leader()
             let away = try #require(ThreeNodes.all.first { $0 != leader })

@@ -1,4 +1,4 @@
-// What a person does to a cluster from a shell, asked of whichever node.
+// The commands that manage a cluster work through any node.
 import Foundation
 import ProcessSupport
 import Testing

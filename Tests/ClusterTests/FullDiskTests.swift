@@ -1,5 +1,5 @@
-// One of three nodes has no room left: the other two go on with the writes of all, nothing
-// acknowledged is lost, and when there is room again the third one catches up.
+// The disk of one of three nodes is full. The other two accept all writes, no acknowledged write is
+// lost, and the third catches up when it has space again.
 import Base
 import Foundation
 import Glibc
@@ -7,7 +7,7 @@ import HTTP
 import ProcessSupport
 import Testing
 
-/// A tmpfs in a mount namespace that goes with the process that holds it.
+/// A tmpfs in a mount namespace, which disappears when its process ends.
 private final class NodeDisk {
     private let holder: RunningProgram
     private let folder: URL
@@ -37,17 +37,17 @@ private final class NodeDisk {
         return inside
     }
 
-    /// As seen from outside of the namespace.
+    /// The path of the file that fills the disk, from outside of the namespace.
     private var ballast: URL {
         URL(filePath: "/proc/\(holder.pid)").appending(path: "root").appending(path: folder.path)
             .appending(path: "ballast")
     }
 
-    /// So little that no node does anything with it. Never more than that for a moment: who takes
-    /// the very last byte in the middle of the writing of a table ends the node (RocksDB asserts).
+    /// Bytes that stay free, too few for a node to use. The disk is never completely full, because
+    /// RocksDB ends the process if that happens while it writes a table.
     static let rest: UInt64 = 1 << 20
 
-    /// All but the rest.
+    /// Fills the disk except for `rest`.
     func fill() throws {
         try Data().write(to: ballast)
         let file = try FileHandle(forWritingTo: ballast)
@@ -94,7 +94,7 @@ struct FullDiskTests {
     private static let count = 400
     private let value = String(repeating: "v", count: 100_000)
 
-    /// More than the full one has room for, even with what it keeps in reserve.
+    /// Writes more than fits on the full disk, including the node's reserve.
     private func writeMuch(_ nodes: ThreeNodes, at node: Int) async throws {
         for number in 0..<Self.count {
             try await nodes.wait("n\(number) to be written at \(node)") {
@@ -105,7 +105,7 @@ struct FullDiskTests {
         }
     }
 
-    /// Room again: the third one has lived without, and nothing is missing.
+    /// Frees the disk, and expects that its node still runs and receives all data.
     private func expectAllAfterRoom(_ nodes: ThreeNodes, _ disk: NodeDisk) async throws {
         let third = try #require(nodes.programs[3])
         if !third.isRunning {
@@ -131,7 +131,7 @@ struct FullDiskTests {
             try await nodes.lead(1)
             try disk.fill()
             try await writeMuch(nodes, at: 2)
-            // The first thing that an operator reads, at the leader and at the full store.
+            // Both the leader and the full store report it in the first line.
             try await nodes.wait("the leader to report the full disk") {
                 try Program("stores", "--url", nodes.url(1)).run().messages.hasPrefix(
                     "warning[disk_full]: the disk of store 3 (\(nodes.url(3))) is full; writes go "
@@ -144,8 +144,8 @@ struct FullDiskTests {
         }
     }
 
-    /// Who leads has room, and no majority with it. History: writes waited until their time was
-    /// over, and nobody said why.
+    /// The leader has space, but most stores do not. History: writes waited for their timeout, and
+    /// the response gave no reason.
     @Test func mostFollowersHaveNoRoom() async throws {
         let folder = try makeFolder()
         defer { try? FileManager.default.removeItem(at: folder) }

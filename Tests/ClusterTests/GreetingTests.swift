@@ -1,5 +1,4 @@
-// What two stores can hold against each other, between programs: each is said by both of them, in
-// the same words, and counted.
+// Reasons why stores refuse each other. Both processes log the same reason and count it.
 import Base
 import Foundation
 import Glibc
@@ -40,7 +39,7 @@ import Testing
         return running
     }
 
-    // At the address of store 2 there is now store 2 of another cluster.
+    // Store 2 of another cluster now listens at the address of store 2.
     @Test func aForeignCluster() async throws {
         try await withNodes(2) { nodes in
             try nodes.signal(2, SIGKILL)
@@ -61,7 +60,7 @@ import Testing
         }
     }
 
-    // A directory that was copied: both are store 2, and store 1 knows which was first.
+    // After a directory is copied, two nodes are store 2. Store 1 keeps the first one.
     @Test func twoOfOneNumber() async throws {
         try await withNodes(2) { nodes in
             try nodes.signal(2, SIGTERM)
@@ -79,15 +78,15 @@ import Testing
                 return heard && said(words, by: nodes.programs[1])
             }
             #expect(try await refused("store_conflict", at: 1, nodes) > 0)
-            // It takes both to write. History: the copy took the place of store 2, which stayed out
-            // when the copy had ended.
+            // A write needs both stores. History: the copy replaced store 2, which stayed excluded
+            // after the copy had stopped.
             #expect(try await nodes.put("k", "v", at: 2) == 200)
             copy.kill()
             #expect(try await nodes.put("k", "w", at: 2) == 200)
         }
     }
 
-    /// The others know that somebody of theirs was there.
+    /// The other stores remember that a member had this address.
     @Test func theFirstNodeWithoutItsDirectory() async throws {
         try await withNodes(3) { nodes in
             #expect(try await nodes.put("k", "v", at: 2) == 200)
@@ -101,14 +100,14 @@ import Testing
             }
             #expect(try await nodes.put("k", "w", at: 1) == 503)
             for node in 2...3 { try nodes.signal(node, SIGTERM) }
-            try await nodes.wait("it to be ready, since nobody calls any more") {
+            try await nodes.wait("it to be ready, since no store calls any more") {
                 try await nodes.send(verbose, at: 1).status == 200
             }
         }
     }
 
-    /// Store 1 of a new cluster is where store 2 was. History: it took writes, since the others did
-    /// not ask for a store of its number.
+    /// Store 1 of a new cluster has the address of store 2. History: it accepted writes, because
+    /// the other stores asked for a different store number.
     @Test func aNodeInAnotherFolder() async throws {
         try await withNodes(3) { nodes in
             try nodes.signal(2, SIGKILL)
@@ -121,7 +120,7 @@ import Testing
             let refused = try await nodes.send(ClientRequest("GET", "/v1/raw/kv/k"), at: 2)
             #expect(refused.text.contains("expects its store 2 at this address"), "\(refused.text)")
             #expect(said("\"event\":\"address_claimed\"", by: lost))
-            // What it says to do if store 2 is given up.
+            // Runs the command that the error suggests for giving up store 2.
             let command = try #require(
                 refused.text.firstMatch(of: /martlet (stores --remove 2 --url [^"]+)"/)?.1)
             let removal = try Program(arguments: command.split(separator: " ").map(String.init))
@@ -133,8 +132,8 @@ import Testing
         }
     }
 
-    /// History: it did not start, and was told to move its data away.
-    @Test func whoIsToldOfANodeThatBeganAnew() async throws {
+    /// History: the node did not start, and its error advised moving the data away.
+    @Test func aMemberJoinsThroughANewCluster() async throws {
         try await withNodes(3) { nodes in
             try nodes.signal(2, SIGKILL)
             try FileManager.default.removeItem(at: nodes.folder.appending(path: "n2"))
@@ -146,8 +145,8 @@ import Testing
         }
     }
 
-    /// All machines of a cluster get new addresses at once, and each node is told of one that runs.
-    @Test func everybodyHasMoved() async throws {
+    /// All nodes get new addresses at once, and each is given the address of a running one.
+    @Test func allAddressesChange() async throws {
         try await withNodes(3) { nodes in
             #expect(try await nodes.put("k", "v", at: 1) == 200)
             for node in ThreeNodes.all { try nodes.signal(node, SIGTERM) }
@@ -162,7 +161,7 @@ import Testing
         }
     }
 
-    /// Says what a store would, with a clock that stands at 1970.
+    /// Sends the greeting of a store whose clock shows 1970.
     private func greet(
         _ nodes: ThreeNodes, version: UInt64 = 1
     ) async throws -> ClientResponse {
@@ -176,12 +175,12 @@ import Testing
         hello.version = version
         let client = HTTPClient(
             try Origin.parse(nodes.url(1)).origin, options: ClientOptions(version: .http2))
-        // Not for the record of answers: the document describes what clients may ask.
+        // The exchange is not recorded, because openapi.yaml describes client requests only.
         return try await client.send(
             ClientRequest("POST", "/v1/peers/stream", body: .record(hello.encoded)))
     }
 
-    // Keys may expire early or late by them, and nobody else would notice.
+    // Different clocks make keys expire early or late, and only this warning shows it.
     @Test func wallClocksThatDiffer() async throws {
         try await withNodes(1) { nodes in
             #expect(try await greet(nodes).status == 200)
@@ -205,7 +204,7 @@ import Testing
 
     // MARK: Clocks
 
-    /// Makes the clocks that intervals are read from run at three times their rate.
+    /// A library that makes the monotonic clocks run three times as fast.
     private static let fastClock = """
         #define _GNU_SOURCE
         #include <dlfcn.h>
@@ -226,13 +225,13 @@ import Testing
         }
         """
 
-    /// By the compiler that comes with Swift.
+    /// Compiles a library with the C compiler of the Swift toolchain.
     private func compile(_ source: String, _ library: String, in folder: URL) throws {
         let arguments = ["-shared", "-fPIC", "-o", library, source, "-ldl"]
         try Tool.succeed(Tool.named("clang", arguments).in(folder), within: .seconds(60))
     }
 
-    // Of two stores one has clocks that run three times as fast.
+    // The clocks of one of two stores run three times as fast.
     @Test func clocksThatDiffer() async throws {
         try await withNodes(2) { nodes in
             try Data(Self.fastClock.utf8).write(to: nodes.folder.appending(path: "fast.c"))
@@ -246,7 +245,7 @@ import Testing
             try await nodes.wait("both to say so") {
                 said(words, by: fast) && said(words, by: nodes.programs[1])
             }
-            // It stays so, and does not come back at once to be judged anew.
+            // The refusal also applies to the next connection.
             try await nodes.wait("it to be refused again") {
                 let counted = try await refused("clocks_differ", at: 1, nodes)
                 return try await counted + (nodes.metric(Self.heard, at: 1) ?? 0) > 2

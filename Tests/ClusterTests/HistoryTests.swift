@@ -1,6 +1,5 @@
-// What real clients are told by three real nodes while these are killed, paused, stopped and
-// restarted is linearizable key by key: there is an order in which every answer is right. What was
-// acknowledged and is gone, or was read and is stale, has no such order.
+// The history of real clients is linearizable for each key while three nodes are killed, paused,
+// stopped and restarted. A lost write or a stale read would violate this.
 import Base
 import Foundation
 import Glibc

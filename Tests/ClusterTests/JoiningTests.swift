@@ -1,5 +1,5 @@
-// A store joins while answers are lost and the one that takes it in dies: it is one store in the
-// end, votes, and nothing that was acknowledged is gone.
+// A store joins while responses are lost or the leader crashes. It becomes exactly one voter, and
+// no acknowledged write is lost.
 import Base
 import Foundation
 import Glibc
@@ -18,8 +18,8 @@ import Testing
         for node in nodes.programs.keys { #expect(try await nodes.get("k", at: node) == "v") }
     }
 
-    /// One number for all of its tries.
-    @Test func whoHearsNoAnswerAsksAgain() async throws {
+    /// All attempts get the same store number.
+    @Test func aJoinWithoutAResponseIsRepeated() async throws {
         try await withOne { nodes in
             try nodes.start(2, joining: 1, failpoints: "join.ask=1*return;join.taken=1*return")
             try await nodes.votes(2, asking: 1)
@@ -27,9 +27,9 @@ import Testing
         }
     }
 
-    /// The only one that has everything dies before the new store is in its log, and again before
-    /// it is a voter there.
-    @Test func whoTakesAStoreInMayDieAtIt() async throws {
+    /// The only store with all data crashes before its log contains the new store, and again before
+    /// its log contains the promotion.
+    @Test func theLeaderCrashesDuringAJoin() async throws {
         try await withOne { nodes in
             func restart(_ failpoints: String) throws {
                 if nodes.programs[1] != nil { try nodes.signal(1, SIGTERM) }

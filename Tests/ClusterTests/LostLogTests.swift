@@ -1,5 +1,5 @@
-// A store that has lost what it had acknowledged, while its files look whole: it neither votes nor
-// serves, says so, and comes back as another one.
+// A store has lost acknowledged entries although its files look intact. It neither votes nor
+// serves, reports the loss, and can join as a new store.
 import Foundation
 import Glibc
 import HTTP
@@ -7,7 +7,7 @@ import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct LostLogTests {
-    /// Who leads, and one of the others.
+    /// Returns the leader and a follower.
     private func roles(_ nodes: ThreeNodes) async throws -> (leader: Int, other: Int) {
         let leader = try await nodes.leader()
         return (leader, try #require(ThreeNodes.all.first { $0 != leader }))
@@ -52,7 +52,7 @@ import Testing
             try zeroLastRecords(8, in: folder)
             expectRefusal(try serve(nodes, damaged), damaged, "has lost its end")
 
-            // As it was told to.
+            // Follows the advice of the error.
             try FileManager.default.removeItem(at: folder)
             try nodes.start(leader)
             try nodes.start(third)
@@ -62,13 +62,13 @@ import Testing
         }
     }
 
-    /// All of its files are of an earlier day, and agree. Only the leader knows more. History: it
-    /// died of a broken invariant, again at each start.
+    /// All files are a consistent older copy, so only the leader can notice the loss. History: the
+    /// store crashed on an invariant at every start.
     @Test func theLeaderKnowsMore() async throws {
         try await withThreeNodes { nodes in
             var ended: Program.Outcome?
             var (leader, restored) = (0, 0)
-            // A leader knows what it was told itself: another one, on a busy machine, begins anew.
+            // Only the leader that got the acknowledgement notices. Retry after an election.
             for _ in 0..<5 where ended == nil {
                 (leader, restored) = try await roles(nodes)
                 let term = try await nodes.metric("martlet_raft_term", at: leader)
@@ -80,7 +80,7 @@ import Testing
             expectRefusal(try #require(ended), restored, "the leader knows that entry")
             let told = nodes.programs[leader]?.line(with: "Store \(restored) is damaged and stops")
             #expect(told?.contains("martlet stores --remove \(restored)") == true)
-            // Nor does it vote when there is no leader any more.
+            // The store does not vote after the leader is gone either.
             try nodes.signal(leader, SIGKILL)
             expectRefusal(try serve(nodes, restored), restored, "the leader has told")
         }

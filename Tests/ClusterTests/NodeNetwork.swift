@@ -1,8 +1,8 @@
-// A network of its own for three nodes: a namespace each, joined by a bridge, and routes to nowhere
-// as partitions. What is cut drops without a word, as a broken cable does; the client reaches all.
+// A private network: one namespace per node, connected by a bridge. Partitions are blackhole
+// routes, which drop packets silently. Clients always reach all nodes.
 //
-// Only root may make one. Packets are lost where nftables can lose them; delay is left to the
-// simulator, for the traffic control that it needs is missing from many kernels.
+// It requires root. Packet loss requires nftables. Only the simulator tests delays, because many
+// kernels lack the necessary traffic control.
 import Foundation
 import ProcessSupport
 import Testing
@@ -13,7 +13,7 @@ final class NodeNetwork {
     private static let tool = URL(filePath: "/usr/sbin/ip")
     private static let filter = URL(filePath: "/usr/sbin/nft")
 
-    /// Whether this machine lets a test make one.
+    /// Whether tests can create a network on this machine.
     static let isPossible: Bool = {
         guard geteuid() == 0, FileManager.default.isExecutableFile(atPath: tool.path) else {
             return false
@@ -26,7 +26,7 @@ final class NodeNetwork {
         }
     }()
 
-    /// Whether packets can be lost as well.
+    /// Whether this machine also supports packet loss.
     static let losesPackets: Bool = {
         guard isPossible, FileManager.default.isExecutableFile(atPath: filter.path) else {
             return false
@@ -58,7 +58,7 @@ final class NodeNetwork {
     }
 
     deinit {
-        // What was not made cannot be removed, and that is well.
+        // Errors are expected if the initializer created only a part.
         for node in ThreeNodes.all { try? ip("netns", "del", space(node)) }
         try? ip("link", "del", name)
     }
@@ -78,7 +78,7 @@ final class NodeNetwork {
 
     func host(_ node: Int) -> String { "\(prefix).\(node)" }
 
-    /// The same program, inside.
+    /// Returns a program that runs in the node's namespace.
     func placed(_ program: Program, at node: Int) -> Program {
         var inside = program
         inside.arguments =
@@ -87,18 +87,18 @@ final class NodeNetwork {
         return inside
     }
 
-    /// What `sender` sends no longer reaches `receiver`.
+    /// Drops all packets from `sender` to `receiver`.
     func cut(from sender: Int, to receiver: Int) throws {
         try ip("-n", space(sender), "route", "replace", "blackhole", "\(host(receiver))/32")
     }
 
-    /// Neither hears the other.
+    /// Drops all packets in both directions.
     func cut(_ one: Int, _ other: Int) throws {
         try cut(from: one, to: other)
         try cut(from: other, to: one)
     }
 
-    /// From now on so much of what nodes send each other does not arrive.
+    /// Drops this share of the packets between nodes from now on.
     func lose(percent: Int) throws {
         let hosts = ThreeNodes.all.map { host($0) }.joined(separator: ", ")
         let rules = """

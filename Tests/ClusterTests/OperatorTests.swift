@@ -1,5 +1,5 @@
-// What an operator sees of a cluster that is not well: the first line names the fact and the next
-// step, and tables, documents and exit statuses stay as scripts know them.
+// The output of commands for an unhealthy cluster. The first line names the fact and the next step.
+// Tables, JSON and exit statuses stay the same for scripts.
 import Foundation
 import Glibc
 import ProcessSupport
@@ -29,7 +29,7 @@ import Testing
                     try run(nodes, at: node, "stores").messages.contains("cannot reach store 3")
                 }
             }
-            // Also where a follower is asked: only the leader knows how far each is.
+            // This also works at a follower, although only the leader knows the progress.
             for node in 1...2 {
                 let region = try run(nodes, at: node, "region")
                 #expect(region.messages.contains("no further voter may fail"))
@@ -39,7 +39,7 @@ import Testing
                 #expect(region.text.contains("store 2 progress\thas all entries"))
             }
             #expect(try run(nodes, at: 1, "healthcheck").messages.isEmpty, "writes go on")
-            // A new leader has never heard from store 3, and does not claim that it lacks all.
+            // A new leader does not know the progress of store 3, and must not report zero.
             try await nodes.lead(2)
             let region = try run(nodes, at: 2, "region")
             #expect(region.text.contains("store 3 progress\tunreachable\n"), "\(region.text)")
@@ -51,7 +51,7 @@ import Testing
             }
             for command in ["status", "stores", "region", "healthcheck"] {
                 let outcome = try run(nodes, at: 1, command)
-                // A container would be restarted, which brings back no other.
+                // A failure would restart the container, which does not help.
                 #expect(outcome.status == 0)
                 #expect(
                     outcome.messages.hasPrefix(
@@ -62,7 +62,7 @@ import Testing
             }
             let health = try object(run(nodes, at: 1, "healthcheck", "--json"))
             #expect(health["ready"] as? Bool == true && health["code"] as? String == "no_leader")
-            // It leads until it has not heard a majority for an election timeout.
+            // The leader steps down after an election timeout without a majority.
             try await nodes.wait("the leader to step down") {
                 try object(run(nodes, at: 1, "status", "--json"))["leader_store_id"] == nil
             }
@@ -92,7 +92,7 @@ import Testing
             #expect(stores.text.contains("1\t\(nodes.url(1))\tleader\tyes"), "\(stores.text)")
             #expect(!stores.text.contains("\n3\t"))
             #expect(stores.messages.hasPrefix("error[not_member]"), "\(stores.messages)")
-            // At the next start it knows by itself.
+            // After a restart the store remembers its removal.
             try nodes.signal(3, SIGTERM)
             for node in 1...2 { try nodes.signal(node, SIGKILL) }
             try nodes.start(3)
@@ -103,7 +103,7 @@ import Testing
         }
     }
 
-    /// On a terminal, which `script` makes.
+    /// The program `script` provides the terminal.
     @Test func aPersonIsAskedBeforeNoFailureIsLeft() async throws {
         try await withThreeNodes { nodes in
             try await nodes.lead(1)

@@ -1,6 +1,5 @@
-// Three nodes in network namespaces of their own, cut off from each other in every way that three
-// can be, while clients reach all of them: nothing acknowledged is lost, nothing read is stale, and
-// the majority goes on.
+// Every kind of partition between three nodes in network namespaces, while clients reach all of
+// them. No acknowledged write is lost, no read is stale, and the majority stays available.
 import Base
 import Foundation
 import Glibc
@@ -21,8 +20,8 @@ struct PartitionTests {
         try await body(nodes, network)
     }
 
-    // Its lease is over before the others may elect anyone, so it never answers a read by what it
-    // has; and what it takes in it cannot acknowledge.
+    // The lease ends before the other stores may elect a leader. The isolated leader therefore
+    // answers no read from its old data, and it cannot acknowledge a write.
     @Test func aLeaderThatIsCutOffAnswersNothingOld() async throws {
         try await withNetwork { nodes, network in
             let leader = try await nodes.leader()
@@ -45,8 +44,8 @@ struct PartitionTests {
         }
     }
 
-    // Pre-vote: who hears of a leader from nobody asks in vain, and deposes nobody.
-    @Test func whoIsCutOffFromTheLeaderOnlyDeposesNobody() async throws {
+    // Pre-vote: a follower that cannot reach the leader gets no votes and causes no election.
+    @Test func aFollowerWithoutItsLeaderCausesNoElection() async throws {
         try await withNetwork { nodes, network in
             let leader = try await nodes.leader()
             let others = ThreeNodes.all.filter { $0 != leader }
@@ -104,7 +103,7 @@ struct PartitionTests {
     ) async throws {
         try await recorded.goOn(nodes, "before anything is cut")
         func both(_ one: Int, _ other: Int) -> [(Int, Int)] { [(one, other), (other, one)] }
-        // Who is no longer heard by whom, of the leader and the two others.
+        // The dropped directions (sender, receiver), given the leader and its two followers.
         let cuts: [(String, (Int, Int, Int) -> [(Int, Int)])] = [
             ("the leader", { both($0, $1) + both($0, $2) }),
             ("a follower", { both($0, $1) + both($1, $2) }),
@@ -124,7 +123,7 @@ struct PartitionTests {
             try await recorded.goOn(nodes, "after \(what) was cut off")
         }
         for (one, other) in [(1, 2), (1, 3), (2, 3)] { try network.cut(one, other) }
-        try await nodes.wait("nobody to lead") {
+        try await nodes.wait("the leader to step down") {
             try await nodes.send(ClientRequest("PUT", "/v1/raw/kv/other"), at: 1).status != 200
         }
         try network.heal()

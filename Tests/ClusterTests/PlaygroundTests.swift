@@ -1,4 +1,4 @@
-// A cluster in one command, as somebody who has just found Martlet uses it.
+// `martlet playground`, as a new user runs it.
 import Base
 import Foundation
 import HTTP
@@ -6,10 +6,10 @@ import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct PlaygroundTests {
-    /// Below those that `ThreeNodes` hands out, and takes for free while a node of its own is down.
+    /// Below the ports of `ThreeNodes`, which must stay free while one of its nodes is down.
     private static let ports = 10_000..<19_000
 
-    /// A playground that runs, and where its nodes are.
+    /// A running playground and the addresses of its nodes.
     private struct Playground {
         let program: RunningProgram
         let urls: [String]
@@ -57,10 +57,10 @@ import Testing
         }
     }
 
-    // History: it ended, and what it had promised to remove stayed.
+    // History: the process ended without deleting its temporary data.
     @Test func nothingIsLeftBehindOfAStoreThatFails() async throws {
         try await withFolder { folder in
-            // More than its start takes.
+            // The start needs fewer syncs than this.
             let playground = try Playground(folder, failpoints: "log.sync=200*off->1*return->off")
             defer { playground.program.kill() }
             for _ in 0..<400 {
@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    // History: three empty nodes began among the files of one, whose keys seemed to be lost.
+    // History: three empty nodes started in the directory of a lone node, whose keys seemed lost.
     @Test(arguments: [
         (["IDENTITY", ".notes"], "play holds the data of one node", "serve --data-dir play"),
         (["notes.txt"], "play is no playground: it holds notes.txt", "playground --data-dir "),
@@ -141,7 +141,7 @@ import Testing
         }
     }
 
-    // The ports may be others: what the directories remember of each other is out of date then.
+    // The ports may change, which makes the stored addresses outdated.
     @Test func itGoesOnWithItsData() async throws {
         try await withFolder { folder in
             for round in 0..<2 {

@@ -1,5 +1,4 @@
-// Reads that say whose data they want and how fresh, and nodes that say that they are not ready, by
-// three real processes.
+// Reads with consistency options, and readiness, on three processes.
 import Base
 import Foundation
 import Glibc
@@ -51,7 +50,7 @@ import Testing
                 let age = response["martlet-staleness-ms"].flatMap { UInt64($0) }
                 #expect(query.contains("stale") ? try #require(age) <= 10_000 : age == nil)
             }
-            // Not while nobody has answered it for so long that its lease is over.
+            // This holds only while the leader has a lease, which may lapse under load.
             try await nodes.wait("the leader to be sure that nothing is newer") {
                 let local = try await self.get("consistency=stale", at: leader, nodes)
                 return local["martlet-served-by"] == "store=\(leader) role=leader"
@@ -70,8 +69,8 @@ import Testing
         }
     }
 
-    // The two others stand still: what this one has is all that there is, and it says how old.
-    @Test func whoIsLeftAloneAnswersAsLongAsItMay() async throws {
+    // Two stores are paused. The third answers from its own data and reports the age.
+    @Test func anIsolatedStoreAnswersStaleReads() async throws {
         try await withThree { nodes in
             let leader = try await nodes.leader()
             let follower = try #require(ThreeNodes.all.first { $0 != leader })
@@ -129,7 +128,7 @@ import Testing
                 try await nodes.send(verbose, at: third).status == 200
             }
             nodes.programs[third]?.send(SIGTERM)
-            // By a connection that is open: no other is taken any more once the others lead.
+            // Uses an open connection, because the node accepts no new one after the transfer.
             try await nodes.wait("the one that ends to be unready") {
                 let response = try await nodes.send(verbose, at: third)
                 return response.status == 503 && response.text.contains("accepting_requests")

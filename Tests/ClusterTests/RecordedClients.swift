@@ -1,5 +1,4 @@
-// Clients of a cluster that note what they asked, what they were told and when: a history for the
-// checkers that the simulator's histories pass.
+// Clients that record their requests, responses and times for the simulator's history checkers.
 import Base
 import Foundation
 import Glibc
@@ -15,7 +14,7 @@ final class RecordedClients: Sendable {
         var calls: [Call] = []
         var acknowledged = 0
         var isOver = false
-        /// What an entity tag stands for, from the answers that showed both.
+        /// The value of each entity tag, from responses that showed both.
         var fingerprints: [String: Fingerprint] = [:]
     }
 
@@ -23,17 +22,17 @@ final class RecordedClients: Sendable {
     private let clients: [HTTPClient]
     private static let keys = ["a", "b", "z", "b/1"]
 
-    /// Past that a client has no answer; what a paused store was asked is not known for that long.
-    private static let patience = Duration.seconds(1)
+    /// After this time a client records the outcome as unknown.
+    private static let timeout = Duration.seconds(1)
 
     init(of urls: [String]) throws {
         var options = ClientOptions()
-        options.connectTimeout = Self.patience
-        options.responseTimeout = Self.patience
+        options.connectTimeout = Self.timeout
+        options.responseTimeout = Self.timeout
         clients = try urls.map { HTTPClient(try Origin.parse($0).origin, options: options) }
     }
 
-    /// So many of them, for as long as the body takes.
+    /// Runs `count` clients until `body` returns.
     func beside(_ count: Int, seed: UInt64, _ body: () async throws -> Void) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { state.withLock { $0.isOver = true } }
@@ -45,7 +44,7 @@ final class RecordedClients: Sendable {
     /// Acknowledged writes between two faults.
     private static let progress = 60
 
-    /// Until so many more writes were acknowledged.
+    /// Waits until `progress` more writes are acknowledged.
     func goOn(_ nodes: ThreeNodes, _ what: String) async throws {
         let before = state.withLock { $0.acknowledged }
         try await nodes.wait("writes \(what)") {
@@ -56,7 +55,7 @@ final class RecordedClients: Sendable {
     func expectLinearizable(readsAtLeast least: Int, seed: UInt64) {
         let calls = calls
         let (violations, undecided) = HistoryCheckers(calls: calls).violations()
-        // The others go by an order of effects that is known in a simulation only.
+        // The other checkers need the order of effects, which only the simulator knows.
         let bad = violations.filter { $0.checker == .linearizability || $0.checker == .atomicity }
         #expect(bad.isEmpty, "clients' seed \(seed)\n\(bad)")
         #expect(undecided == 0, "too much was going on for the search")
@@ -64,14 +63,14 @@ final class RecordedClients: Sendable {
         #expect(reads >= least, "\(calls.count) calls")
     }
 
-    /// In the order in which they began, as the checkers want them.
+    /// The calls in the order of their start, which the checkers require.
     private var calls: [Call] {
         var calls = state.withLock { $0.calls }.sorted { $0.invokedAt < $1.invokedAt }
         for index in calls.indices { calls[index].id = index }
         return calls
     }
 
-    /// One client, which asks any of the nodes one thing after the other until all are stopped.
+    /// Sends one request after the other to random nodes until the clients are stopped.
     private func run(_ client: Int, seed: UInt64) async {
         var generator = SeededGenerator(seed: seed &* 31 &+ UInt64(client))
         var tag: String?
@@ -79,35 +78,36 @@ final class RecordedClients: Sendable {
         while !(state.withLock { $0.isOver }) {
             count += 1
             let key = Self.keys.randomElement(using: &generator) ?? "a"
-            let wanted = Wish(
+            let wanted = PlannedRequest(
                 key, value: "\(client)-\(count)", lastTag: tag,
                 Int.random(in: 0..<20, using: &generator))
             let node = Int.random(in: clients.indices, using: &generator)
             let response = await ask(wanted, client: client, count: count, node: node)
             if let response, response.status == 200, let seen = response["etag"] { tag = seen }
-            // Whoever cannot be reached is not asked again a thousand times a second.
+            // Limits the rate of requests to an unreachable node.
             if response == nil { try? await Task.sleep(for: .milliseconds(10)) }
         }
     }
 
     private func ask(
-        _ wish: Wish, client: Int, count: Int, node: Int
+        _ planned: PlannedRequest, client: Int, count: Int, node: Int
     ) async -> ClientResponse? {
         let began = Self.now()
         var response: ClientResponse?
         let answer: Answer
         do {
-            let got = try await clients[node].ask(wish.request)
+            let got = try await clients[node].ask(planned.request)
             response = got
-            if let tag = got["etag"], let value = wish.value(shownBy: got) {
+            if let tag = got["etag"], let value = planned.value(shownBy: got) {
                 state.withLock { $0.fingerprints[tag] = Fingerprint(of: value) }
             }
-            answer = wish.answer(got) { tag in state.withLock { $0.fingerprints[tag] } }
+            answer = planned.answer(got) { tag in state.withLock { $0.fingerprints[tag] } }
         } catch {
             answer = error.neverBegan ? .refused("\(error)") : .unknown("\(error)")
         }
         let ended = Self.now()
-        guard let command = wish.command({ tag in state.withLock { $0.fingerprints[tag] } }) else {
+        guard let command = planned.command({ tag in state.withLock { $0.fingerprints[tag] } })
+        else {
             return response
         }
         state.withLock { state in
@@ -130,14 +130,14 @@ final class RecordedClients: Sendable {
 }
 
 extension ClientError {
-    /// Nothing that was asked for can have happened.
+    /// Whether the request certainly had no effect.
     var neverBegan: Bool {
         if case .notProcessed = self { true } else { isConnectFailure }
     }
 }
 
 /// One request, as HTTP and as the checkers' command.
-private struct Wish {
+private struct PlannedRequest {
     private enum Kind {
         case get
         case put
@@ -163,7 +163,7 @@ private struct Wish {
             }
     }
 
-    /// That an entity tag in that answer stands for.
+    /// Returns the value to which the response's entity tag belongs.
     func value(shownBy response: ClientResponse) -> Bytes? {
         switch (response.status, kind) {
         case (200, .get): response.body
@@ -186,7 +186,7 @@ private struct Wish {
         }
     }
 
-    /// nil: nobody knows what the tag stood for.
+    /// Returns nil if the value of the tag is unknown.
     func command(_ fingerprint: (String) -> Fingerprint?) -> RawCommand? {
         let key = Key(utf8: key)
         switch kind {
@@ -226,7 +226,7 @@ private struct Wish {
         else { return .unknown("\(response.status) without a problem") }
         if problem.code == "precondition_failed" {
             guard let tag = problem.actual else { return .conditionFailed(actual: nil) }
-            // What it saw is a value that no reader has told of: then only that nothing was done.
+            // If no client has seen that value, only the lack of an effect is known.
             return fingerprint(tag).map { .conditionFailed(actual: $0) } ?? .refused(problem.code)
         }
         return problem.retry == "same_request"

@@ -1,5 +1,5 @@
-// Most of a cluster is lost for good, and one store goes on: what it says first, what it has then,
-// who comes back, and what a crash in between leaves.
+// `martlet recover` after the loss of a majority: the preview, the recovered data, lost stores that
+// return, and crashes during the recovery.
 import Base
 import Foundation
 import Glibc
@@ -15,7 +15,7 @@ import Testing
         for number in 0..<20 {
             #expect(try await nodes.put("n\(number)", "\(number)", at: 1 + number % 3) == 200)
         }
-        // The one that is to go on has it too, and not only most.
+        // The surviving store must have the data, which a majority does not guarantee.
         let leader = try await nodes.leader()
         let committed = try await nodes.index("commit_index", at: leader)
         try await nodes.wait("store 1 to have everything") {
@@ -37,7 +37,7 @@ import Testing
         return String(try #require(text.firstMatch(of: /cluster: ([0-9a-f]+)/)?.1))
     }
 
-    /// Every file, with what is in it and when that was written.
+    /// The content and modification time of a file.
     private struct File: Equatable {
         var content: Data
         var written: Date
@@ -75,7 +75,7 @@ import Testing
             let old = try cluster(nodes, "n1")
             let before = try files(nodes, "n1")
 
-            // What is wrong is said, and what would be right.
+            // Each error names the mistake and the correct command.
             for (lost, code) in [
                 ("2", "majority_left"), ("1,2", "nobody_lost"), ("2,9", "store_not_found"),
             ] {
@@ -123,7 +123,7 @@ import Testing
             #expect(try await nodes.put("after", "x", at: 1) == 200)
             #expect(try await nodes.stores(1).map(\.store) == ["1"])
 
-            // One that was lost comes back as it was: it hears it from both ways of coming.
+            // A lost store returns unchanged. It is refused with and without `--join`.
             try nodes.start(2)
             let words = "which lost its majority. Cluster \(new) was recovered"
             try await nodes.wait("both sides to say so") {
@@ -146,12 +146,12 @@ import Testing
                 ]
             ).in(nodes.folder).start()
             defer { joining.kill() }
-            // It may be needed in a cluster that has not lost anybody: so it starts.
+            // The node starts anyway, because an intact cluster might need it.
             #expect(joining.line(with: "\"event\":\"join_ignored\"") != nil)
             #expect(joining.line(with: words) != nil)
             joining.kill()
 
-            // Under new names they are welcome.
+            // The lost nodes can join as new stores.
             for folder in ["n2", "n3"] {
                 try FileManager.default.moveItem(
                     at: nodes.folder.appending(path: folder),
@@ -174,7 +174,7 @@ import Testing
         }
     }
 
-    // What each step of it leaves on the disk, made of what was before and what was after.
+    // Builds the state after each step from the files before and after a recovery.
     @Test func aCrashInBetweenIsAnsweredByGoingOn() async throws {
         try await withThree { nodes in
             for node in ThreeNodes.all { try nodes.signal(node, SIGKILL) }

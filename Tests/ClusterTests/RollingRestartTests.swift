@@ -1,5 +1,5 @@
-// Three nodes are restarted one after the other, as an upgrade does it, and clients that do what
-// the answers say are not refused anything.
+// Three nodes restart one after the other, as in an upgrade. No request fails for clients that
+// follow the retry advice of the responses.
 import Base
 import Foundation
 import Glibc
@@ -8,8 +8,8 @@ import ProcessSupport
 import Synchronization
 import Testing
 
-/// A client that knows all nodes. It asks another one if it cannot connect, sends a request again
-/// only where that is said to be safe, and counts as failed what is left.
+/// A client that tries another node if it cannot connect, and repeats a request only if the
+/// response allows it. Everything else counts as a failure.
 private final class PatientClient: Sendable {
     private struct State {
         var isOver = false
@@ -94,8 +94,8 @@ private final class PatientClient: Sendable {
         }
     }
 
-    /// What other stores have sent a leader it answers before it ends. What is written is told
-    /// late, so that it has some of that in hand whenever it gives its lead away.
+    /// A leader answers forwarded requests before it stops. A failpoint delays writes, so that some
+    /// are in flight during the leadership transfer.
     @Test func aLeaderThatEndsLeavesNoOutcomeUnknown() async throws {
         try await withThreeNodes(failpoints: "data.applied=50%sleep(100)") { nodes in
             let client = try PatientClient(ThreeNodes.all.map { nodes.url($0) })

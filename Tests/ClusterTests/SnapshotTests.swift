@@ -1,4 +1,4 @@
-// A store whose cluster has cut its log gets everything by a snapshot, whatever happens on the way.
+// After the log is truncated, a store receives all data as a snapshot, despite faults.
 import Base
 import Foundation
 import HTTP
@@ -6,7 +6,7 @@ import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct SnapshotTests {
-    /// More than a log keeps that nobody lacks.
+    /// The number of values that exceeds the log which a leader keeps without a lagging follower.
     private static let values = 80
     private static let value = Bytes(repeating: 0x78, count: 1 << 20)
 
@@ -31,9 +31,9 @@ import Testing
         #expect(try await nodes.send(ClientRequest("GET", last), at: node).body == Self.value)
     }
 
-    // Each point at which the one who joins may die, one after the other; and then the leader,
-    // which alone had everything before.
-    @Test func whoJoinsMayDieAnywhere() async throws {
+    // The joining store crashes at each failpoint in turn. Then the leader is killed, which had the
+    // only complete copy before.
+    @Test func aJoiningStoreMayCrashAnywhere() async throws {
         try await withOne { nodes in
             for point in ["arrived", "whole", "marked", "cleared", "taken"] {
                 try nodes.start(2, joining: 1, dying: "snapshot.\(point)")
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    // Errors on the way are tried again: of the leader's disk, of the other's, a broken stream.
+    // The transfer is repeated after an error of either disk or of the stream.
     @Test func whatFailsIsTriedAgain() async throws {
         try await withOne { nodes in
             try nodes.signal(1, SIGTERM)
@@ -63,15 +63,15 @@ import Testing
                 failpoints: "snapshot.arrived=1*off->1*return->off;snapshot.whole=1*return")
             try await nodes.votes(2, asking: 1)
             try await check(nodes, at: 2)
-            // What failed half-way left nothing either.
+            // Failed transfers leave no files either.
             try await nodes.wait("the snapshots to be gone") {
                 try snapshots(nodes, 2).isEmpty
             }
         }
     }
 
-    // History: the lead went on while a snapshot was on its way, and the new leader sent its own.
-    // Each chunk of either made the store begin anew: 712 MB came for 80 MiB, and no end of it.
+    // History: (1) the leader changed during a transfer, (2) the new one sent its own snapshot, (3)
+    // each chunk of either restarted the other. 712 MB were sent for 80 MiB, without an end.
     @Test func theLeadMayGoOnMeanwhile() async throws {
         try await withOne { nodes in
             try nodes.signal(1, SIGTERM)
@@ -102,8 +102,8 @@ import Testing
         }
     }
 
-    // It is a new store each time, in the place of the old one. History: those stayed members that
-    // nobody could reach, until they were as many as the others.
+    // The node joins as a new store each time and replaces the old one. History: the old stores
+    // stayed unreachable members until they were half of the cluster.
     @Test func aDiskThatWasLostIsFilledAgain() async throws {
         try await withOne { nodes in
             for node in 2...3 {
@@ -123,7 +123,7 @@ import Testing
         }
     }
 
-    /// What is left of snapshots in a directory.
+    /// Lists the snapshot files in a node's directory.
     private func snapshots(_ nodes: ThreeNodes, _ node: Int) throws -> [String] {
         let folder = nodes.folder.appending(path: "n\(node)/snapshots").path
         guard FileManager.default.fileExists(atPath: folder) else { return [] }

@@ -1,5 +1,4 @@
-// Stores that talk over TLS: who is one of them, who is not, and certificates that change while
-// they serve.
+// TLS between stores: accepted and refused certificates, and their replacement at run time.
 import Base
 import Foundation
 import Glibc
@@ -8,7 +7,7 @@ import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct TLSClusterTests {
-    /// What all nodes believe is trust.crt, which a test may change.
+    /// All nodes trust the authorities in trust.crt, which a test may change.
     private func withThree(
         started count: Int = 3, _ body: (ThreeNodes, TestAuthority) async throws -> Void
     ) async throws {
@@ -54,7 +53,7 @@ import Testing
         }
     }
 
-    // More than a log keeps: it comes by a snapshot, on the same connection.
+    // The data exceeds the retained log, so a snapshot is sent on the same connection.
     @Test func aSnapshotGoesOverTLSToo() async throws {
         try await withThree(started: 1) { nodes, _ in
             let value = Bytes(repeating: 0x78, count: 1 << 20)
@@ -74,7 +73,7 @@ import Testing
         }
     }
 
-    // MARK: Who is no store
+    // MARK: Refused callers
 
     @Test func whoShowsNoCertificateIsAClient() async throws {
         try await withThree(started: 1) { nodes, _ in
@@ -102,7 +101,7 @@ import Testing
         }
     }
 
-    /// How a node that is to join ends.
+    /// Runs a node that tries to join, and returns how it ended.
     private func join(
         _ nodes: ThreeNodes, _ url: String, _ flags: [String]
     ) throws -> Program.Outcome {
@@ -114,7 +113,7 @@ import Testing
         ).in(nodes.folder).run()
     }
 
-    // It believes only its own, so it ends the handshake: both sides say so.
+    // The node trusts only its own authority and ends the handshake. Both sides log it.
     @Test func aNodeOfAForeignAuthorityIsRefused() async throws {
         try await withThree(started: 1) { nodes, authority in
             let foreign = try TestAuthority("foreign", in: nodes.folder)
@@ -129,7 +128,7 @@ import Testing
             try await nodes.wait("the other side to say so") {
                 messages(nodes, 1).contains("a client does not accept this node's certificate")
             }
-            // And one that believes this cluster, but is not believed.
+            // This node trusts the cluster, but the cluster does not trust it.
             try authority.shell("cat ca.crt foreign.crt > both.crt")
             let second = try join(
                 nodes, nodes.url(1), foreign.flags("f", believing: authority.path("both.crt")))
@@ -145,7 +144,7 @@ import Testing
         }
     }
 
-    // Found before a port opens or anybody is asked, but for what only the other side knows.
+    // Mistakes are found before a port opens, unless only the other node can know them.
     @Test func schemesAndFlagsThatDoNotFit() async throws {
         try await withThree(started: 1) { nodes, authority in
             let flags = authority.flags("n3", believing: "trust.crt")
@@ -180,7 +179,7 @@ import Testing
         }
     }
 
-    // One of three comes back without its certificate, and then without knowing the others'.
+    // A node restarts without its certificate, and then without the authority of the others.
     @Test func aStoreThatComesBackInClear() async throws {
         try await withThree { nodes, authority in
             let leader = try await nodes.leader()
@@ -210,9 +209,9 @@ import Testing
         }
     }
 
-    // MARK: Change
+    // MARK: Replacing certificates
 
-    // Authorities overlap while certificates change, and nobody stops for it.
+    // Both authorities are trusted while the certificates change, and no node stops.
     @Test func certificatesAndAuthoritiesChangeWhileTheyServe() async throws {
         try await withThree { nodes, authority in
             func reload(_ what: String) async throws {
@@ -232,7 +231,7 @@ import Testing
             try await reload("certificates")
             try authority.shell("cp next.crt new && mv new trust.crt")
             try await reload("new-authority")
-            // Connections that are made now know only the new ones.
+            // New connections use only the new certificates.
             let leader = try await nodes.leader()
             let other = try #require(ThreeNodes.all.first { $0 != leader })
             try nodes.signal(other, SIGTERM)
@@ -243,7 +242,7 @@ import Testing
             }
             #expect(try await nodes.metric("martlet_peer_connections", at: leader) == 2)
 
-            // One with the certificate that it had before: it finds out by itself.
+            // A node with a certificate of the old authority detects this itself.
             try authority.sign("old")
             let outcome = try join(
                 nodes, nodes.url(leader), authority.flags("old", believing: "trust.crt"))

@@ -10,7 +10,7 @@ import Testing
 final class Tellers: Sendable {
     private static let accounts = 1_000
     private static let balance = 1_000
-    private static let patience = Duration.seconds(2)
+    private static let timeout = Duration.seconds(2)
     /// Transfers and audits between two faults.
     private static let progress = 40
 
@@ -19,7 +19,7 @@ final class Tellers: Sendable {
         var audits = 0
         var isOver = false
         var mistakes: [String] = []
-        /// The highest version that any client was told.
+        /// The highest version that any client has received.
         var told: UInt64 = 0
     }
 
@@ -45,8 +45,8 @@ final class Tellers: Sendable {
 
     init(of urls: [String]) throws {
         var options = ClientOptions()
-        options.connectTimeout = Self.patience
-        options.responseTimeout = Self.patience
+        options.connectTimeout = Self.timeout
+        options.responseTimeout = Self.timeout
         clients = try urls.map { HTTPClient(try Origin.parse($0).origin, options: options) }
     }
 
@@ -98,7 +98,7 @@ final class Tellers: Sendable {
                     try await transfer(from, to, at: node)
                 }
             } catch {
-                // Nobody answered, and it may have happened: the next audit shows that it is whole.
+                // The outcome is unknown. The next audit shows that the transfer was atomic.
                 try? await Task.sleep(for: .milliseconds(10))
             }
         }

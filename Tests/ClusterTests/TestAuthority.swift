@@ -1,4 +1,4 @@
-// An authority and the certificates that it signs, made by the openssl program as a person would.
+// A certificate authority and its certificates, created with the openssl program.
 import Foundation
 import ProcessSupport
 
@@ -6,7 +6,7 @@ struct TestAuthority {
     let folder: URL
     let name: String
 
-    /// Files NAME.crt and NAME.key in the folder.
+    /// Creates NAME.crt and NAME.key in the folder.
     init(_ name: String, in folder: URL) throws {
         self.folder = folder
         self.name = name
@@ -19,7 +19,7 @@ struct TestAuthority {
 
     var certificate: String { path("\(name).crt") }
 
-    /// Signs a new key: NODE.crt and NODE.key, in the place of what was there.
+    /// Creates or replaces NODE.crt and NODE.key.
     func sign(_ node: String) throws {
         try Data("subjectAltName = IP:127.0.0.1, DNS:localhost\n".utf8)
             .write(to: folder.appending(path: "\(node).ext"))
@@ -32,7 +32,7 @@ struct TestAuthority {
             """)
     }
 
-    /// The flags that a node is started with.
+    /// Returns the TLS flags of a node.
     func flags(_ node: String, believing file: String? = nil) -> [String] {
         [
             "--tls-cert", path("\(node).crt"), "--tls-key", path("\(node).key"),

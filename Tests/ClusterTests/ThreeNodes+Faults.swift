@@ -1,16 +1,16 @@
-// What happens to three nodes while clients go on: kills, ends, pauses, and a restart of all.
+// Faults for three nodes under load: kills, graceful stops, pauses, and a restart of all.
 import Glibc
 import Testing
 
 extension ThreeNodes {
-    /// - Parameter goOn: returns when clients have made progress; it is told during what.
+    /// - Parameter goOn: waits until clients have made progress. It receives the situation's name.
     func undergoFaults(_ goOn: (String) async throws -> Void) async throws {
         try await goOn("before anything happens")
         for signal in [SIGKILL, SIGTERM] {
-            for strikesLeader in [true, false] {
+            for hitsLeader in [true, false] {
                 let leader = try await leader()
                 let victim = try #require(
-                    ThreeNodes.all.first { ($0 == leader) == strikesLeader })
+                    ThreeNodes.all.first { ($0 == leader) == hitsLeader })
                 try self.signal(victim, signal)
                 try await goOn("without store \(victim)")
                 try start(victim)

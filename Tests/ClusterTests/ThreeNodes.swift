@@ -1,4 +1,4 @@
-// Three nodes of one cluster as programs of their own on loopback.
+// A cluster of processes on loopback or in a `NodeNetwork`: three, unless a test starts more.
 import Base
 import Foundation
 import Glibc
@@ -7,7 +7,7 @@ import ProcessSupport
 import Synchronization
 import Testing
 
-/// - Parameter failpoints: of each of them, at every start.
+/// - Parameter failpoints: set on every node at every start.
 func withThreeNodes(
     failpoints: String = "", _ body: (ThreeNodes) async throws -> Void
 ) async throws {
@@ -24,20 +24,20 @@ final class ThreeNodes {
     private(set) var programs: [Int: RunningProgram] = [:]
     private(set) var clients: [Int: HTTPClient] = [:]
     private var ports: [Int: Int] = [:]
-    /// nil: in clear.
+    /// Signs the nodes' certificates; nil without TLS.
     private let authority: TestAuthority?
-    /// nil: on loopback.
+    /// The nodes' network; nil for loopback.
     private let network: NodeNetwork?
     private let placed: (Program, Int) -> Program
 
     static let all = 1...3
 
-    /// Started one after the other, each of which asks the one before it; all vote.
+    /// Starts the nodes and waits until all vote. Each joins through the previous one.
     /// - Parameters:
-    ///   - count: of those that are started.
-    ///   - authority: who signs a certificate for each.
-    ///   - network: where each has an address of its own.
-    ///   - placed: how a program is run instead.
+    ///   - count: the number of nodes to start.
+    ///   - authority: signs a certificate for each node.
+    ///   - network: gives each node its own address.
+    ///   - placed: changes how a node's program is run.
     init(
         in folder: URL, started count: Int = 3, certifiedBy authority: TestAuthority? = nil,
         on network: NodeNetwork? = nil,
@@ -68,7 +68,7 @@ final class ThreeNodes {
         "\(authority == nil ? "http" : "https")://\(place(node))"
     }
 
-    /// The next start is at another port.
+    /// Chooses another port for the node's next start.
     func move(_ node: Int) throws { ports[node] = try Self.freePort() }
 
     private func host(_ node: Int) -> String { network?.host(node) ?? "127.0.0.1" }
@@ -77,7 +77,7 @@ final class ThreeNodes {
 
     func port(_ node: Int) -> Int { ports[node] ?? 0 }
 
-    /// A client over TLS, or in clear where nodes are.
+    /// Returns a new client, which uses TLS if the nodes do.
     func client(_ node: Int) -> HTTPClient {
         let port = ports[node] ?? 0
         guard let authority else {
@@ -88,10 +88,10 @@ final class ThreeNodes {
             options: ClientOptions(trust: .authorities(path: authority.path("trust.crt"))))
     }
 
-    /// The same arguments at each start, as a service manager gives them.
+    /// Starts a node with the same arguments each time, as a service manager does.
     /// - Parameters:
-    ///   - dying: where it is to die, perhaps before it is ready.
-    ///   - flags: in the place of those of its certificate.
+    ///   - dying: a failpoint at which the node crashes, possibly before it is ready.
+    ///   - flags: replace the TLS flags.
     func start(
         _ node: Int, joining other: Int? = nil, failpoints: String = "", dying point: String? = nil,
         flags: [String]? = nil
@@ -105,7 +105,7 @@ final class ThreeNodes {
         if let other { arguments += ["--join", url(other)] }
         if !failpoints.isEmpty { arguments += ["--failpoints", failpoints] }
         if let point { arguments += ["--failpoints", "\(point)=panic"] }
-        // Nobody reads how it came to its death.
+        // No test reads the stack trace of a crash.
         let wanted = Program(arguments: arguments).with("SWIFT_BACKTRACE", "enable=no").in(folder)
         let program = try (network?.placed(wanted, at: node) ?? placed(wanted, node)).start()
         programs[node] = program
@@ -119,15 +119,15 @@ final class ThreeNodes {
         program.send(signal)
         guard signal != SIGSTOP, signal != SIGCONT else { return }
         let outcome = try #require(program.wait(.seconds(20)), "it did not end")
-        // SwiftNIO's word for work that is handed to a loop which has ended.
+        // SwiftNIO logs this if work is submitted to an event loop that has ended.
         #expect(!outcome.messages.contains("has already shut down"), "\(outcome.messages)")
         programs[node] = nil
     }
 
-    /// Until it ends by itself.
+    /// Waits until the node ends by itself.
     func awaitEnd(_ node: Int) throws -> Program.Outcome {
         let program = try #require(programs[node])
-        // One that does not end is still ours to end.
+        // A node that does not end stays in `programs`, so that `deinit` kills it.
         let outcome = try #require(
             program.wait(.seconds(30)), "it did not end: \(program.messages)")
         programs[node] = nil
@@ -169,10 +169,10 @@ final class ThreeNodes {
         return try JSONDecoder().decode(List.self, from: Data(response.body)).stores
     }
 
-    /// The store that leads, as one that runs sees it.
+    /// Returns the leader according to a running node.
     func leader() async throws -> Int {
         var found: Int?
-        try await wait("somebody to lead") {
+        try await wait("a leader") {
             for node in self.programs.keys {
                 let leader = try await self.stores(node).first { $0.role == "leader" }
                 if let number = leader.flatMap({ Int($0.store) }), self.programs[number] != nil {
@@ -185,7 +185,7 @@ final class ThreeNodes {
         return try #require(found)
     }
 
-    /// Hands the lead to that store.
+    /// Transfers the leadership to a store.
     func lead(_ target: Int) async throws {
         let transfer = ClientRequest(
             "POST", "/v1/regions/1/transfer-leader",
@@ -194,13 +194,13 @@ final class ThreeNodes {
         try await wait("store \(target) to lead") {
             let leader = try await self.leader()
             if leader == target { return true }
-            // Another one may have been elected meanwhile, or the target be behind: asked again.
+            // This fails after another election or if the target lags, and is then repeated.
             _ = try await self.send(transfer, at: leader)
             return false
         }
     }
 
-    /// Of the region, as that store sees it: `commit_index`, `applied_index`.
+    /// Returns the region's `commit_index` or `applied_index` on a store.
     func index(_ name: String, at node: Int) async throws -> Int {
         let region = try await send(ClientRequest("GET", "/v1/regions/1"), at: node)
         let object = try JSONSerialization.jsonObject(with: Data(region.body)) as? [String: Any]
@@ -215,9 +215,8 @@ final class ThreeNodes {
 
     // MARK: Waiting
 
-    /// Asks again until it holds; a minute of waiting is a failure. Tries are counted and not time:
-    /// tests that compute may have all threads for longer than that minute, and a deadline would
-    /// then have passed before the second look.
+    /// Polls a condition, and fails after a minute of waiting. It counts attempts instead of time,
+    /// because other tests may occupy all threads for more than a minute.
     func wait(_ what: String, _ holds: () async throws -> Bool) async throws {
         for _ in 0..<1_200 {
             if try await holds() { return }
@@ -232,8 +231,8 @@ final class ThreeNodes {
 
     struct GaveUp: Error {}
 
-    /// Each port is handed out once, and from below those that the kernel gives to whoever asks
-    /// for any (ip(7), 32768 and up): a node that is down for a while finds its own free again.
+    /// Each port is used once and is below the kernel's ephemeral ports (ip(7), 32768 and up), so
+    /// that a restarted node finds its port free.
     private static let next = Mutex(Int.random(in: 0..<12_000))
 
     private static func freePort() throws -> Int {
