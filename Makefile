@@ -130,7 +130,7 @@ else
 	$(SIM) --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 3 --seconds 4 --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 5 --seconds 4 --seeds $${SEEDS:-250} --coverage
-	$(SIM) tell --count $${STORIES:-2000}
+	$(SIM) scenario --count $${SCENARIOS:-2000}
 endif
 
 soak: setup ## simulate new clusters of NODES=3 for MINUTES=60

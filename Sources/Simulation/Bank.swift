@@ -1,11 +1,10 @@
-/// A bank in the versioned space: clients that transfer money in transactions, and audits that read
-/// everything at one version.
+/// The bank workload: clients transfer money in transactions, and audits read all accounts at one
+/// version.
 ///
-/// Each transfer also writes a line of a ledger. So every snapshot proves itself: each balance is
-/// what the ledger lines in the same snapshot make of it. An audit further holds exactly the
-/// transfers that were committed at its version or before, a transaction has a higher version than
-/// every answer that a client had before it was sent, and a version that is read again shows the
-/// same.
+/// Each transfer also writes a ledger line, so the balances in a snapshot must match the ledger in
+/// the same snapshot. An audit contains exactly the transfers committed up to its version. A
+/// transaction has a higher version than every response received before it was sent. A version that
+/// is read again returns the same data.
 internal import API
 internal import Base
 
@@ -14,10 +13,10 @@ struct Bank {
     static let firstSlot: UInt32 = 10_000
     private static let accounts = 4
     private static let balance = 100
-    /// Snapshots that are remembered, to be read again.
+    /// How many snapshots are kept to be read again.
     private static let remembered = 8
 
-    enum Errand: Equatable {
+    enum Job: Equatable {
         case opening
         case transfer(id: Int)
         /// nil: the newest state.
@@ -31,20 +30,19 @@ struct Bank {
 
     struct Teller {
         var stream: Int32 = 1
-        var task: Errand?
+        var task: Job?
         var exchange: ExchangeID?
         var node = 0
-        /// The highest version that any client was told before the task began.
+        /// The highest version that any client received before the task began.
         var toldBefore: UInt64 = 0
-        /// Transfers whose success was known by then.
+        /// The transfers that were acknowledged before the task began.
         var doneBefore: Set<Int> = []
         var cursor: Bytes?
         var entries: [Bytes: Entry] = [:]
-        /// Of the audit's first page.
+        /// The version of the audit's first page.
         var version: UInt64?
         /// A transfer with an `Idempotency-Key`, which the client repeats until it knows the
-        /// outcome. If it took effect twice, the balances would no longer be what the ledger makes
-        /// of them.
+        /// outcome. If it took effect twice, the balances would no longer match the ledger.
         var named: Request?
     }
 
@@ -52,7 +50,7 @@ struct Bank {
         var from: Int
         var to: Int
         var amount: Int
-        /// nil until a client was told that it is committed.
+        /// The commit version; nil until the transfer is acknowledged.
         var version: UInt64?
         var isRefused = false
     }
@@ -98,7 +96,7 @@ struct Bank {
         }
     }
 
-    private mutating func draw(auditsOnly: Bool) -> Errand {
+    private mutating func draw(auditsOnly: Bool) -> Job {
         if auditsOnly { return .audit(at: nil) }
         if opened == nil { return .opening }
         switch generator.next() % 5 {
@@ -138,7 +136,7 @@ struct Bank {
         }
     }
 
-    /// By increments, or by values that were read before and have to be as they were.
+    /// Builds a transfer from increments, or from puts that compare the versions read earlier.
     private mutating func transfer(_ id: Int, _ teller: Int) -> Request {
         let transfer = transfers[id] ?? Transfer(from: 0, to: 1, amount: 0)
         let known = snapshots.last?.entries ?? [:]
@@ -215,7 +213,7 @@ struct Bank {
         let object = try Members(of: response)
         guard response.status == 200 else {
             let code = object.texts["code"].map { String(decoding: $0, as: UTF8.self) } ?? ""
-            // The version may be asked for again: what has expired stays so, or is shown whole.
+            // An audit of an old version either returns all of its data or has expired.
             if code == "snapshot_expired", case .audit? = tellers[teller].task { return true }
             let isExpected = [
                 "no_leader", "overloaded", "deadline_exceeded", "outcome_unknown", "disk_full",
@@ -288,7 +286,7 @@ struct Bank {
         return true
     }
 
-    /// Everything that the snapshot has to satisfy.
+    /// Checks a complete snapshot against the ledger and the acknowledged transfers.
     private mutating func check(
         _ entries: [Bytes: Entry], at version: UInt64, _ teller: Teller
     ) throws(UnreadableResponse) {
@@ -332,7 +330,7 @@ struct Bank {
         if snapshots.count > Self.remembered { snapshots.removeFirst() }
     }
 
-    /// The connection is gone, or the client waits no longer.
+    /// Ends the client's task, unless it has an idempotency key and must be repeated.
     mutating func lost(_ teller: Int) {
         if tellers[teller].named == nil { tellers[teller].task = nil }
     }

@@ -1,20 +1,19 @@
-/// Which faults met which operations, so that an empty cell is seen: what never meets is not
-/// tested.
+/// Counts which faults overlapped which operations, to show untested combinations.
 ///
-/// An operation meets a fault that happens while it is under way or shortly before it begins. What
-/// is always there in a world (losses, slow links, clocks that drift) meets all of its operations.
+/// A fault counts if it happens during an operation or shortly before. Permanent faults (message
+/// loss, slow links, clock drift) count for every operation.
 internal import Base
 internal import Regions
 
 package struct Coverage: Sendable {
-    /// What is drawn with a world and not at an instant.
+    /// The faults that last for a whole simulation.
     private static let lasting = [
         "loss", "doubled", "slow link", "slow sync", "drift", "failpoint", "time-out", "leaving",
     ]
     package static let faults = Fault.allCases.map(\.rawValue) + lasting
     package static let operations = OperationKind.allCases.map(\.rawValue)
 
-    /// By fault, then by operation.
+    /// The counts, indexed by fault and then by operation.
     package private(set) var counts = Array(
         repeating: Array(repeating: 0, count: operations.count), count: faults.count)
 
@@ -46,7 +45,7 @@ package struct Coverage: Sendable {
         }
     }
 
-    /// Of a fault, its aftermath.
+    /// How long after a fault an operation still counts as affected.
     private static let aftermath = Duration.milliseconds(300)
 
     /// - Parameter instants: ascending.
@@ -61,7 +60,7 @@ package struct Coverage: Sendable {
         }
     }
 
-    /// The cells in which nothing was ever seen.
+    /// The combinations that never occurred.
     package var empty: [String] {
         Self.faults.indices.flatMap { row in
             Self.operations.indices.filter { counts[row][$0] == 0 }

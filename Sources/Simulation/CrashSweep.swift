@@ -1,7 +1,7 @@
-/// A fixed workload, cut off at every sync there is: before it, during it, and after it.
+/// Runs a fixed workload with a crash before, during and after every sync.
 ///
-/// Exhaustive where the random worlds are lucky: the k-th sync for every k, each with its batch
-/// lost, kept whole, kept in part as a log's tail is, and kept without anyone being told.
+/// For each sync, the batch is lost, kept, kept in part, or kept without being reported. Random
+/// simulations reach these cases only by chance.
 internal import Base
 internal import Regions
 
@@ -53,7 +53,7 @@ package struct CrashSweep: Sendable {
         return shape
     }
 
-    /// Four clients that write what the others write, with every kind of write there is.
+    /// Four clients that write the same keys, with every kind of write.
     private static var script: [[ScriptStep]] {
         let keys = SimKeys.all
         var number = 0

@@ -1,8 +1,8 @@
-/// What clients asked and what they were told, with true times: all that the checkers go by.
+/// The requests and responses of all clients, with true times. This is the checkers' input.
 package import Base
 package import Regions
 
-/// What a client learnt of a value that was there.
+/// The state of a key as a client observed it.
 package enum Seen: Hashable, Sendable {
     case absent
     case value(Bytes, expiresAt: WallTime?)
@@ -21,7 +21,7 @@ package struct PageEntry: Hashable, Sendable {
     }
 }
 
-/// What one command came to, as far as its client can tell.
+/// The result of one command, as seen by its client.
 package enum Answer: Hashable, Sendable {
     case read(Seen)
     /// `previous` only if it was asked for.
@@ -35,9 +35,9 @@ package enum Answer: Hashable, Sendable {
     case rangeDeleted(Int)
     case touched(Fingerprint, expiresAt: WallTime?)
     case incremented(Int64)
-    /// Nothing was done, says the problem's code.
+    /// The error code guarantees that the command had no effect.
     case refused(String)
-    /// It may have happened, says the problem's code or the broken connection.
+    /// The command may have taken effect. The text is the error code or the connection failure.
     case unknown(String)
 }
 
@@ -52,13 +52,12 @@ package struct Call: Sendable {
     package var node: Int
     package var command: RawCommand
     package var invokedAt: Instant
-    /// When the client learnt something; nil while it waits.
+    /// When the call ended for the client; nil while it waits.
     package var endedAt: Instant?
     package var answer: Answer?
-    /// For an unknown outcome: after this instant it can have no effect that it did not have
-    /// before.
+    /// For an unknown outcome, the instant after which the command can no longer take effect.
     package var settledAt: Instant?
-    package var ask: ReadAsk?
+    package var ask: SimReadOptions?
     package var stamp: ReadStamp?
 
     /// - Parameter endedAt: nil, and no answer, while the client waits.
@@ -113,7 +112,7 @@ package struct Call: Sendable {
 package struct History: Sendable {
     package private(set) var calls: [Call] = []
     private var nextRequest = 0
-    /// Whether any command was asked for that others may have to wait for in the shard.
+    /// True after any command that can make other commands wait in the shard.
     private(set) var hasWaiters = false
 
     init() {}
@@ -121,7 +120,7 @@ package struct History: Sendable {
     init(calls: [Call]) { self.calls = calls }
 
     mutating func begin(
-        _ commands: [RawCommand], client: Int, node: Int, scan: Int?, ask: ReadAsk? = nil,
+        _ commands: [RawCommand], client: Int, node: Int, scan: Int?, ask: SimReadOptions? = nil,
         at instant: Instant
     ) -> Range<Int> {
         let first = calls.count
@@ -182,7 +181,7 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Key {
-    /// For people: text as it is, other bytes as \xx.
+    /// The key for display. Unprintable bytes appear as \xx.
     var shown: String {
         bytes.map { byte in
             (0x21...0x7E).contains(byte)

@@ -1,75 +1,75 @@
-/// Mistakes that a host can make; switched on one at a time to see that a checker finds it.
+/// Known bugs of the host. Each is switched on alone, to show that a checker detects it.
 ///
-/// Those of the node's units are `Node.Mutation`.
+/// `Node.Mutation` contains the known bugs of the node's units.
 
 package enum HostBug: String, CaseIterable, Hashable, Sendable {
-    /// The answer leaves although the sync of the log was left out (docs/bugs.md row 70).
+    /// A write is acknowledged without a sync of the log (docs/bugs.md row 70).
     case syncSkipped
-    /// One sync in eight is left out, as if a log's tail were cut off before what was synced (71).
+    /// One sync in eight is skipped, as if a synced tail of the log were truncated (71).
     case syncSometimesSkipped
-    /// An error of the log's sync is taken for success.
+    /// A failed sync of the log counts as a success.
     case failedSyncAcknowledged
     /// Tokens are reported when the batch is handed to the disk.
     case reportedBeforeWrite
     /// Readers see a batch as soon as it is handed over.
     case visibleBeforeSync
-    /// Of several batches that are merged for the data the last is left out.
+    /// Merging data batches drops the last one.
     case mergeLosesLast
-    /// Of several batches that are merged for the data the last comes first.
+    /// Merging data batches reverses their order.
     case mergeReversed
-    /// The fact that an entry is applied is flushed, and what it wrote is not.
+    /// The applied index is flushed without the entry's data.
     case flushTornApart
     /// A flush writes out the applied position, and not what the newest entries changed in another
     /// column family: it had chosen its families before they were written.
     case flushLeavesFamilyOut
-    /// The log is cut behind what is applied, before that is on disk.
+    /// The log is compacted up to the applied index before the data is flushed.
     case flushReportedEarly
     /// A crash leaves the log's last entry with the bytes of the one before it (72).
     case writeGoesAstray
-    /// A restart takes up the data and drops what the log has behind it.
+    /// A restart drops the log entries after the applied index.
     case logIsForgotten
-    /// A restart decides anew when values expire, as if each replay ordered the write again (79).
+    /// A restart recomputes expiry times, as if the replay ordered each write again (79).
     case expiryStartsAnew
-    /// After a restart the entity tags of the first life are gone.
+    /// Entity tags change at a restart.
     case tagChangesAtRestart
     /// A crash loses the vote of the newest term, which was written apart from it (1).
     case voteWrittenApart
-    /// What is flushed is reported one entry too far (60).
+    /// The reported flushed index is one too high (60).
     case flushReportedTooFar
-    /// The log takes a snapshot before the data has it on disk (66).
+    /// The log records a snapshot before its data is flushed (66).
     case snapshotIsNotFlushed
-    /// A crash finds the log that a snapshot replaced still behind its new beginning (56).
+    /// After a crash, the log still contains entries that a snapshot replaced (56).
     case snapshotLeavesOldLog
-    /// A restart takes a snapshot that was still coming for the state (61).
+    /// A restart treats an incomplete snapshot as installed (61).
     case stagedCountsAsRestored
-    /// A snapshot is named by what was applied just after it was taken (62).
+    /// A snapshot carries a later applied index than its data (62).
     case snapshotIsMislabelled
     /// A snapshot contains the users' data, and not the time and the bound of timestamps.
     case snapshotLacksTime
-    /// One store leaves a delete out now and then, by a judgement of its own (67).
+    /// One store skips some deletes (67).
     case deleteIsLeftOut
-    /// A store that lost its disk comes back under its old name (34).
+    /// A store that lost its disk restarts with its old id (34).
     case wipedKeepsItsName
-    /// An append without entries overtakes those with entries that it asks for.
+    /// An empty append overtakes the earlier appends whose entries it probes for.
     case probesOvertake
-    /// A response is handed to the front a second time.
+    /// A response is sent twice.
     case respondedTwice
 
-    /// Those that a single node does not have.
+    /// The bugs that need several nodes.
     static let ofClusters: [HostBug] = [
         .voteWrittenApart, .snapshotIsNotFlushed, .snapshotLeavesOldLog, .stagedCountsAsRestored,
         .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
         .probesOvertake,
     ]
 
-    /// Those whose harm others of a group could hide, or spread.
+    /// Single-node bugs that replication could hide or spread.
     static let alsoInClusters: [HostBug] = [
         .syncSkipped, .syncSometimesSkipped, .failedSyncAcknowledged, .mergeLosesLast,
         .flushTornApart, .flushLeavesFamilyOut, .flushReportedEarly, .flushReportedTooFar,
         .logIsForgotten,
     ]
 
-    /// Of docs/bugs.md; nil: it has none like it.
+    /// The row in docs/bugs.md, if there is one.
     var row: Int? {
         switch self {
         case .voteWrittenApart: 1

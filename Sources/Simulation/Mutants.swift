@@ -8,7 +8,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     case node(Mutation)
     case raft(RaftMutation)
     case host(HostBug)
-    /// The same bug in a group of several.
+    /// A host bug in a cluster of several nodes.
     case hostOfCluster(HostBug)
 
     /// Only builds with `MARTLET_MUTATIONS` have those of the node and the core.
@@ -24,7 +24,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         return ofNode + ofOneHost + clusters.map { .hostOfCluster($0) }
     }
 
-    /// Those of a host whose node is alone.
+    /// The host bugs of a single node.
     package static var ofOneHost: [KnownBug] {
         HostBug.allCases.filter { !HostBug.ofClusters.contains($0) }.map { .host($0) }
     }
@@ -38,7 +38,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Of docs/bugs.md.
+    /// The row in docs/bugs.md.
     package var row: Int? {
         switch self {
         case .node(let mutation): mutation.row
@@ -47,7 +47,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Whether it takes several nodes.
+    /// Whether the bug needs several nodes.
     package var isOfCluster: Bool {
         switch self {
         case .raft, .hostOfCluster: true
@@ -56,8 +56,8 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Clusters live longer, for an election takes a while; most are of three or five. So do worlds
-    /// in which values have to expire.
+    /// Simulations run longer if they need elections or expiry. Most clusters have three or five
+    /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
         var (isOfExpiry, isOfVersions) = (false, false)
         if case .node(let mutation) = self {
@@ -66,7 +66,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
         let seconds: Int64 = isOfCluster ? 4 : isOfExpiry ? 3 : 1
         var options = WorldOptions(seed: seed, duration: .seconds(seconds))
-        // So many that their transactions meet.
+        // Enough clients for frequent conflicts.
         if isOfVersions { options.versionedClients = 12 }
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
         switchOn(in: &options)
@@ -92,28 +92,28 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// What one world with a bug came to.
+/// The result of one seed with a known bug.
 package struct Trial: Sendable {
     package var seed: UInt64
-    /// Those that spoke.
+    /// The checkers that reported a violation.
     package var checkers: Set<CheckerName> = []
-    /// It ended in a broken invariant; a kill only if a checker spoke before.
+    /// The run ended in a broken invariant. This alone does not count as detection.
     package var isTrapped = false
 
     package init(seed: UInt64) { self.seed = seed }
 
-    /// Drawn stories that a seed stands for beside its world, where it takes several nodes.
-    private static let stories: UInt64 = 8
+    /// How many generated scenarios each seed runs for a bug that needs several nodes.
+    private static let scenarios: UInt64 = 8
 
-    /// - Parameter sink: hears of every checker at once, should the world end in a trap.
+    /// - Parameter sink: receives each violation immediately, in case the run ends in a trap.
     package static func run(
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
         if bug.isOfCluster {
-            for number in seed * stories..<(seed + 1) * stories where trial.checkers.isEmpty {
-                let chapter = DrawnStory.chapter(seed: number)
-                trial.checkers = Story.play(chapter, bug: bug, sink: sink).checkers
+            for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
+                let scenario = GeneratedScenario.text(seed: number)
+                trial.checkers = Scenario.play(scenario, bug: bug, sink: sink).checkers
             }
             guard trial.checkers.isEmpty else { return trial }
         }
@@ -128,18 +128,18 @@ package struct Trial: Sendable {
 
 package struct Verdict: Sendable {
     package var bug: KnownBug
-    /// How many worlds each kill took after the one before it.
+    /// For each detection, the number of seeds since the previous one.
     package private(set) var seedsToKill: [UInt64] = []
     /// Worlds tried in all.
     package private(set) var seedsTried: UInt64 = 0
-    /// In how many bad worlds each checker spoke.
+    /// For each checker, the number of runs in which it reported a violation.
     package private(set) var checkers: [CheckerName: Int] = [:]
-    /// Worlds that ended in a broken invariant before any checker spoke.
+    /// Worlds that ended in a broken invariant before any checker reported a violation.
     package private(set) var trapped = 0
     private var lastKill: UInt64 = 0
 
-    /// Of what random worlds did not find: the script that does. It is `Overload`, `CrashSweep` or
-    /// a story.
+    /// The fixed test that detected a bug which no seed did: `Overload`, `CrashSweep` or a
+    /// scenario.
     package private(set) var script: String?
 
     package var isScripted: Bool { script != nil }
@@ -156,14 +156,14 @@ package struct Verdict: Sendable {
         for checker in trial.checkers { checkers[checker, default: 0] += 1 }
     }
 
-    /// A script that random worlds leave something to, and who spoke in it.
+    /// Records the result of a fixed test, if the bug is still undetected.
     package mutating func add(script: String, _ found: Set<CheckerName>) {
         guard seedsToKill.isEmpty, self.script == nil, !found.isEmpty else { return }
         self.script = script
         for checker in found { checkers[checker] = 1 }
     }
 
-    /// For what random worlds of a single node did not find.
+    /// Runs the fixed tests for a single-node bug that no seed detected.
     package mutating func tryScripts() {
         guard seedsToKill.isEmpty, !bug.isOfCluster else { return }
         var options = Overload.options

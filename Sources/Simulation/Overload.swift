@@ -1,8 +1,8 @@
-/// A scripted world in which more is written than a slow disk takes: blind writes only, so that the
-/// bound on unsynced bytes can be checked to the byte.
+/// A fixed workload of unconditional writes that overloads a slow disk, to check the limit on
+/// unsynced bytes exactly.
 ///
-/// The random worlds nearly always hold conditional writes, which wait and then pass the bound
-/// rightly; they cannot tell a node that keeps it from one that does not.
+/// Random workloads cannot check it: they nearly always contain conditional writes, which may
+/// exceed the limit after they have waited.
 internal import Base
 internal import Regions
 

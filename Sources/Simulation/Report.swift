@@ -1,4 +1,4 @@
-/// One world run from beginning to end, and what is said of it.
+/// Runs one simulation and summarizes its result.
 internal import Base
 package import Failpoints
 
@@ -17,7 +17,7 @@ package struct Report: Sendable {
     package var syncs: Int
     package var acknowledgedWrites: Int
     package var undecided: Int
-    /// Of a group of several nodes.
+    /// This count and the next three describe clusters of several nodes.
     package var partitions: Int
     package var leaders: Int
     package var snapshots: Int
@@ -56,7 +56,7 @@ package struct Report: Sendable {
         lastLines.append(("clients and world", world.trace.last(20, ofNode: -1)))
     }
 
-    /// What a person needs to begin with: what is wrong, where it was, and how to see it again.
+    /// The violations, the last events, and the command that replays the run.
     package func text(replay: String) -> String {
         var lines = ["seed \(seed): \(violations.count) violations", "  shape: \(shape)"]
         for violation in violations.prefix(5) { lines.append("  \(violation)") }
@@ -68,7 +68,7 @@ package struct Report: Sendable {
         return lines.joined(separator: "\n")
     }
 
-    /// A world that went wrong is run once more, for what a person will want to read.
+    /// Runs a simulation. A failed one is repeated to collect its trace.
     package static func run(
         _ options: WorldOptions, trace: ((String) -> Void)? = nil
     ) -> Report {

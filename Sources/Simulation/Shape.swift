@@ -1,7 +1,7 @@
-/// What kind of world a seed makes: how large, how busy, and which faults it has.
+/// The parameters that a seed selects: cluster size, load and faults.
 ///
-/// Drawn by swarm (Groce et al., ISSTA 2012): each seed turns some faults and some operations off
-/// completely, because a fault that is always there hides the bugs that need its absence.
+/// This is swarm testing (Groce et al., ISSTA 2012). Each seed disables some faults and operations,
+/// because a fault that is always present hides the bugs that need its absence.
 package import Base
 package import Failpoints
 
@@ -11,13 +11,13 @@ package enum Fault: String, CaseIterable, Hashable, Sendable {
     case wallJump
     case diskFull
     case diskFailure
-    /// The engine drops what has expired, as a compaction does.
+    /// The engine drops expired values, as a compaction does.
     case compaction
-    /// Some nodes do not hear some others.
+    /// Some links between nodes are cut.
     case partition
-    /// A whole node stands still, for longer than an election takes.
+    /// A whole node pauses for longer than an election takes.
     case freeze
-    /// Leadership is to go to some store.
+    /// The operator requests a leadership transfer.
     case transfer
     /// A store joins the group or is removed from it.
     case membership
@@ -25,18 +25,18 @@ package enum Fault: String, CaseIterable, Hashable, Sendable {
     case wipe
     /// All nodes are restarted, one after the other.
     case rollingRestart
-    /// Whoever leads is cut off, stands still or crashes.
-    case strike
+    /// The leader is isolated, paused or crashed.
+    case targeted
 
-    /// Whether it takes several nodes.
+    /// Whether the fault needs several nodes.
     var isOfClusters: Bool {
         switch self {
-        case .partition, .freeze, .transfer, .membership, .wipe, .rollingRestart, .strike: true
+        case .partition, .freeze, .transfer, .membership, .wipe, .rollingRestart, .targeted: true
         case .crash, .pause, .wallJump, .diskFull, .diskFailure, .compaction: false
         }
     }
 
-    /// Milliseconds between two of a kind in a world of one node, from which a seed draws.
+    /// The range of mean intervals between two such faults on a single node, in milliseconds.
     fileprivate var intervals: ClosedRange<UInt64> {
         switch self {
         case .crash: 100...1_500
@@ -45,12 +45,12 @@ package enum Fault: String, CaseIterable, Hashable, Sendable {
         case .diskFull: 200...1_500
         case .diskFailure: 400...2_000
         case .compaction: 50...500
-        case .partition, .freeze, .transfer, .membership, .wipe, .rollingRestart, .strike:
+        case .partition, .freeze, .transfer, .membership, .wipe, .rollingRestart, .targeted:
             intervalsInCluster
         }
     }
 
-    /// Of several nodes, where an election takes as long as a thousand writes.
+    /// The intervals in a cluster are longer, because elections are slow.
     fileprivate var intervalsInCluster: ClosedRange<UInt64> {
         switch self {
         case .crash, .wallJump: 500...4_000
@@ -60,7 +60,7 @@ package enum Fault: String, CaseIterable, Hashable, Sendable {
         case .compaction: 200...2_000
         case .partition: 500...5_000
         case .freeze: 1_000...6_000
-        case .transfer, .membership, .strike: 300...3_000
+        case .transfer, .membership, .targeted: 300...3_000
         case .wipe: 1_000...4_000
         case .rollingRestart: 3_000...8_000
         }
@@ -74,16 +74,16 @@ package enum OperationKind: String, CaseIterable, Hashable, Sendable {
 
 package struct Shape: Sendable {
     package var nodes = 1
-    /// Stores that are there besides, and may join the group.
+    /// Additional stores that may join the group.
     package var spares = 0
     package var cores = 1
     package var clients = 4
-    /// Of the versioned space, beside those of the bank.
+    /// Clients of the versioned key space, not counting those of the bank.
     package var versionedClients = 3
     package var keys = 6
     /// Simulated time during which clients send and faults happen.
     package var duration = Duration.seconds(2)
-    /// Faults that happen at all, with the mean time between two of a kind.
+    /// The enabled faults, each with its mean interval.
     package var faults: [(fault: Fault, everyMilliseconds: UInt64)] = []
     package var weights: [(kind: OperationKind, weight: UInt64)] = OperationKind.allCases.map {
         ($0, 1)
@@ -93,16 +93,16 @@ package struct Shape: Sendable {
     package var applyMicroseconds: UInt64 = 100
     /// The mean time between two flushes of the data; 0: none.
     package var flushMilliseconds: UInt64 = 20
-    /// One sync of so many is a hundred times as slow; 0: none.
+    /// One sync in this many takes a hundred times as long; 0: none.
     package var slowSyncEvery: UInt64 = 0
     package var coldOfTen: UInt64 = 0
     package var readMicroseconds: UInt64 = 200
     package var crossCoreMicroseconds: UInt64 = 20
     package var driftPartsPerMillion: Int64 = 0
     package var timeToLiveOfTen: UInt64 = 0
-    /// One request of so many has a short time-out; 0: none.
+    /// One request in this many has a short time-out; 0: none.
     package var shortTimeoutEvery: UInt64 = 0
-    /// One request of so many is abandoned by its client; 0: none.
+    /// One request in this many is abandoned by its client; 0: none.
     package var leavesEvery: UInt64 = 0
     package var largeValueEvery: UInt64 = 0
     package var unsyncedBytesLimit = 1 << 20
@@ -110,30 +110,30 @@ package struct Shape: Sendable {
     package var entriesScannedInline = 4
     /// The longest that a message between nodes usually takes.
     package var networkMicroseconds: UInt64 = 500
-    /// One message of so many takes a hundred times as long; 0: none.
+    /// One message in this many takes a hundred times as long; 0: none.
     package var slowEvery: UInt64 = 0
-    /// What a link between two nodes carries in a second; 0: whatever is sent. A write of ordinary
-    /// size may take longer than several heartbeats.
+    /// The bandwidth of a link; 0: unlimited. An ordinary write may take several heartbeat
+    /// intervals.
     package var linkBytesPerSecond: UInt64 = 0
-    /// Of the log, that replicas keep for those that lag.
+    /// How much of the log a replica keeps for lagging followers.
     package var logBytesKept = 100_000
-    /// The least time without a leader before somebody campaigns.
+    /// The minimum election timeout.
     package var electionMilliseconds: Int64 = 900
-    /// Of a leader's log.
+    /// The limit of uncommitted bytes in a leader's log.
     package var uncommittedBytes = 64 << 20
-    /// On their way to one follower.
+    /// The limit of entries in flight to one follower.
     package var windowEntries = 8_192
     package var lossOfThousand: UInt64 = 0
     package var doubledOfThousand: UInt64 = 0
     /// The longest that a node stays down after a crash.
     package var downMilliseconds: UInt64 = 100
-    /// Every request has a time-out below it; 0: what the node takes by itself.
+    /// The upper bound of the random request timeouts; 0: the node's default.
     package var timeoutMilliseconds: UInt64 = 0
-    /// In so many of ten cases whoever begins to lead or to change something is struck.
-    package var strikesOfTen: UInt64 = 0
-    /// Somebody looks elsewhere for what a client was just told.
-    package var hasWitness = false
-    /// Each client keeps to its node; else it asks any.
+    /// Probability, in tenths, of a targeted fault on a new leader or during a membership change.
+    package var targetedFaultsOfTen: UInt64 = 0
+    /// Whether a client reads acknowledged keys on other nodes.
+    package var hasCrossNodeReader = false
+    /// Whether each client always uses the same node.
     package var clientsStay = false
     package var failpoints: [FailpointSetting] = []
 
@@ -175,7 +175,7 @@ package struct Shape: Sendable {
         shape.leavesEvery = sometimes(3, pick(5...50), otherwise: 0)
         shape.largeValueEvery = sometimes(3, pick(2...10), otherwise: 0)
         if generator.chance(3, in: 10) {
-            // The smaller it is, and the larger the values are, the oftener it is met.
+            // A small limit and large values make overload frequent.
             shape.unsyncedBytesLimit = Int(pick(200...4_000))
             shape.largeValueEvery = pick(1...4)
         }
@@ -193,7 +193,7 @@ package struct Shape: Sendable {
         return shape
     }
 
-    /// Several nodes: less of everything, because an election takes as long as a thousand writes.
+    /// Draws a cluster. Its load is lower, because it has to run long enough for elections.
     package static func drawn(
         nodes: Int, from generator: inout SeededGenerator, duration: Duration
     ) -> Shape {
@@ -216,10 +216,11 @@ package struct Shape: Sendable {
         shape.doubledOfThousand = sometimes(pick(1...150))
         shape.downMilliseconds = pick(50...4_000)
         shape.timeoutMilliseconds = pick(500...4_000)
-        // Leases are made for a fifth.
+        // Leases tolerate clock rates that differ by a fifth.
         shape.driftPartsPerMillion = Int64(sometimes(pick(0...80_000)))
         if generator.chance(1, in: 2) {
-            // Many elections in a short life; still far above what a sync and a message take.
+            // A short timeout gives many elections. It stays far above the sync and network
+            // latency.
             let least = 12 * (shape.syncMicroseconds + shape.networkMicroseconds) / 1_000
             shape.electionMilliseconds = Int64(max(pick(60...300), least))
             shape.downMilliseconds = pick(5...400)
@@ -231,16 +232,16 @@ package struct Shape: Sendable {
         if shape.faults.contains(where: { $0.fault == .membership }) {
             shape.spares = Int(pick(0...2))
         }
-        shape.strikesOfTen = sometimes(pick(1...9))
-        shape.hasWitness = generator.chance(2, in: 3)
+        shape.targetedFaultsOfTen = sometimes(pick(1...9))
+        shape.hasCrossNodeReader = generator.chance(2, in: 3)
         shape.clientsStay = generator.chance(1, in: 2)
         if generator.chance(1, in: 2) {
-            // Nobody waits for longer than a few elections: there is always somebody who asks.
+            // Short request timeouts keep clients sending during elections.
             shape.timeoutMilliseconds = UInt64(shape.electionMilliseconds) * pick(1...4)
         }
         if generator.chance(1, in: 4) {
-            // A large write takes as long as several heartbeats. What is lost, or dropped by a
-            // follower without room, may be sent again; so neither happens there.
+            // A large write takes several heartbeat intervals. Message loss and full disks justify
+            // resends, so they are disabled.
             shape.linkBytesPerSecond =
                 pick(4_000...40_000) * 900 / UInt64(shape.electionMilliseconds)
             shape.largeValueEvery = pick(1...4)
@@ -248,7 +249,7 @@ package struct Shape: Sendable {
             shape.unsyncedBytesLimit = 1 << 20
             shape.faults.removeAll { $0.fault == .diskFull }
         } else if generator.chance(1, in: 6) {
-            // It began as one store, and the others join.
+            // The cluster starts with one store, and the others join.
             shape.spares += shape.nodes - 1
             shape.nodes = 1
         }
@@ -256,12 +257,12 @@ package struct Shape: Sendable {
         return shape
     }
 
-    /// Whether somebody has to see to it that all stores are in the group at the end.
+    /// Whether an operator is needed to bring all stores into the group at the end.
     var hasOperator: Bool {
         spares > 0 || faults.contains { $0.fault == .membership || $0.fault == .wipe }
     }
 
-    /// One line for people.
+    /// A one-line description for reports.
     package var summary: String {
         let faults = faults.map { "\($0.fault)/\($0.everyMilliseconds)ms" }
         let kinds = weights.filter { $0.weight > 0 }.map { "\($0.kind)×\($0.weight)" }
@@ -269,7 +270,7 @@ package struct Shape: Sendable {
             \(nodes) nodes, \(spares) spare, network \(networkMicroseconds) µs, \
             slow 1/\(slowEvery), \(linkBytesPerSecond) B/s, loss \(lossOfThousand)/1000, \
             doubled \(doubledOfThousand)/1000, drift \(driftPartsPerMillion) ppm, \
-            election \(electionMilliseconds) ms, strikes \(strikesOfTen)/10,
+            election \(electionMilliseconds) ms, targeted faults \(targetedFaultsOfTen)/10,
             """
         return (nodes + spares > 1 ? network + " " : "") + """
             \(cores) cores, \(clients) clients, \(keys) keys, sync \(syncMicroseconds) µs, \
@@ -282,7 +283,8 @@ package struct Shape: Sendable {
     }
 }
 
-/// The keys of all worlds: few, so that requests meet; some hostile; several with common prefixes.
+/// The raw keys of all simulations. They are few, so that requests conflict, and include special
+/// bytes and common prefixes.
 enum SimKeys {
     static let all: [Key] = [
         Key(utf8: "b"), Key(utf8: "b/1"), Key(utf8: "b/2"), Key(utf8: "a"), Key([0]),

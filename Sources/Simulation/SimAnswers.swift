@@ -1,12 +1,11 @@
-/// Responses as a client reads them: what each command came to.
+/// Parses responses into the result of each command.
 ///
-/// Anything that the contract does not allow is an error, which the world reports: a client that
-/// guessed would hide it.
+/// A response that the contract does not allow is reported as a violation.
 internal import API
 internal import Base
 internal import Regions
 
-/// What a response says that it may not say.
+/// A response that violates the contract.
 struct UnreadableResponse: Error {
     var reason: String
 }
@@ -92,7 +91,7 @@ struct ResponseReader {
         return Array(repeating: answer, count: commands.count)
     }
 
-    /// The version that an answer to one write tells.
+    /// The version in the response to a single write.
     func version(_ response: Response) throws(UnreadableResponse) -> UInt64? {
         guard commands.count == 1, commands[0].isWrite, (200...201).contains(response.status) else {
             return nil

@@ -24,14 +24,14 @@ struct SimClients {
         var scan: ScanUnderWay?
         var script: [ScriptStep]?
         var nextStream: Int32 = 1
-        /// The only one that it asks.
+        /// If set, the client uses only this node.
         var node: Int?
-        /// The last of its own, and the version that its answer told.
+        /// The client's last write, and the version in its response.
         var lastWrite: (call: Int, version: UInt64)?
     }
 
     var generator: SeededGenerator
-    /// For what reads ask.
+    /// The random stream for read options.
     var asks: SeededGenerator
     var workload: Workload
     var clients: [Client]
@@ -57,12 +57,12 @@ struct SimClients {
         clients += [Client(script: []), Client(script: [])]
     }
 
-    /// The one that looks at everything when the faults are over.
+    /// The client that checks every key after all faults have ended.
     var verifier: Int { count }
-    /// The one that looks elsewhere for what another was just told.
-    var witness: Int { count + 1 }
+    /// The client that reads acknowledged keys on other nodes.
+    var crossNodeReader: Int { count + 1 }
 
-    /// Whether no client waits, and none has something of a script or of a scan left.
+    /// Whether every client has finished its requests, scripts and scans.
     var areDone: Bool {
         clients.allSatisfy {
             $0.waiting == nil && $0.scan == nil && $0.script?.isEmpty != false
@@ -74,12 +74,12 @@ struct SimClients {
         return client.waiting == nil && client.scan == nil && client.script?.isEmpty == true
     }
 
-    mutating func asks(_ client: Int, _ commands: [RawCommand], at node: Int) {
+    mutating func submit(_ client: Int, _ commands: [RawCommand], at node: Int) {
         clients[client].node = node
         clients[client].script = [ScriptStep(commands: commands)]
     }
 
-    /// For the witness.
+    /// Returns a unique value for the cross-node reader.
     mutating func newValue() -> Bytes { workload.value(&asks) }
 
     mutating func beginVerification() {
@@ -96,7 +96,7 @@ struct SimClients {
         return true
     }
 
-    /// The next request of a client: commands, which scan they go on with, and its cursor.
+    /// The next request of a client: its commands, and the id and cursor of its scan.
     mutating func next(
         _ client: Int, mayBegin: Bool
     ) -> (commands: [RawCommand], scan: Int?, cursor: Bytes?)? {
@@ -128,7 +128,7 @@ struct SimClients {
             slot: UInt32(client), generation: UInt32(incarnation), stream: stream)
     }
 
-    /// Notes what was learnt: for the board, and where a scan goes on.
+    /// Updates the known values and the position of the client's scan.
     mutating func learn(_ client: Int, _ commands: [RawCommand], _ answers: [Answer]) {
         for (command, answer) in zip(commands, answers) {
             switch (command, answer) {
@@ -143,7 +143,7 @@ struct SimClients {
                 } else {
                     workload.learn(swap.key, .absent)
                 }
-            // What it tells of a value is not the value, or is no news.
+            // These responses reveal no new value.
             case (.get, _), (.put, _), (.delete, _), (.compareAndSwap, _), (.scan, _), (.count, _),
                 (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _):
                 break

@@ -1,5 +1,5 @@
-/// A node's two clocks: a monotonic one that drifts and starts anew with each life, and a wall
-/// clock that drifts, jumps and was never right.
+/// A node's two clocks. The monotonic clock drifts and gets a new origin at each start. The wall
+/// clock drifts and jumps.
 package import Base
 
 package struct SimClock: Sendable {
@@ -46,7 +46,7 @@ package struct SimClock: Sendable {
 
     private func passed(from start: Instant, to end: Instant) -> Duration {
         let nanoseconds = Int64(end.nanoseconds - start.nanoseconds)
-        // To the nanosecond: by whole milliseconds a slow clock would go back at each of them.
+        // Computed in nanoseconds. Rounding to milliseconds would make a slow clock go backwards.
         let (whole, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000)
         return .nanoseconds(nanoseconds + whole * drift + rest * drift / 1_000_000)
     }

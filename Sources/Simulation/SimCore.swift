@@ -1,8 +1,7 @@
-/// One core of a simulated node: the same loop as in `Runtime`, with an inbox instead of a socket.
+/// One core of a simulated node: the loop of `Runtime`, with an inbox instead of sockets.
 ///
-/// What is in the inbox when the core's turn comes is one turn: every event is stepped with one
-/// reading of the clocks, then the shard is told that the turn has ended, then what the turn
-/// produced leaves.
+/// A turn processes the inbox with one clock reading, sends `turnEnded` to the units, and returns
+/// their output.
 internal import API
 internal import Base
 internal import DequeModule
@@ -13,7 +12,7 @@ internal import Storage
 internal import Telemetry
 
 final class SimCore {
-    /// What leaves a core when its turn has ended.
+    /// A read for a reader thread.
     struct Read {
         var token: ReadToken
         var read: RawRead
@@ -49,11 +48,11 @@ final class SimCore {
     private(set) var inbox: [(unit: UnitAddress.Unit, event: Event)] = []
     var turnIsScheduled = false
     var pausedUntil: Instant?
-    /// The deadline for which an event is on the agenda.
+    /// The deadline for which an event is scheduled.
     var scheduledDeadline: Instant?
-    /// When the last thing from each source arrives here: a source's things stay in order.
+    /// The last arrival time from each source, which keeps the events of a source in order.
     var lastArrivals: [Int: Instant] = [:]
-    /// Nobody waits for these reads any more.
+    /// Reads that were cancelled.
     var stoppedReads: Set<ReadToken> = []
     private let bug: HostBug?
 
@@ -69,10 +68,10 @@ final class SimCore {
         self.bug = bug
     }
 
-    /// What time it is in the group; nil while the replica does not know it.
+    /// The group's time; nil while the replica does not know it.
     func groupTime(at now: Now) -> WallTime? { units.shard.shownTime(at: now) }
 
-    /// Up to where a compaction may drop what has expired.
+    /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
 
     func receive(_ unit: UnitAddress.Unit, _ event: Event) { inbox.append((unit, event)) }
@@ -136,7 +135,7 @@ final class SimCore {
         case .changed(let id, let result): output.changed.append((id, result))
         case .stopRead(let token): stoppedReads.insert(token)
         case .released: break  // a simulated client holds no stream
-        case .ledBy: break  // nobody reads a simulated log
+        case .ledBy: break  // a simulated node has no text log
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
         case .append(let append):
             output.logged.append(.append(core: index, append))

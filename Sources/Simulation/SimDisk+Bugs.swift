@@ -1,4 +1,4 @@
-/// What the bugs of a host (`HostBug`) do to a disk, where that takes more than leaving a step out.
+/// The disk behaviour of those host bugs (`HostBug`) that do more than skip a step.
 internal import Base
 internal import Node
 internal import Raft
@@ -6,7 +6,7 @@ internal import Regions
 internal import Storage
 
 extension SimDisk {
-    /// What the bugs do to a log and its data that a crash has left.
+    /// Applies the enabled bug to the log and the data after a crash.
     func damage() throws(StorageError) {
         guard let found = try log.recover().first else { return }
         var batch = LogBatch()
@@ -36,10 +36,10 @@ extension SimDisk {
         if !batch.operations.isEmpty { try log.write(batch) }
     }
 
-    /// What the data gets from an item.
+    /// The batch that is written for an item, as changed by the enabled bug.
     func written(by item: DataItem) -> WriteBatch {
         switch bug {
-        case .deleteIsLeftOut: return hasty(item)
+        case .deleteIsLeftOut: return withoutDeletes(item)
         case .snapshotLacksTime:
             var batch = item.batch
             if case .install = item { batch.delete(.raw, TimeRecord.key) }
@@ -48,8 +48,8 @@ extension SimDisk {
         }
     }
 
-    /// The bug of `deleteIsLeftOut`: the second store has its own opinion of every third entry.
-    private func hasty(_ item: DataItem) -> WriteBatch {
+    /// Implements `deleteIsLeftOut`: store 2 skips the deletes of every third entry.
+    private func withoutDeletes(_ item: DataItem) -> WriteBatch {
         guard case .apply(_, let apply) = item, replica.store.number == 2, apply.through % 3 == 0
         else { return item.batch }
         var batch = WriteBatch()
@@ -66,7 +66,7 @@ extension SimDisk {
         return batch
     }
 
-    /// The bug of `expiryStartsAnew`: every value gets as long again as it had when it was written.
+    /// Implements `expiryStartsAnew`: delays the expiry of every value.
     func postponeExpiry(byMilliseconds delay: UInt64) throws(StorageError) {
         var moved = WriteBatch()
         _ = try engine.view().scan(.raw, .all, reverse: false, tier: .disk) { key, record in

@@ -1,10 +1,10 @@
-/// A node's disk: the log and the data on it, and the two workers that write to them.
+/// A node's disk: the log, the data, and the two workers that write them.
 ///
-/// As in `Runtime`, one worker puts everything that has queued into the log with one sync, and
-/// another writes what is committed to the data, with none. Each write has two moments: when it is
-/// done, and when those who wait are told. A crash between them keeps what nobody was told of; one
-/// before the first loses the log's batch or keeps it whole, as its tail was written or not. The
-/// data goes back to some place between its last flush and where it was, and the log has the rest.
+/// As in `Runtime`, one worker persists all queued log items with one sync, and the other writes
+/// committed entries to the data without a sync. A write and its report are separate events. A
+/// crash between them keeps an unreported write, and a crash before the write may lose or keep the
+/// batch. After a crash the data is at some point since its last flush, and the log contains the
+/// rest.
 internal import Base
 internal import Node
 internal import Peers
@@ -20,7 +20,7 @@ struct SimDisk {
 
     enum DataItem: Sendable {
         case apply(core: Int, LogApply)
-        /// A staged snapshot, and the log's part of it, which comes after.
+        /// A staged snapshot, and the log write that follows its installation.
         case install(SnapshotStage, core: Int, LogAppend)
 
         var batch: WriteBatch {
@@ -31,13 +31,13 @@ struct SimDisk {
         }
     }
 
-    /// Which of the two a fault hits.
+    /// Selects the log or the data.
     enum Part: CaseIterable {
         case log
         case data
     }
 
-    /// What becomes of a batch on its way into the log when the power goes.
+    /// The fate of an unsynced log batch at a power loss.
     enum Tail {
         case lost
         case kept
@@ -50,19 +50,19 @@ struct SimDisk {
     private(set) var dataQueue = SimQueue<DataItem>()
     private var order = InstallOrder<LogItem>()
     private var shelf = SnapshotShelf(of: SimNode.group)
-    /// Of the shelf's copies, from the first chunk on.
+    /// The content of each incoming snapshot.
     private(set) var stages: [UInt64: SnapshotStage] = [:]
     /// Set by the first write that failed; none is tried after it.
     private(set) var failure: StorageError?
-    /// Nothing is taken any more, whatever the node makes of it.
+    /// The device refuses all writes, even if a known bug ignores the error.
     private var isBroken = false
     var space = SimSpace()
-    /// Lets the next write there fail for good.
+    /// Makes the next write to this part fail permanently.
     var failsNext: Part?
     private var writeCount = 0
     let replica: ReplicaID
     let bug: HostBug?
-    /// For a bug: as the data was before the last write.
+    /// The data before the last write, for `snapshotIsMislabelled`.
     private(set) var viewBefore: (any EngineView)?
 
     init(replica: ReplicaID, bug: HostBug?) {
@@ -81,7 +81,7 @@ struct SimDisk {
         return logQueue.takeNext()
     }
 
-    /// What the worker has in hand, as one batch.
+    /// The log worker's current items as one batch.
     private var logBatch: LogBatch {
         var batch = LogBatch()
         for item in logQueue.underWay {
@@ -106,7 +106,7 @@ struct SimDisk {
         logQueue.isDone = true
     }
 
-    /// Who waited for the batch, and what to tell each; nobody, if it failed.
+    /// Returns the events that report the batch to the cores; none if it failed.
     mutating func reportLog() -> [(core: Int, event: Event)] {
         let items = logQueue.finish()
         guard failure == nil else { return [] }
@@ -127,7 +127,7 @@ struct SimDisk {
 
     // MARK: Snapshots
 
-    /// Sorts out what has to wait for a snapshot: what may go to the log at once, and to the data.
+    /// Returns the items that the log and the data can write now. Items behind a snapshot wait.
     mutating func split(
         _ items: [LogItem], at now: Instant
     ) -> (log: [LogItem], data: [DataItem]) {
@@ -145,7 +145,7 @@ struct SimDisk {
         return (log, [])
     }
 
-    /// What the shelf decides, done.
+    /// Passes an event to the incoming snapshots and executes the removals.
     @discardableResult
     mutating func shelve(
         _ event: SnapshotShelf.Event, at now: Instant
@@ -160,7 +160,7 @@ struct SimDisk {
         shelve(.discarded(position), at: now)
     }
 
-    /// nil if it is not taken.
+    /// Stores a chunk. Returns nil if it is refused.
     mutating func take(
         _ chunk: SnapshotChunk, at now: Instant
     ) throws(DecodeError) -> SnapshotAnswer? {
@@ -191,13 +191,13 @@ struct SimDisk {
         let installs = items.contains { if case .install = $0 { true } else { false } }
         attempt(.data, batch.byteCount) { disk throws(StorageError) in
             try disk.engine.write(batch, sync: false)
-            // The log must not begin behind what is not on the disk.
+            // The snapshot must be durable before the log is truncated.
             if installs, disk.bug != .snapshotIsNotFlushed { disk.engine.flush() }
         }
         dataQueue.isDone = true
     }
 
-    /// What to tell whom, and the log's part of a snapshot that is in place.
+    /// Returns the events for the cores, and the log items that waited for an installation.
     mutating func reportData(
         at now: Instant
     ) -> (told: [(core: Int, event: Event)], log: [LogItem]) {
@@ -219,7 +219,7 @@ struct SimDisk {
 
     mutating func takeNextData() -> Bool { failure == nil && dataQueue.takeNext() }
 
-    /// Writes the data out, and says how far it came.
+    /// Flushes the data and returns the flushed index.
     func flush() throws(StorageError) -> LogIndex? {
         switch bug {
         case .flushReportedEarly: break
@@ -251,7 +251,7 @@ struct SimDisk {
         }
     }
 
-    /// A write was done, and the device says otherwise.
+    /// Reports a failure for a write that succeeded.
     mutating func fail(_ error: StorageError) {
         if bug != .failedSyncAcknowledged { failure = failure ?? error }
     }
@@ -316,7 +316,7 @@ struct SimDisk {
         bug == .syncSkipped || bug == .syncSometimesSkipped && writeCount % 8 == 0
     }
 
-    /// For readers, although it is in no log yet.
+    /// Implements `visibleBeforeSync`: applies entries that are not persisted yet.
     private func show(_ items: [LogItem]) {
         for case .append(_, let append) in items {
             for record in append.records {
@@ -324,7 +324,7 @@ struct SimDisk {
                     guard let batch = try CommandRecord.batch(ofEntry: record) else { continue }
                     try engine.write(batch, sync: false)
                 } catch {
-                    invariant(false, "what was proposed can be read: \(error)")
+                    invariant(false, "a proposed entry can be decoded: \(error)")
                 }
             }
         }
@@ -332,7 +332,7 @@ struct SimDisk {
 
     // MARK: Compactions
 
-    /// Drops what had expired by `wall`, as RocksDB's compactions do.
+    /// Drops expired values, as RocksDB's compactions do.
     mutating func compact(
         dropping isExpired: (UnsafeRawBufferPointer) -> Bool
     ) throws(StorageError) {
@@ -347,7 +347,7 @@ struct SimDisk {
     }
 }
 
-/// What waits for a worker, and what it has in hand: written, or not yet.
+/// The waiting items and the current batch of a disk worker.
 struct SimQueue<Item: Sendable>: Sendable {
     private var waiting: [Item] = []
     private(set) var underWay: [Item] = []
@@ -357,7 +357,7 @@ struct SimQueue<Item: Sendable>: Sendable {
 
     mutating func add(_ items: [Item]) { waiting += items }
 
-    /// Takes everything that waits; false if there is nothing, or something is in hand.
+    /// Starts a batch of all waiting items. Returns false if there are none or the worker is busy.
     mutating func takeNext() -> Bool {
         guard underWay.isEmpty, !waiting.isEmpty else { return false }
         swap(&underWay, &waiting)
@@ -366,7 +366,7 @@ struct SimQueue<Item: Sendable>: Sendable {
     }
 
     mutating func finish() -> [Item] {
-        invariant(isDone, "what is reported was tried")
+        invariant(isDone, "a batch is written before it is reported")
         defer { underWay = [] }
         return underWay
     }

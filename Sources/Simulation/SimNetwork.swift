@@ -1,47 +1,45 @@
-/// What lies between the stores of a world: who reaches whom, how long it takes, what gets lost.
+/// The simulated network: reachability, latency and loss.
 ///
-/// Two kinds of things travel. Raft's messages may be lost, doubled and overtaken. Requests and
-/// answers go over connections, one for each pair and direction of asking: they arrive once at
-/// most, and what is lost breaks its connection, as a stream does; both ends learn it a little
-/// later. Between healthy stores nothing is lost.
+/// Raft messages may be lost, duplicated and reordered. Forwarded requests and their replies use
+/// one connection per direction and arrive at most once. A loss breaks the connection, which both
+/// ends detect later. Nothing is lost after the faults have ended.
 ///
-/// A link may also stand still, as a connection does whose packets get lost for a while: what Raft
-/// says on it comes when it goes on, all at once and behind what came another way.
+/// A link may stall, like a connection with packet loss. Its Raft messages arrive together when it
+/// resumes.
 ///
-/// In some worlds a link carries only so much in a second. Then Raft's messages go as they do over
-/// a real connection: in two lanes, each in its order, where what is urgent waits for nothing else.
-/// Requests and answers are small there and take no time of it.
+/// Some simulations limit the bandwidth. Raft messages then use two ordered lanes, as on a real
+/// connection, so that urgent messages do not wait. Forwarded requests use no bandwidth.
 internal import Base
 internal import Node
 internal import Peers
 internal import Raft
 internal import Regions
 
-/// From one node to another.
+/// A directed link between two nodes.
 struct Link: Hashable, Sendable {
     var from: Int
     var to: Int
 }
 
-enum Cargo: Sendable {
-    /// As bytes, so that every message of a world goes through its record.
+enum Payload: Sendable {
+    /// An encoded Raft message, so that the encoding is tested too.
     case raft(Bytes)
-    /// Asked by `asker` over that connection.
+    /// A request that the node `asker` forwards over this connection.
     case request(Envelope, asker: Int, connection: UInt32, timeLeft: Duration)
     case answer(Envelope, asker: Int, connection: UInt32)
 }
 
 struct SimNetwork {
-    /// Nothing passes there: each cut by its number, and all of them together.
+    /// The links of each partition by its number, and their union.
     private var cuts: [Int: Set<Link>] = [:]
     private var cut: Set<Link> = []
-    /// The same for links that stand still, and what waits there.
+    /// The stalled links by number, their union, and the messages that wait on them.
     private var stalls: [Int: Set<Link>] = [:]
     private var stalled: Set<Link> = []
-    private var waiting: [(cargo: Cargo, link: Link)] = []
-    /// The number of the connection from the asker to the one who is asked.
+    private var waiting: [(payload: Payload, link: Link)] = []
+    /// The number of the current connection on each link.
     private var connections: [Link: UInt32] = [:]
-    /// When the last of each lane has left, and when it arrives.
+    /// The departure and arrival time of the last message in each lane.
     private var lanes: [Link: [PeerLane: (isFreeAt: UInt64, arrivesAt: UInt64)]] = [:]
     var isFaulty = true
     let shape: Shape
@@ -65,22 +63,22 @@ struct SimNetwork {
         stalled.formUnion(links)
     }
 
-    /// Whether it has to wait for its link to go on.
-    mutating func holds(_ cargo: Cargo, _ link: Link) -> Bool {
-        guard stalled.contains(link), case .raft = cargo else { return false }
-        waiting.append((cargo, link))
+    /// Queues the payload and returns true if its link is stalled.
+    mutating func holds(_ payload: Payload, _ link: Link) -> Bool {
+        guard stalled.contains(link), case .raft = payload else { return false }
+        waiting.append((payload, link))
         return true
     }
 
-    /// What waited for links that go on.
-    mutating func takeFreed() -> [(cargo: Cargo, link: Link)] {
+    /// Removes and returns the messages whose links have resumed.
+    mutating func takeFreed() -> [(payload: Payload, link: Link)] {
         let freed = waiting.filter { !stalled.contains($0.link) }
         waiting.removeAll { !stalled.contains($0.link) }
         return freed
     }
 
-    /// Whether nothing is cut from now on; nil: there was no such cut any more.
-    mutating func mend(_ number: Int) -> Bool? {
+    /// Ends one partition. Returns whether all links work now; nil if it had already ended.
+    mutating func heal(_ number: Int) -> Bool? {
         let stall = stalls.removeValue(forKey: number)
         guard cuts.removeValue(forKey: number) != nil || stall != nil else { return nil }
         cut = cuts.values.reduce(into: []) { $0.formUnion($1) }
@@ -105,7 +103,7 @@ struct SimNetwork {
             && generator.chance(shape.doubledOfThousand, in: 1_000)
     }
 
-    /// Nanoseconds; now and then a hundred times as long, so that later ones overtake.
+    /// A latency in nanoseconds. Some are a hundred times as long, which reorders messages.
     func delay(_ generator: inout SeededGenerator) -> UInt64 {
         let usual = 1_000 + generator.next() % (shape.networkMicroseconds * 1_000)
         let isSlow = isFaulty && shape.slowEvery > 0 && generator.chance(1, in: shape.slowEvery)
@@ -114,10 +112,10 @@ struct SimNetwork {
 
     // MARK: Slow links
 
-    /// As long as that may wait to be sent, in nanoseconds: the rest is dropped, as a store does.
+    /// The longest send backlog, in nanoseconds. Further messages are dropped, as by a real store.
     private static let backlogMax: UInt64 = 2_000_000_000
 
-    /// When a message that leaves now is there; nil: there is no room for it.
+    /// The arrival time of a message sent now; nil if the backlog is full.
     mutating func arrival(
         of byteCount: Int, by lane: PeerLane, _ link: Link, after delay: UInt64, at now: Instant
     ) -> Instant? {
@@ -134,7 +132,7 @@ struct SimNetwork {
 
     // MARK: Partitions
 
-    /// A cut of some shape between that many nodes, half of the time around whoever leads.
+    /// Draws a partition. Half of them are centred on the leader.
     static func drawnCut(
         _ nodes: Int, leader: Int?, _ generator: inout SeededGenerator
     ) -> Set<Link> {
@@ -154,9 +152,9 @@ struct SimNetwork {
             return [Link(from: one, to: other), Link(from: other, to: one)]
         case 3:  // one way
             return [Link(from: one, to: other)]
-        case 4:  // heard by nobody
+        case 4:  // outgoing links
             return Set(all.filter { $0.from == one })
-        default:  // hears nobody
+        default:  // incoming links
             return Set(all.filter { $0.to == one })
         }
     }

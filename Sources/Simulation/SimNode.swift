@@ -1,4 +1,4 @@
-/// One simulated node: cores, a disk, clocks; several lives, one after the other.
+/// One simulated node with its cores, disk and clocks. Each start begins a new incarnation.
 internal import API
 internal import Base
 internal import Failpoints
@@ -13,47 +13,46 @@ final class SimNode {
     let id: Int
     private(set) var store: StoreID
     private(set) var replica: ReplicaID
-    /// Of the group when it began; empty for a store that is to join it.
+    /// The initial membership; empty for a store that joins later.
     private var membership: Membership
     private let isSolo: Bool
     var clock: SimClock
     var disk: SimDisk
-    /// Of all its lives.
+    /// The failpoints, which persist across restarts.
     var failpoints: FailpointTable
     private(set) var cores: [SimCore] = []
     private(set) var incarnation = 0
     private(set) var isUp = false
     private(set) var crashedAt: Instant?
-    /// Nothing is on its disk.
+    /// True while the disk is empty.
     private var isNew = true
 
-    /// By index: what was handed to the log there last, or is there after a crash; from before the
-    /// log's base too.
+    /// The last entry submitted or recovered at each index, including compacted entries.
     var entries: [LogIndex: Bytes] = [:]
-    /// What was compared with what others applied, in this life.
+    /// The last applied index that was compared with other replicas since the start.
     var checkedApplied: LogIndex = 0
-    /// How the replica stood after its last turn in this life.
+    /// The replica's status after its last turn; nil after a crash.
     var status: GroupStatus?
-    /// By which it let keys expire, in all its lives.
+    /// The time by which the node expired keys, across restarts.
     var groupTime = GroupTime()
-    /// In this life, since it knows what time it is.
-    var timeLook: TimeLook?
-    /// Whether it led at that look: its clock follows only from the next event on.
-    var ledAtTimeLook = false
-    /// At the end of its log, one after the other, in this life.
+    /// The last sample of the group's time since the start.
+    var timeSample: TimeSample?
+    /// Whether the node led at the last sample. Its clock adjusts only at the next event.
+    var ledAtTimeSample = false
+    /// The successive memberships in its log since the start.
     var memberships: [Membership] = []
     /// The last entry handed to the log, and the last that the node was told is applied.
     var logged: LogIndex = 0
     var applied: LogIndex = 0
-    /// The first entry of this life.
+    /// The first entry submitted since the start.
     var firstLogged: LogIndex = .max
-    /// What the node was told last is on disk.
+    /// The last flushed index reported to the node.
     var flushed: LogIndex = 0
     var hasFailed = false
-    /// Bytes in entries of this life that are not applied.
+    /// The size of the entries submitted since the start and not yet applied.
     var unappliedBytes = 0
-    /// As in production, clients are let in when every core takes requests. At that moment the data
-    /// is what was acknowledged in earlier lives, and nothing of this one is in it.
+    /// As in production, clients connect when every core accepts requests. At that moment the data
+    /// contains only writes from before the restart.
     var isListening = false
     /// Reads handed to reader threads and not yet finished.
     var readsOut = 0
@@ -64,9 +63,9 @@ final class SimNode {
 
     /// Set to crash it while it writes its next batch, or its next one that deletes a range.
     var crashesAtSync: AwaitedSync?
-    /// Nanoseconds, of a disk that has become slow: for each sync of the log…
+    /// Overrides the latency of log syncs, in nanoseconds.
     var syncTakes: UInt64?
-    /// …and for each write of the data.
+    /// Overrides the latency of data writes, in nanoseconds.
     var applyTakes: UInt64?
 
     enum AwaitedSync {
@@ -74,9 +73,8 @@ final class SimNode {
         case ofRangeDelete
     }
 
-    /// - Parameters:
-    ///   - founders: stores that began the group; one of a later number has to join it.
-    ///   - isSolo: there will never be another.
+    /// `founders` is the number of initial members; stores with higher numbers have to join.
+    /// `isSolo` means that the simulation has no other node.
     init(
         id: Int, founders: Int, isSolo: Bool, clock: SimClock, failpoints: FailpointTable,
         bug: HostBug?
@@ -92,14 +90,14 @@ final class SimNode {
         disk = SimDisk(replica: replica, bug: bug)
     }
 
-    /// So small that batches of a few operations are put off to a next turn.
+    /// Small enough that batches of a few operations are deferred to the next turn.
     private static let turnWeightLimit = 2
 
     func place(_ core: Int) -> CorePlace {
         CorePlace(node: id, core: core, incarnation: incarnation)
     }
 
-    /// The core that a place names, if that life goes on.
+    /// The core at this place; nil if that incarnation has ended.
     func core(_ place: CorePlace) -> SimCore? {
         isUp && place.incarnation == incarnation ? cores[place.core] : nil
     }
@@ -110,7 +108,7 @@ final class SimNode {
         generator: inout SeededGenerator
     ) throws(StorageError) {
         incarnation += 1
-        // A monotonic clock's origin means nothing: each life gets another.
+        // The origin of a monotonic clock is arbitrary, so each start gets a new one.
         let origin = Instant(nanoseconds: generator.next() >> 24)
         clock.restart(at: instant, showing: origin)
         let info = NodeInfo(
@@ -158,8 +156,8 @@ final class SimNode {
         return try RecoveredReplica(of: Self.group, log: disk.log, data: disk.engine)
     }
 
-    /// History: (1) the entry of a new leader took the place of an old one, (2) a crash took it
-    /// back, (3) the checkers still knew the new one, and accused everybody who had the old one.
+    /// History: (1) a new leader's entry replaced an old one, (2) a crash undid this, (3) the
+    /// checkers still expected the new entry and reported every replica with the old one.
     private func readEntries() throws(StorageError) {
         guard let found = try disk.log.recover().first else { return }
         let first = found.base.index + 1
@@ -174,8 +172,8 @@ final class SimNode {
         crashedAt = instant
         crashesAtSync = nil
         status = nil
-        timeLook = nil
-        ledAtTimeLook = false
+        timeSample = nil
+        ledAtTimeSample = false
         groupTime.stop(at: instant)
         memberships = []
         checkedApplied = 0
@@ -192,13 +190,13 @@ final class SimNode {
         abandoned = []
     }
 
-    /// A call whose outcome nobody knows. It is in an entry of the log, or in the next one.
-    /// History: it was thought to be over when the log of that moment was applied.
+    /// Records a call with an unknown outcome. It is in the log already, or in the next entry.
+    /// History: such a call was settled too early, when the log of that moment was applied.
     func mayStillHappen(_ call: Int) {
         unsettled.append((call, cores[0].units.shard.hasUnproposed ? logged + 1 : logged))
     }
 
-    /// Of a node that is down: its disk is lost, and it comes back as another store.
+    /// Erases the disk of a stopped node, which restarts as a new store.
     func wipe(as store: StoreID) {
         invariant(!isUp, "a disk is taken from a node that is down")
         self.store = store
@@ -212,7 +210,7 @@ final class SimNode {
     /// Whether nothing is under way anywhere in the node.
     var isIdle: Bool { work == nil }
 
-    /// What is under way; nil if nothing is.
+    /// Describes unfinished work; nil if the node is idle.
     var work: String? {
         guard isUp else { return nil }
         for core in cores {
@@ -222,7 +220,7 @@ final class SimNode {
         }
         if !disk.isIdle { return "the disk writes" }
         if readsOut != 0 { return "\(readsOut) reads are at the disk" }
-        // A node of several begins a life without a word from its log.
+        // After a restart, a cluster node may apply entries without submitting any.
         guard isSolo, logged != applied else { return nil }
         return "logged up to entry \(logged), applied up to \(applied)"
     }

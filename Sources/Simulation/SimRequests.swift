@@ -1,12 +1,12 @@
-/// Commands as a client writes them: HTTP requests in one of the lanes of the API.
+/// Encodes commands as HTTP requests.
 ///
-/// Written here a second time and not taken from `API`: a mistake in how the node reads a request
-/// must not be mirrored by the one who checks its answers.
+/// This code is independent of `API`, so that the client does not repeat a parsing mistake of the
+/// node.
 internal import API
 internal import Base
 internal import Regions
 
-/// How a client words a command that can be worded in several ways.
+/// The form of a request, for commands that have several.
 enum Lane: Hashable, Sendable {
     case bytes
     case json
@@ -15,7 +15,7 @@ enum Lane: Hashable, Sendable {
 
 struct RequestWriter {
     var timeout: String?
-    var ask: ReadAsk?
+    var ask: SimReadOptions?
 
     func request(for commands: [RawCommand], lane: Lane, cursor: Bytes?) -> Request {
         var request =
@@ -207,7 +207,7 @@ struct RequestWriter {
     }
 
     private func parameter(_ name: String, _ key: Key) -> Bytes {
-        // What is not text goes into the twin, in URL-safe base64.
+        // A binary key uses the `_base64` parameter.
         TextScan.isUTF8(key.bytes)
             ? Bytes("\(name)=".utf8) + PercentCoding.encode(key.bytes)
             : Bytes("\(name)_base64=".utf8) + Base64.encodeForURL(key.bytes)

@@ -1,5 +1,5 @@
-/// How full a simulated disk is. What that means for writes is decided by `DiskGuard`, as in
-/// production.
+/// The free space of a simulated disk. As in production, `DiskGuard` decides which writes are
+/// allowed.
 internal import Base
 internal import Storage
 
@@ -12,10 +12,10 @@ struct SimSpace {
 
     private var disk = DiskGuard()
     private var freeBytes = Self.freeBytesOfEmpty
-    /// Something else takes up the disk.
+    /// True while other files fill the disk.
     private(set) var isFilled = false
 
-    /// What the watch of a node tells its units.
+    /// Measures the free space, as a node's disk monitor does.
     mutating func look() -> DiskGuard {
         disk.observe(
             freeBytes: freeBytes, capacityBytes: Self.capacityBytes, freeFiles: nil,
@@ -44,7 +44,7 @@ struct SimSpace {
         isFilled = false
     }
 
-    /// False if there is no room for so much.
+    /// Allocates space. Returns false if the disk is full.
     mutating func take(_ byteCount: Int) -> Bool {
         guard freeBytes >= UInt64(byteCount) else { return false }
         freeBytes -= UInt64(byteCount)
@@ -53,6 +53,6 @@ struct SimSpace {
 
     mutating func give(_ byteCount: Int) { freeBytes += UInt64(byteCount) }
 
-    /// Whoever watched it has gone.
+    /// Resets the disk monitor after a crash.
     mutating func forget() { disk = DiskGuard() }
 }

@@ -1,5 +1,5 @@
-/// A snapshot in memory where it arrives, until all of it is there; and what puts it in place in
-/// one step. For an engine that takes that much at once; on a disk it is `SnapshotFiles`.
+/// Collects an incoming snapshot in memory and installs it with one batch. Production uses
+/// `SnapshotFiles` instead.
 package import Base
 package import Raft
 package import Regions
@@ -18,14 +18,14 @@ package struct SnapshotStage: Sendable {
         arrival = SnapshotArrival(of: group, snapshot, origin: origin)
     }
 
-    /// False if it is not the chunk that is wanted: the sender has to go on elsewhere.
+    /// Returns false if this is not the expected chunk.
     package mutating func add(_ chunk: SnapshotChunk) throws(DecodeError) -> Bool {
         guard let batch = try arrival.take(chunk) else { return false }
         content.append(batch)
         return true
     }
 
-    /// Everything that it changes.
+    /// The batch that installs the snapshot.
     package var batch: WriteBatch {
         var batch = WriteBatch()
         batch.deleteRange(.raw, .all)

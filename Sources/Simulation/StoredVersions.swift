@@ -1,4 +1,4 @@
-/// What an entry of the log contains of the versioned space.
+/// Extracts the changes to the versioned key space from a log entry.
 ///
 /// The format is decoded here a second time and not with `VersionedSpace`, so that a mistake there
 /// is not repeated by the checkers.
@@ -40,7 +40,7 @@ extension VersionedChange {
         bytes.reduce(0) { $0 << 8 | UInt64($1) }
     }
 
-    /// The prefix, groups of eight bytes and their marker, the inverted version.
+    /// Decodes a stored key: the prefix, groups of eight bytes with a marker, the inverted version.
     private static func name(_ stored: Bytes) throws(UnreadableResponse) -> (Key, UInt64) {
         let end = stored.count - 8
         guard end > 9, (end - 1).isMultiple(of: 9) else {

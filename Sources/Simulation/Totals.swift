@@ -1,4 +1,4 @@
-/// What many worlds come to together, as the last lines that `martlet-sim` prints.
+/// The totals of many simulations, which `martlet-sim` prints at the end.
 internal import Base
 
 package struct Totals: Sendable {
@@ -14,7 +14,7 @@ package struct Totals: Sendable {
     private var snapshots = 0
     private var changes: [String: Int] = [:]
     package private(set) var coverage = Coverage()
-    /// One world: its own. Several: a hash of theirs, in order.
+    /// The trace hash of a single run, or the chained hashes of several.
     private var traceHash: UInt64 = 0
     private var finalDraws: UInt64 = 0
 
@@ -37,7 +37,7 @@ package struct Totals: Sendable {
         finalDraws ^= report.finalDraws
     }
 
-    /// The hash of a row of worlds, one world longer.
+    /// Adds one run to a chained hash.
     static func chain(_ before: UInt64?, _ next: UInt64) -> UInt64 {
         guard let before else { return next }
         var hash = TraceHash(before)
@@ -49,8 +49,8 @@ package struct Totals: Sendable {
         changes.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
     }
 
-    /// The trace hash comes last, alone on its line, so that two processes can be compared.
-    /// - Parameter time: of the processor, so that other programs do not count.
+    /// The trace hash is alone on the last line, so that two processes can be compared.
+    /// - Parameter time: processor time, which does not depend on other programs.
     package func lines(after time: Duration) -> [String] {
         [
             "\(worlds) worlds, \(bad) bad, \(calls) calls, \(crashes) crashes, \(events) events, "

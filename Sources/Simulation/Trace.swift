@@ -1,9 +1,8 @@
-/// What happened in a world: a running hash of all of it, and on demand the last part in full.
+/// The trace of a simulation: a running hash, and optionally the last lines.
 ///
-/// The hash goes over every event and effect with its true time and place. Two processes that run
-/// one seed must agree on it; `Hasher` is seeded anew in each process and so of no
-/// use here. Lines are kept only where somebody will read them: to keep what no one does, with all
-/// that it refers to, took a tenth of a world's time, and a world that went wrong can be run again.
+/// The hash covers every event and effect with its time and node. It must be equal across
+/// processes, so it cannot use `Hasher`. Keeping lines costs a tenth of the run time, so they are
+/// kept only when a failed run is repeated.
 internal import API
 internal import Base
 internal import Node
@@ -13,7 +12,7 @@ internal import Storage
 internal import Transactions
 
 package struct Trace {
-    /// Whose line it is.
+    /// The source of a line.
     enum Place: Sendable {
         case unit(UnitAddress.Unit, core: Int)
         case core(Int)
@@ -30,7 +29,7 @@ package struct Trace {
         }
     }
 
-    /// Kept as it is: of all the lines of a good run none is ever put into words.
+    /// The content of a line. It is formatted only when it is printed.
     enum Content: Sendable {
         case event(Event)
         case effect(Effect)
@@ -64,7 +63,7 @@ package struct Trace {
     /// Gets every line as it happens.
     var sink: ((String) -> Void)?
 
-    /// Enough for the last ones of each node of a group.
+    /// Enough for the last lines of each node in a cluster.
     static let linesOfReport = 400
 
     init(keeping capacity: Int) { self.capacity = capacity }
@@ -123,7 +122,7 @@ struct TraceHash {
         mix(fingerprint.high)
     }
 
-    /// What the answers say was hashed with the response; here, that this client learnt it.
+    /// Hashes only the delivery to the client. The content was hashed with the response.
     mutating func mix(_ exchange: ExchangeID, _ answers: [Answer]) {
         mix(50, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
         for answer in answers { mix(answer.isUnknown ? 51 : 52) }

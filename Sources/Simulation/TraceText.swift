@@ -21,7 +21,7 @@ extension Event {
         case .outside(let claim): claim.map { "outside: \($0.reason)" } ?? "inside"
         case .change(_, let id, let change, _): "change \(id.number): \(change)"
         case .snapshotEnded(_, let id, let index):
-            "snapshot for replica \(id) ended \(index.map { "at \($0)" } ?? "in vain")"
+            "snapshot for replica \(id) ended \(index.map { "at \($0)" } ?? "with a failure")"
         case .readFinished(let token, let result):
             switch result {
             case .success(let outcome): "read \(token & 0xFFFF_FFFF): \(outcome.shown)"

@@ -1,7 +1,7 @@
 /// Clients of the versioned space in a random world: transactions over several keys, reads of
 /// snapshots page by page, and reads at versions of the past and of the future.
 ///
-/// They know some of what is there, so that comparisons hold often enough and fail often enough.
+/// They remember recent values, so that comparisons hold often enough and fail often enough.
 internal import API
 internal import Base
 
@@ -21,15 +21,15 @@ struct VersionedClients {
         var stream: Int32 = 1
         var exchange: ExchangeID?
         var node = 0
-        /// Its call that is under way.
+        /// The index of the client's current call.
         var call = 0
         var scan: Scan?
-        /// What a story wants it to ask.
+        /// The next request, if a scenario has set one.
         var given: (request: VersionedRequest, node: Int)?
     }
 
     private static let keys = (0..<6).map { Key(utf8: "v/\($0)") }
-    /// Contain numbers only.
+    /// Keys that contain only numbers.
     private static let counters = [Key(utf8: "v/n"), Key(utf8: "v/1/n")]
 
     var generator: SeededGenerator
@@ -37,7 +37,7 @@ struct VersionedClients {
     private(set) var calls: [VersionedCall] = []
     private var known: [Key: VersionedEntry] = [:]
     private var versions: [UInt64] = []
-    /// By the names that a story gives them.
+    /// The versions that a scenario has named with `keep`.
     var named: [String: UInt64] = [:]
     private var valueCount = 0
 
@@ -47,7 +47,7 @@ struct VersionedClients {
     }
 
     var isIdle: Bool { clients.allSatisfy { $0.exchange == nil && $0.given == nil } }
-    /// The one that a client was told last.
+    /// The last version returned to any client.
     var lastVersion: UInt64 { versions.last ?? 0 }
 
     // MARK: Requests
@@ -74,8 +74,8 @@ struct VersionedClients {
         case 16, 17: return VersionedRequest(then: [.count(range())], version: pastVersion())
         case 18: return VersionedRequest(then: [.get(pick(Self.keys))], version: pastVersion())
         default:
-            // Up to a second ahead of every version that a client knows: it has to be refused, or
-            // be true for ever.
+            // Up to a second ahead of every known version. The read must be refused, or its result
+            // must never change.
             let ahead = (1 + generator.next() % 1_000) << 18
             return VersionedRequest(then: [.count(range())], version: lastVersion + ahead)
         }
@@ -171,7 +171,7 @@ struct VersionedClients {
         clients[client].scan = Scan(rest: rest, cursor: cursor)
     }
 
-    /// The connection is gone, or the client waits no longer.
+    /// Ends the client's call with an unknown outcome.
     mutating func lost(_ client: Int, at instant: Instant) {
         calls[clients[client].call].answeredAt = instant
         calls[clients[client].call].reply = .unknown("connection broken")

@@ -1,8 +1,8 @@
-/// What clients asked of the versioned key space and what they were told, and what the log contains
-/// of it. The checkers of versions and transactions use nothing else.
+/// The requests, responses and log changes of the versioned key space. The checkers of versions and
+/// transactions use nothing else.
 package import Base
 
-/// A request as its client means it. One without writes reads a snapshot.
+/// A request to the versioned key space. A request without writes reads a snapshot.
 package struct VersionedRequest: Hashable, Sendable {
     package enum Expectation: Hashable, Sendable {
         case exists(Bool)
@@ -24,7 +24,7 @@ package struct VersionedRequest: Hashable, Sendable {
         case get(Key)
         case scan(KeyRange, reverse: Bool, limit: Int)
         case count(KeyRange)
-        /// Expires after so many seconds; nil: never.
+        /// `seconds` is the time to live; nil: the value never expires.
         case put(Key, Bytes, seconds: UInt64?)
         case delete(Key)
         case deleteRange(KeyRange)
@@ -94,9 +94,9 @@ package enum VersionedResult: Hashable, Sendable {
 package enum VersionedReply: Hashable, Sendable {
     /// - Parameter mismatch: the number of the comparison that failed; nil: `then` was carried out.
     case done(version: UInt64, mismatch: Int?, [VersionedResult])
-    /// Nothing was done, says the problem's code.
+    /// The error code guarantees that the request had no effect.
     case refused(String)
-    /// It may have been done.
+    /// The request may have taken effect.
     case unknown(String)
 }
 
@@ -118,7 +118,7 @@ package struct VersionedCall: Sendable {
     }
 }
 
-/// What one entry of the log does to the versioned space.
+/// The changes of one log entry to the versioned key space.
 package struct VersionedChange: Hashable, Sendable {
     package struct Write: Hashable, Sendable {
         package var key: Key
@@ -172,7 +172,7 @@ package struct VersionedChange: Hashable, Sendable {
 
 package struct VersionedHistory: Sendable {
     package var calls: [VersionedCall]
-    /// In the order of the log.
+    /// The changes in log order.
     package var changes: [VersionedChange]
 
     package init(calls: [VersionedCall] = [], changes: [VersionedChange] = []) {

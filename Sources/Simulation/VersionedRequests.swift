@@ -3,8 +3,7 @@ internal import API
 internal import Base
 
 extension VersionedRequest {
-    /// A read of one kind has a route of its own, which can name a version; all else is a
-    /// transaction.
+    /// A single read or put uses its own route. Every other request uses `/v1/txn`.
     func http(cursor: Bytes? = nil) -> Request {
         if let cursor {
             var target = Bytes("/v1/scan?cursor=".utf8) + cursor
@@ -138,7 +137,7 @@ extension VersionedReply {
         "replica_too_stale", "store_outdated", "snapshot_expired",
     ]
 
-    /// - Parameter cursor: of the answer to a scan.
+    /// - Parameter cursor: receives the next cursor of a scan.
     init(
         _ response: Response, to request: VersionedRequest, cursor: inout Bytes?
     ) throws(UnreadableResponse) {

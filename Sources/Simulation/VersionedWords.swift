@@ -1,4 +1,4 @@
-/// Requests of the versioned space in words, as stories write them and reports show them:
+/// Requests of the versioned space in words, as scenarios write them and reports show them:
 ///
 ///     if a=1, no b then c=2 for 30, d+5, get e else scan a..f
 ///
@@ -78,7 +78,7 @@ enum VersionedWords {
         return .increment(Key(utf8: sum[0]), delta)
     }
 
-    // MARK: What an answer says
+    // MARK: Responses
 
     static func shown(_ mismatch: Int?, _ results: [VersionedResult]) -> String {
         let shown = results.map(\.shown).joined(separator: ", ")

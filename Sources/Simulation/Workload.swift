@@ -1,8 +1,6 @@
-/// What clients ask for: drawn commands with unique values over few keys, so that requests
-/// conflict.
+/// The raw workload: random commands with unique values on few keys, so that requests conflict.
 ///
-/// A client knows some of what is there: the values that any client was last told are on one board,
-/// so that conditions hold often enough, and are stale often enough.
+/// Clients share the last value seen under each key, so that conditions often hold and often fail.
 internal import Base
 package import Regions
 
@@ -39,7 +37,7 @@ struct Workload {
         let kind = drawKind(&generator)
         guard kind == .batch else { return [command(kind, nil, &generator)] }
         let count = 2 + Int(generator.next() % 4)
-        // All of one key, so that one request's commands wait for each other.
+        // Some batches use one key, so that their commands wait for each other.
         let only = generator.chance(1, in: 3) ? key(&generator) : nil
         return (0..<count).map { _ in
             var kind = drawKind(&generator)
@@ -47,7 +45,7 @@ struct Workload {
                 kind = generator.chance(1, in: 2) ? .put : .get
             }
             var drawn = command(kind, only, &generator)
-            // A batch has no words for lists of tags.
+            // A batch cannot express lists of tags.
             while drawn.hasListCondition { drawn = command(kind, only, &generator) }
             return drawn
         }
@@ -157,8 +155,7 @@ struct Workload {
         }
     }
 
-    /// A counter has a key of its own, which holds nothing else: its values repeat, and so tell
-    /// nothing of who wrote them.
+    /// The counter has its own key, because its values repeat and do not identify a writer.
     private func count(_ generator: inout SeededGenerator) -> RawCommand {
         switch generator.next() % 16 {
         case 0: .delete(RawDelete(key: SimKeys.counter))
@@ -168,7 +165,7 @@ struct Workload {
         }
     }
 
-    /// Looks at every key, and at every latch and range: what a bug left behind shows here.
+    /// Reads and writes every key and range, to detect wrong data and leaked latches.
     mutating func verification() -> [ScriptStep] {
         func value() -> Bytes {
             nextValue += 1

@@ -1,20 +1,20 @@
-/// The clients of the bank in a world: they ask any node, and what they find wrong is a violation.
+/// Connects the bank's clients to random nodes and reports their violations.
 internal import API
 internal import Base
 internal import Node
 
 extension World {
-    /// Between two requests of one client.
+    /// The longest pause between two requests of a client.
     private static let thinkNanoseconds: UInt64 = 20_000_000
 
     func bankActs(_ teller: Int) {
         guard bank.tellers[teller].exchange == nil else { return }
-        let isOver = agenda.now >= endsAt
-        // A scan that was begun is ended; nothing else begins, but for the last audit.
+        let isOver = events.now >= endsAt
+        // After the end, only unfinished tasks and the last audit run.
         guard bank.tellers[teller].task != nil || !isOver || bankHasLastAudit else { return }
         let node = nodes[Int(bank.generator.next() % UInt64(nodes.count))]
         guard node.isListening else {
-            agenda.schedule(.bankActs(teller), after: 5_000_000)
+            events.schedule(.bankActs(teller), after: 5_000_000)
             return
         }
         let request = bank.begin(teller, auditsOnly: isOver)
@@ -47,7 +47,7 @@ extension World {
             bank.lost(teller)
             violate(.snapshots, error.reason)
         }
-        agenda.schedule(
+        events.schedule(
             .bankActs(teller), after: 1 + bank.generator.next() % Self.thinkNanoseconds)
     }
 
@@ -68,6 +68,6 @@ extension World {
     private func bankLosesAnswer(_ teller: Int) {
         bank.tellers[teller].exchange = nil
         bank.lost(teller)
-        agenda.schedule(.bankActs(teller), after: 1_000_000)
+        events.schedule(.bankActs(teller), after: 1_000_000)
     }
 }

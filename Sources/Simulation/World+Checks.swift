@@ -1,4 +1,4 @@
-/// The checkers of a world, and when each looks.
+/// The checks that need the state of the nodes.
 internal import Base
 internal import Node
 internal import Raft
@@ -14,21 +14,21 @@ extension World {
             violate(.liveness, "\(waiting.exchange.shown) was never answered: \(commands)")
         }
         if !isAtRest, violations.isEmpty {
-            violate(.liveness, "the world does not come to rest: \(unrest)")
+            violate(.liveness, "the cluster does not become idle: \(unfinishedWork)")
         }
     }
 
-    /// What is still under way, for people.
-    private var unrest: String {
+    /// Describes the unfinished work for a report.
+    private var unfinishedWork: String {
         var found: [String] = []
-        if agenda.now < endsAt { found.append("clients may begin until \(endsAt.nanoseconds)") }
+        if events.now < endsAt { found.append("clients may begin until \(endsAt.nanoseconds)") }
         for (number, client) in clients.clients.enumerated() {
             if client.waiting != nil || client.scan != nil || client.script?.isEmpty == false {
                 found.append("client \(number) is not done")
             }
         }
-        if let asked = operation.asked { found.append("nobody said what became of \(asked)") }
-        if network.underWay != 0 { found.append("\(network.underWay) on their way") }
+        if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
+        if network.underWay != 0 { found.append("\(network.underWay) messages are in flight") }
         for node in nodes {
             guard node.isUp, let status = node.status else {
                 found.append("node \(node.id) is down")
@@ -36,7 +36,7 @@ extension World {
             }
             found.append(
                 "node \(node.id) \(node.work ?? "idle"), \(status.role) of "
-                    + "\(status.leader?.description ?? "nobody") in term \(status.term), log "
+                    + "\(status.leader?.description ?? "no leader") in term \(status.term), log "
                     + "\(status.base) to \(status.last), commit \(status.commit), applied "
                     + "\(status.applied), \(status.membership)")
         }
@@ -65,10 +65,10 @@ extension World {
         if node.readsOut > readsWaitingLimit {
             violate(.bounds, "\(node.readsOut) reads wait; the limit is \(readsWaitingLimit)")
         }
-        // The limit is looked at when a write comes: one may pass it. What then waits for a latch
-        // or a range delete is not looked at again: where anything waits the limit says nothing.
+        // The limit is checked at admission, so one write may exceed it. Writes that wait for a
+        // latch or a range delete are not checked again, so the limit holds only without them.
         let slack = Workload.largestWriteBytes
-        // A follower has what its leader took.
+        // A follower must accept whatever its leader has admitted.
         guard nodes.count == 1, !history.hasWaiters,
             node.unappliedBytes > shape.unsyncedBytesLimit + slack
         else {
@@ -80,17 +80,17 @@ extension World {
                 + "\(shape.unsyncedBytesLimit), and one write may pass it")
     }
 
-    /// What time it was for any node while a call can have had its effect.
+    /// The range of the group's time on all nodes while a call can have taken effect.
     func wall(_ call: Call) -> ClosedRange<WallTime> {
         let range = times(
-            from: call.invokedAt, to: max(call.invokedAt, min(call.effectBefore, agenda.now)))
-        // While no leader can be asked, a stale read shows what was valid that long ago.
+            from: call.invokedAt, to: max(call.invokedAt, min(call.effectBefore, events.now)))
+        // Without a leader, a stale read may return values that expired within its bound.
         guard let stale = call.ask?.staleMilliseconds else { return range }
         let low = range.lowerBound.milliseconds
         return WallTime(milliseconds: low - min(low, stale))...range.upperBound
     }
 
-    /// Looks into the store of a node that starts: what did the crash leave?
+    /// Checks the stored data of a node that has restarted.
     func checkRestart(_ node: SimNode, crashedAt: Instant?) {
         var stored: [Key: Bytes] = [:]
         for key in SimKeys.sorted {
@@ -104,7 +104,7 @@ extension World {
         }
         let durability = DurabilityChecker(history: history, stored: stored) { [self] call in
             guard let ttl = call.command.storedValue?.timeToLive else { return false }
-            let until = times(from: call.invokedAt, to: agenda.now).upperBound
+            let until = times(from: call.invokedAt, to: events.now).upperBound
             return until >= wall(call).lowerBound.adding(seconds: ttl)
         }
         if let found = durability.violation() { violate(found.checker, found.message) }
@@ -113,7 +113,7 @@ extension World {
         if let found = atomicity.violation() { violate(found.checker, found.message) }
     }
 
-    /// Everything that can be said when all is over.
+    /// Runs the checkers of the complete history.
     func checkHistory() -> [Violation] {
         let checkers = HistoryCheckers(
             history: history, order: effectOrder, wall: wall,

@@ -1,12 +1,11 @@
-/// What a world does for its clients: sends their requests, tells them answers, breaks their
-/// connections.
+/// Sends the requests of raw clients, delivers their responses and breaks their connections.
 internal import API
 internal import Base
 internal import Node
 internal import Regions
 
 extension World {
-    /// Any node will do; the verifier asks all of them.
+    /// Selects the node for a client's next request. The verifier uses all nodes.
     private func choice(of client: Int) -> Int {
         if let node = clients.clients[client].node { return node }
         let drawn = Int(clients.generator.next() % UInt64(nodes.count))
@@ -18,10 +17,10 @@ extension World {
         let node = nodes.count == 1 ? nodes[0] : nodes[choice(of: client)]
         guard node.isListening else {
             // The connection is refused; the client tries again.
-            agenda.schedule(.clientActs(client), after: 5_000_000)
+            events.schedule(.clientActs(client), after: 5_000_000)
             return
         }
-        guard let next = clients.next(client, mayBegin: agenda.now < endsAt) else { return }
+        guard let next = clients.next(client, mayBegin: events.now < endsAt) else { return }
         send(next.commands, scan: next.scan, cursor: next.cursor, from: client, to: node)
     }
 
@@ -48,11 +47,11 @@ extension World {
             writer.timeout = "\(milliseconds / 1_000).\(rest)"
         }
         if nodes.count > 1, client < clients.count, lane != .batch {
-            writer.ask = clients.drawAsk(for: commands, of: client)
+            writer.ask = clients.drawReadOptions(for: commands, of: client)
         }
         let request = writer.request(for: commands, lane: lane, cursor: cursor)
         let calls = history.begin(
-            commands, client: client, node: node.id, scan: scan, ask: writer.ask, at: agenda.now)
+            commands, client: client, node: node.id, scan: scan, ask: writer.ask, at: events.now)
         clients.clients[client].waiting = SimClients.Waiting(
             exchange: exchange, node: node.id, calls: calls, commands: commands, lane: lane)
         let core = client % node.cores.count
@@ -62,12 +61,12 @@ extension World {
         guard !isVerifier, shape.leavesEvery > 0,
             clients.generator.chance(1, in: shape.leavesEvery)
         else { return }
-        agenda.schedule(
+        events.schedule(
             .clientLeaves(exchange, node: node.id, incarnation: node.incarnation),
             after: 50_000 + clients.generator.next() % 10_000_000)
     }
 
-    /// A node has handed a response to its front.
+    /// Counts a response. Each request must get at most one.
     func responded(_ exchange: ExchangeID, _ node: SimNode) {
         let count = clients.answerCounts[exchange, default: 0] + 1
         clients.answerCounts[exchange] = count
@@ -106,20 +105,20 @@ extension World {
             if case .unknown = answer { node.mayStillHappen(id) }
         }
         if client == clients.verifier { checkVerifierIsServed(waiting.commands, answers) }
-        looksElsewhere(client, waiting, answers)
+        readOnOtherNode(client, waiting, answers)
         let think = shape.thinkMicroseconds * 1_000
-        agenda.schedule(.clientActs(client), after: clients.generator.next() % think)
+        events.schedule(.clientActs(client), after: clients.generator.next() % think)
     }
 
     func finish(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer]) {
-        history.end(waiting.calls, answers, at: agenda.now)
+        history.end(waiting.calls, answers, at: events.now)
         clients.clients[client].waiting = nil
         clients.learn(client, waiting.commands, answers)
         trace.note(
-            agenda.now, node: -1, .client(client),
+            events.now, node: -1, .client(client),
             .learnt(waiting.exchange, waiting.commands, answers))
         for (command, answer) in zip(waiting.commands, answers) {
-            tell("client \(client + 1) at \(waiting.node + 1), \(command.shown): \(answer.shown)")
+            record("client \(client + 1) at \(waiting.node + 1), \(command.shown): \(answer.shown)")
         }
     }
 
@@ -148,11 +147,10 @@ extension World {
         post(
             .cancelled(exchange), to: node.place(core), .gateway, from: 1_000 + client,
             delay: 50_000)
-        agenda.schedule(.clientActs(client), after: 1_000_000)
+        events.schedule(.clientActs(client), after: 1_000_000)
     }
 
-    /// The node is gone: whoever waits for it learns nothing, and nothing of theirs can happen any
-    /// more.
+    /// Ends the calls to a crashed node with an unknown outcome.
     func connectionsBreak(_ node: SimNode) {
         bankLoses(node)
         versionedLoses(node)
@@ -161,26 +159,26 @@ extension World {
                 continue
             }
             finish(client, waiting, waiting.calls.map { _ in .unknown("connection broken") })
-            agenda.schedule(.clientActs(client), after: 1_000_000)
+            events.schedule(.clientActs(client), after: 1_000_000)
         }
-        // Of several nodes another one may have it.
+        // In a cluster, another node may still commit the write.
         guard nodes.count == 1 else { return }
         for call in history.calls
         where call.settledAt == nil && call.node == node.id && call.answer?.isUnknown == true {
-            history.settle(call.id, at: agenda.now)
+            history.settle(call.id, at: events.now)
         }
     }
 
-    /// Notes which unknown outcomes can change nothing from now on.
+    /// Marks the calls with an unknown outcome that can no longer take effect.
     func settle(_ node: SimNode) {
-        // What a failing disk was given may come to light at the next start.
+        // A write to a failing disk may appear at the next start.
         guard node.disk.failure == nil, nodes.count == 1 else { return }
         while let first = node.unsettled.first, first.through <= node.applied {
-            history.settle(first.call, at: agenda.now)
+            history.settle(first.call, at: events.now)
             node.unsettled.removeFirst()
         }
         if !node.abandoned.isEmpty, node.isIdle {
-            for call in node.abandoned { history.settle(call, at: agenda.now) }
+            for call in node.abandoned { history.settle(call, at: events.now) }
             node.abandoned = []
         }
     }

@@ -1,4 +1,4 @@
-/// What a world does for a node's disk: writes, reports, flushes, failures.
+/// Schedules the writes, reports, flushes and failures of a node's disk.
 internal import Base
 internal import Node
 internal import Raft
@@ -6,7 +6,7 @@ internal import Regions
 internal import Storage
 
 extension World {
-    /// Notes what is in the entries that a node hands to its log.
+    /// Records the entries that a node submits to its log.
     func note(_ items: [SimDisk.LogItem], _ node: SimNode) {
         for case .append(_, let append) in items {
             for (offset, record) in append.records.enumerated() {
@@ -19,9 +19,9 @@ extension World {
         }
     }
 
-    /// A snapshot first goes to the data, and what is behind it waits.
+    /// A snapshot is written to the data first. Later log items wait for it.
     func submit(_ items: [SimDisk.LogItem], _ node: SimNode) {
-        let (log, data) = node.disk.split(items, at: agenda.now)
+        let (log, data) = node.disk.split(items, at: events.now)
         if !log.isEmpty, node.disk.submit(log) { scheduleWrite(.log, node) }
         if !data.isEmpty, node.disk.submit(data) { scheduleWrite(.data, node) }
     }
@@ -30,10 +30,11 @@ extension World {
         let latency: UInt64
         switch part {
         case .log:
-            // Seconds of it make a leader hand over, and what it has in hand is refused.
+            // Slow syncs end with the faults, because they make a leader step down and refuse
+            // requests.
             let isSlow =
                 shape.slowSyncEvery > 0 && diskStream.chance(1, in: shape.slowSyncEvery)
-                && agenda.now < healsAt
+                && events.now < healsAt
             let usual =
                 (1_000 + diskStream.next() % (shape.syncMicroseconds * 1_000)) * (isSlow ? 100 : 1)
             latency = node.syncTakes ?? usual
@@ -41,7 +42,7 @@ extension World {
             let usual = 1_000 + diskStream.next() % (shape.applyMicroseconds * 1_000)
             latency = node.applyTakes ?? usual
         }
-        agenda.schedule(
+        events.schedule(
             .writes(part, node: node.id, incarnation: node.incarnation), after: latency)
     }
 
@@ -52,14 +53,14 @@ extension World {
         case .data:
             let items = node.disk.dataQueue.underWay
             node.disk.writeData()
-            if node.disk.failure == nil { notesApplied(items, node) }
+            if node.disk.failure == nil { checkApplied(items, node) }
         }
-        agenda.schedule(
+        events.schedule(
             .reports(part, node: node.id, incarnation: node.incarnation),
             after: diskStream.next() % 200_000)
     }
 
-    /// False if it crashes meanwhile.
+    /// Returns false if the node crashes during the write.
     private func writesLog(_ node: SimNode) -> Bool {
         syncCount += 1
         let isThePoint = options.crashPoint?.sync == syncCount
@@ -68,7 +69,7 @@ extension World {
             crash(node, tail: tails[moment] ?? .drawn)
             return false
         }
-        if let awaited = node.crashesAtSync, agenda.now < healsAt,
+        if let awaited = node.crashesAtSync, events.now < healsAt,
             awaited == .any || deletesRange(node.disk.logQueue.underWay)
         {
             crash(node)
@@ -99,7 +100,7 @@ extension World {
         switch part {
         case .log: told = node.disk.reportLog()
         case .data:
-            let report = node.disk.reportData(at: agenda.now)
+            let report = node.disk.reportData(at: events.now)
             told = report.told
             if !report.log.isEmpty { submit(report.log, node) }
         }
@@ -116,7 +117,7 @@ extension World {
 
     private func noteApplied(_ index: LogIndex, _ node: SimNode) {
         for applied in node.applied + 1..<index + 1 {
-            // Of an earlier life is what it was not handed in this one.
+            // Entries from before the restart were never counted.
             if applied <= node.logged { node.unappliedBytes -= bytesOfThisLife(applied, node) }
         }
         node.applied = index
@@ -127,7 +128,7 @@ extension World {
         return batch(record, index)?.byteCount ?? 0
     }
 
-    /// What `Runtime` does after a failure: those who wait are told, and the node stops.
+    /// Reports a disk failure to the units and stops the node, as `Runtime` does.
     private func stops(_ node: SimNode) {
         guard let failure = node.disk.failure, !node.hasFailed else { return }
         node.hasFailed = true
@@ -137,7 +138,7 @@ extension World {
                 post(.storeFailed(failure), to: node.place(core.index), unit, from: -1, delay: 0)
             }
         }
-        agenda.schedule(
+        events.schedule(
             .stops(node: node.id, incarnation: node.incarnation),
             after: 1_000_000 + diskStream.next() % 20_000_000)
     }
@@ -145,8 +146,8 @@ extension World {
     // MARK: Flushes
 
     func scheduleFlush(_ node: SimNode) {
-        guard shape.flushMilliseconds > 0, agenda.now < healsAt else { return }
-        agenda.schedule(
+        guard shape.flushMilliseconds > 0, events.now < healsAt else { return }
+        events.schedule(
             .flushes(node: node.id, incarnation: node.incarnation),
             after: diskStream.next() % (shape.flushMilliseconds * 2_000_000))
     }

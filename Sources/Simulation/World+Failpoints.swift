@@ -1,9 +1,8 @@
-/// Failpoints of simulated nodes: the host keeps an event back, changes it, or crashes before it.
+/// Failpoints of simulated nodes: the host delays an event, changes it, or crashes before it.
 ///
-/// The table that decides is the one of a real node, and so are the names. Where a real thread
-/// waits, its event comes later here; where a loop would, the core takes no turns. Points of a real
-/// host that stand before no event of the world (sockets, files, the steps of a start) have no
-/// place here.
+/// The table and the names are those of a real node. A sleeping thread becomes a delayed event, and
+/// a sleeping event loop becomes a paused core. Failpoints for sockets, files and startup are not
+/// simulated.
 internal import API
 internal import Base
 package import Failpoints
@@ -11,17 +10,17 @@ internal import Node
 internal import Storage
 
 extension World {
-    /// Points that stand before an event of a world.
+    /// The failpoints that precede a simulated event.
     package static let failpoints: [Failpoint] = [
         .gatewayAdmit, .coreInbox, .coreDeadline, .logSync, .logSynced, .dataWrite, .dataApplied,
         .readBegin, .diskLook, .diskFlushed, .httpAnswer,
     ]
-    /// Likewise, in a world of several nodes.
+    /// The additional failpoints of a cluster.
     package static let clusterFailpoints: [Failpoint] = [
         .changeBegin, .peerReceive, .forwardArrived, .forwardAnswered,
     ]
 
-    /// Which point an event stands before, and in which life of which node.
+    /// The failpoint that precedes an event, with its node and incarnation.
     private func boundary(
         _ event: WorldEvent
     ) -> (point: Failpoint, node: Int, incarnation: Int)? {
@@ -49,9 +48,9 @@ extension World {
         }
     }
 
-    /// Does what is set before an event. False: it does not happen now; later, or not at all.
+    /// Runs the event's failpoint. Returns false if the event is delayed or dropped.
     func mayHappen(_ event: WorldEvent) -> Bool {
-        guard agenda.now < healsAt, let (point, id, life) = boundary(event) else {
+        guard events.now < healsAt, let (point, id, life) = boundary(event) else {
             return true
         }
         let node = nodes[id]
@@ -63,11 +62,11 @@ extension World {
         switch action {
         case .off, .print, .yield: return true
         case .sleep(let milliseconds), .delay(let milliseconds):
-            return waits(event, node, until: agenda.now + .milliseconds(Int64(milliseconds)))
+            return waits(event, node, until: events.now + .milliseconds(Int64(milliseconds)))
         case .pause: return waits(event, node, until: healsAt)
         case .panic:
             crash(node, tail: point == .logSync ? .lost : .drawn)
-            // What comes from another node finds nobody, and that one hears of it.
+            // The message is still processed, so that its sender detects the crash.
             if case .carries = event { return true }
             return false
         case .return(let fault): return fails(event, node, fault, at: point)
@@ -82,12 +81,12 @@ extension World {
             place = node.place(Int(exchange.slot) % node.cores.count)
         case .carries: place = node.place(0)
         default:
-            agenda.schedule(.keptBack(event), at: instant)
+            events.schedule(.delayed(event), at: instant)
             return false
         }
         guard let core = node.core(place), core.pausedUntil == nil else { return true }
         core.pausedUntil = instant
-        agenda.schedule(.resumes(place), at: instant)
+        events.schedule(.resumes(place), at: instant)
         return true
     }
 
@@ -110,7 +109,7 @@ extension World {
             node.disk.fail(.failed(reason))
             return true
         case .reads(let place, let read): readFails(place, read, .unreadable(reason))
-        case .looksAtSpace: agenda.schedule(.keptBack(event), after: 50_000_000)
+        case .looksAtSpace: events.schedule(.delayed(event), after: 50_000_000)
         case .flushes: scheduleFlush(node)
         case .answered(let exchange, _, _, _): closes(exchange, node)
         default: return true
@@ -125,7 +124,7 @@ extension World {
         arrives(place, .shard, .readFinished(read.token, .failure(error)))
     }
 
-    /// The connection ends with its answer: what it said is done, and the client cannot know.
+    /// Closes a connection instead of responding. The client does not learn the outcome.
     private func closes(_ exchange: ExchangeID, _ node: SimNode) {
         guard exchange.slot < VersionedClients.firstSlot else {
             versionedLoses(exchange)
@@ -142,7 +141,7 @@ extension World {
         finish(client, waiting, waiting.calls.map { _ in .unknown("connection closed") })
         for call in waiting.calls { node.mayStillHappen(call) }
         settle(node)
-        agenda.schedule(.clientActs(client), after: 1_000_000)
+        events.schedule(.clientActs(client), after: 1_000_000)
     }
 }
 

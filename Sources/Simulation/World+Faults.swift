@@ -11,9 +11,9 @@ package struct CrashPoint: Hashable, Sendable {
         case before
         /// The batch reached the log and the sync did not return.
         case during
-        /// Of what was written to the log only a beginning is left.
+        /// Only a prefix of the batch is in the log.
         case torn
-        /// The sync returned and nobody was told.
+        /// The sync returned but was not reported.
         case after
     }
 
@@ -29,34 +29,34 @@ package struct CrashPoint: Hashable, Sendable {
 extension World {
     func scheduleNext(_ fault: Fault, _ everyMilliseconds: UInt64) {
         let wait = crashStream.next() % (everyMilliseconds * 2_000_000)
-        let at = agenda.now + .nanoseconds(Int64(wait))
-        if at < healsAt { agenda.schedule(.fault(fault), at: at) }
+        let at = events.now + .nanoseconds(Int64(wait))
+        if at < healsAt { events.schedule(.fault(fault), at: at) }
     }
 
-    func happens(_ fault: Fault) {
+    func inject(_ fault: Fault) {
         let node = nodes[Int(crashStream.next() % UInt64(nodes.count))]
         if node.isUp {
-            faultTimes.append((fault, agenda.now))
-            happens(fault, to: node)
+            faultTimes.append((fault, events.now))
+            inject(fault, to: node)
         }
         if let every = shape.faults.first(where: { $0.fault == fault })?.everyMilliseconds {
             scheduleNext(fault, every)
         }
     }
 
-    private func happens(_ fault: Fault, to node: SimNode) {
+    private func inject(_ fault: Fault, to node: SimNode) {
         switch fault {
         case .crash:
-            // At once, or with a batch on its way to the disk: there is more to lose there.
+            // Most crashes wait for a sync, where more data is at risk.
             guard crashStream.chance(3, in: 4) else { return crash(node) }
             node.crashesAtSync = crashStream.chance(1, in: 2) ? .any : .ofRangeDelete
         case .pause:
             let core = node.cores[Int(crashStream.next() % UInt64(node.cores.count))]
             guard core.pausedUntil == nil else { return }
             let place = node.place(core.index)
-            core.pausedUntil = agenda.now + .nanoseconds(Int64(crashStream.next() % 50_000_000))
+            core.pausedUntil = events.now + .nanoseconds(Int64(crashStream.next() % 50_000_000))
             note(node.id, .core(core.index), "is paused")
-            agenda.schedule(.resumes(place), at: core.pausedUntil ?? agenda.now)
+            events.schedule(.resumes(place), at: core.pausedUntil ?? events.now)
         case .partition: cutLinks()
         case .transfer: askForTransfer()
         case .membership: askForChange()
@@ -64,30 +64,30 @@ extension World {
         case .rollingRestart:
             let gap = 200_000_000 + crashStream.next() % 1_500_000_000
             for (place, other) in nodes.enumerated() {
-                let at = agenda.now + .nanoseconds(Int64(UInt64(place) * gap))
+                let at = events.now + .nanoseconds(Int64(UInt64(place) * gap))
                 guard at < healsAt else { break }
                 let stop = WorldEvent.stops(node: other.id, incarnation: other.incarnation)
-                agenda.schedule(stop, at: at)
+                events.schedule(stop, at: at)
             }
         case .freeze:
             freeze(node, nanoseconds: 100_000_000 + crashStream.next() % 3_000_000_000)
-        case .strike: strikes(presentLeader ?? node)
+        case .targeted: injectTargetedFault(presentLeader ?? node)
         case .wallJump:
             let jump = drawnJump()
-            node.clock.jump(byMilliseconds: jump, at: agenda.now)
-            // Other cores of a group of one look at the clock before the first does.
+            node.clock.jump(byMilliseconds: jump, at: events.now)
+            // On a single node, other cores may read the clock before core 0 does.
             noteTime(node)
             note(node.id, .named("clock"), "jumps by \(jump) ms")
         case .diskFull:
             guard !node.disk.space.isFilled else { return }
             setDiskFull(node, true)
-            agenda.schedule(
+            events.schedule(
                 .diskHasRoom(node: node.id, incarnation: node.incarnation),
                 after: crashStream.next() % 200_000_000)
         case .diskFailure:
             node.disk.failsNext = crashStream.chance(1, in: 4) ? .data : .log
         case .compaction:
-            guard let wall = node.cores.first?.timeOfExpiry(at: node.clock.now(at: agenda.now))
+            guard let wall = node.cores.first?.timeOfExpiry(at: node.clock.now(at: events.now))
             else { return }
             note(node.id, .named("disk"), "drops what expired before \(wall.milliseconds)")
             guard node.disk.failure == nil, node.disk.failsNext == nil else { return }
@@ -117,17 +117,17 @@ extension World {
         guard node.isUp else { return }
         crashCount += 1
         note(node.id, .named("node"), "crashes")
-        node.crash(at: agenda.now, &crashStream, tail: tail)
-        // Its answer does not come any more.
+        node.crash(at: events.now, &crashStream, tail: tail)
+        // The operator's request will get no reply.
         if operation.asked?.node == node.id { operation.asked = nil }
         connectionsBreak(node)
         breakConnections(of: node)
         node.disk.space.empty()
-        tell("\(node.id + 1) crashes")
-        // Of a story: until it says otherwise.
-        guard !isTold || downNanoseconds != nil else { return }
+        record("\(node.id + 1) crashes")
+        // In a scenario the node stays down until a `start` command.
+        guard !isRecording || downNanoseconds != nil else { return }
         let down = downNanoseconds ?? shape.downMilliseconds * 1_000_000
-        agenda.schedule(.restarts(node: node.id), after: crashStream.next() % max(1, down))
+        events.schedule(.restarts(node: node.id), after: crashStream.next() % max(1, down))
     }
 
     func resumes(_ place: CorePlace) {
@@ -135,15 +135,15 @@ extension World {
         core.pausedUntil = nil
         note(place.node, .core(core.index), "goes on")
         core.turnIsScheduled = true
-        agenda.schedule(.turn(place), after: 0)
+        events.schedule(.turn(place), after: 0)
     }
 
     func setDiskFull(_ node: SimNode, _ isFull: Bool) {
         if isFull { node.disk.space.fill(&crashStream) } else { node.disk.space.empty() }
-        tellsSpace(node)
+        reportSpace(node)
     }
 
-    func tellsSpace(_ node: SimNode) {
+    func reportSpace(_ node: SimNode) {
         let space = node.disk.space.look()
         note(node.id, .named("disk"), "has \(space.space.freeBytes) bytes left")
         for core in node.cores where node.isUp {

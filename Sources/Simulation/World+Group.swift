@@ -1,5 +1,4 @@
-/// What a world looks at in the replicas of its group: while it runs, and when all have come to the
-/// same place.
+/// Checks the replicas of the group, during the run and after they have converged.
 internal import Base
 internal import Node
 internal import Raft
@@ -34,12 +33,11 @@ extension World {
         }
     }
 
-    /// What is applied for the first time gets its place in the order of effects; others apply it
-    /// after that, and a restart applies some of it again.
-    func notesApplied(_ items: [SimDisk.DataItem], _ node: SimNode) {
+    /// Checks applied entries. Only the first application of an entry is added to the effect order.
+    func checkApplied(_ items: [SimDisk.DataItem], _ node: SimNode) {
         for item in items {
             guard case .apply(_, let apply) = item else {
-                if case .install(let stage, _, _) = item { notesInstalled(stage, node) }
+                if case .install(let stage, _, _) = item { noteInstalled(stage, node) }
                 continue
             }
             let first = max(node.checkedApplied + 1, 1)
@@ -55,22 +53,22 @@ extension World {
         while let record = committed.records[ordered + 1] {
             ordered += 1
             guard let batch = batch(record, ordered) else { continue }
-            effectOrder.note(batch, at: agenda.now)
+            effectOrder.note(batch, at: events.now)
             noteVersions(batch)
             noteRecordedTime(in: batch)
         }
     }
 
-    /// By whom it was committed is not known: by the membership of whoever leads, or of the first
-    /// one that applies it, or by the one that was in force there just before. A change of the
-    /// membership is committed by the majority of what it leads to, for no other begins before.
+    /// Checks that a majority has the entry. The deciding membership is unknown, so the last two of
+    /// each leader and of this node are tried. A membership entry needs a majority of its own new
+    /// membership.
     private func checkCommitment(_ record: Bytes, _ index: LogIndex, _ node: SimNode) {
         let knowing = nodes.filter { $0.id == node.id || $0.status?.role == .leader }
         var possible = knowing.flatMap { $0.memberships.suffix(2) }
         if let own = membership(in: record) { possible = [own] }
         let found = possible.map { membership in
             commitment.commits(index, as: membership) { replica in
-                // What was on a disk that is lost is not known any more.
+                // The content of a wiped disk is unknown.
                 guard let holder = nodes.first(where: { $0.replica == replica }) else {
                     return true
                 }
@@ -91,16 +89,16 @@ extension World {
         }
     }
 
-    /// What it had in its log before it is not what it applies.
-    private func notesInstalled(_ stage: SnapshotStage, _ node: SimNode) {
+    /// Forgets the log entries that an installed snapshot replaces.
+    private func noteInstalled(_ stage: SnapshotStage, _ node: SimNode) {
         let index = stage.snapshot.position.index
         for old in node.entries.keys.filter({ $0 <= index }) { node.entries[old] = nil }
         node.checkedApplied = index
         snapshotCount += 1
         note(node.id, .named("node"), "has the snapshot of \(stage.snapshot.position) in place")
-        tell("\(node.id + 1) has the snapshot of \(stage.snapshot.position) in place")
-        // The log's part of it comes now.
-        matters(node, Strike.writing, within: 2 * shape.syncMicroseconds)
+        record("\(node.id + 1) has the snapshot of \(stage.snapshot.position) in place")
+        // The log write of the snapshot follows now.
+        scheduleTargetedFault(node, TargetedFault.writing, within: 2 * shape.syncMicroseconds)
     }
 
     // MARK: Roles
@@ -119,8 +117,8 @@ extension World {
         guard status.role == .leader else { return }
         if node.status?.role == .leader, node.status?.term == status.term { return }
         note(node.id, .named("node"), "leads in term \(status.term)")
-        tell("\(node.id + 1) leads in term \(status.term)")
-        matters(node)
+        record("\(node.id + 1) leads in term \(status.term)")
+        scheduleTargetedFault(node)
         if let found = elections.leads(status.replica, in: status.term) {
             violate(.electionSafety, found)
         }
@@ -141,7 +139,7 @@ extension World {
         let all = nodes.compactMap(\.status)
         guard all.count == nodes.count, network.underWay == 0,
             let leader = all.first(where: \.isServing),
-            // Whoever left and whatever was wiped in between, all are one group again.
+            // Every node must be a voter again, including removed and wiped ones.
             leader.membership.voters.ids == all.map(\.replica).sorted()
         else { return false }
         return all.allSatisfy {
@@ -151,13 +149,12 @@ extension World {
         }
     }
 
-    /// When all is at rest: what is unknown can change nothing any more, and all replicas are
-    /// equal.
+    /// When the cluster is idle, settles all unknown outcomes and compares the replicas.
     func checkConverged() {
         guard nodes.count > 1, isAtRest else { return }
         for call in history.calls
         where call.settledAt == nil && (call.answer == nil || call.answer?.isUnknown == true) {
-            history.settle(call.id, at: agenda.now)
+            history.settle(call.id, at: events.now)
         }
         do throws(StorageError) {
             if let found = try ReplicasEqual.difference(nodes.map(\.disk.engine)) {
@@ -170,11 +167,11 @@ extension World {
         checkTimesAgree()
     }
 
-    /// An append from what is in the log only.
+    /// Sends an append message whose entries must be read from the log.
     func shipFromLog(_ message: RaftMessage, _ node: SimNode) {
         guard case .append(let append) = message.body else { return }
         do throws(StorageError) {
-            // The log was cut meanwhile, or written over: the message is lost.
+            // The message is dropped if its entries were compacted or overwritten meanwhile.
             guard let records = try node.disk.log.records(of: SimNode.group, for: append)
             else { return }
             let peer = PeerMessage(group: SimNode.group, message: message, entries: records)

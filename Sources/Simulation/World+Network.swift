@@ -1,4 +1,4 @@
-/// What a world does between its nodes: carries what they say, breaks connections, cuts links.
+/// Delivers messages between nodes, breaks connections and cuts links.
 internal import Base
 internal import Node
 internal import Peers
@@ -7,14 +7,14 @@ internal import Regions
 internal import Storage
 
 extension World {
-    /// To another store, or, for an answer, back to the one who asked.
+    /// Sends an envelope to another store.
     func ship(_ envelope: Envelope, from node: SimNode) {
         guard let store = envelope.to.store else {
-            invariant(false, "what is shipped goes to another store")
+            invariant(false, "a network message has a target store")
             return
         }
         guard let target = self.node(of: store) else {
-            // Wiped: nobody is there who could be asked.
+            // The target store was wiped.
             if case .request = envelope.body { noteLoss(of: store, to: node, isAsker: true) }
             return
         }
@@ -22,21 +22,21 @@ extension World {
         switch envelope.body {
         case .raft(let message): shipRaft(message, link)
         case .request(let request):
-            let timeLeft = request.deadline.since(node.clock.now(at: agenda.now).instant)
+            let timeLeft = request.deadline.since(node.clock.now(at: events.now).instant)
             let connection = network.connection(link)
-            let cargo = Cargo.request(
+            let payload = Payload.request(
                 envelope, asker: node.id, connection: connection, timeLeft: timeLeft)
-            shipOnce(cargo, link, over: link)
+            shipOnce(payload, link, over: link)
         case .expire:
             let connection = network.connection(link)
-            let cargo = Cargo.request(
+            let payload = Payload.request(
                 envelope, asker: node.id, connection: connection, timeLeft: .zero)
-            shipOnce(cargo, link, over: link)
+            shipOnce(payload, link, over: link)
         case .reply:
             let way = Link(from: target, to: node.id)
-            let cargo = Cargo.answer(
+            let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)
-            shipOnce(cargo, link, over: way)
+            shipOnce(payload, link, over: way)
         case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen:
             invariant(false, "\(envelope.body) does not leave a node")
         }
@@ -46,34 +46,36 @@ extension World {
         nodes.firstIndex { $0.store == store }
     }
 
-    /// A replica says something. It may leave later, when the replica is in another term already.
-    func says(_ message: RaftMessage) {
+    /// Checks a message when it is created. It may be sent after the replica's term has changed.
+    func checkVote(_ message: RaftMessage) {
         if let found = votes.sends(message) { violate(.electionSafety, found) }
     }
 
     private func shipRaft(_ message: PeerMessage, _ link: Link) {
-        // Who hands over must not hear what comes of it: from now on its lease is nothing.
+        // The old leader must give up its lease even if it never learns the transfer's result.
         if case .timeoutNow = message.message.body {
-            matters(nodes[link.from], Strike.handingOver, within: shape.networkMicroseconds)
+            scheduleTargetedFault(
+                nodes[link.from], TargetedFault.handingOver, within: shape.networkMicroseconds)
         }
-        // Over other links messages overtake each other, and seem to be lost.
+        // Only links with limited bandwidth keep the order. On others, reordering justifies
+        // resends.
         if shape.linkBytesPerSecond > 0, let found = resends.sends(message.message) {
             violate(.resends, found)
         }
         let bytes = message.encoded
-        if case .vote = message.message.body { votes(bytes, link) }
+        if case .vote = message.message.body { repeatVoteRequest(bytes, link) }
         let lane = lane(of: message, byteCount: bytes.count)
         let copies = network.isDoubled(&networkStream) ? 2 : 1
         for _ in 0..<copies {
             let delay = network.delay(&networkStream)
             guard network.passes(link), !network.isLost(&networkStream),
                 let arrival = network.arrival(
-                    of: bytes.count, by: lane, link, after: delay, at: agenda.now)
+                    of: bytes.count, by: lane, link, after: delay, at: events.now)
             else {
                 mayResend(link)
                 continue
             }
-            agenda.schedule(.carries(.raft(bytes), link), at: arrival)
+            events.schedule(.carries(.raft(bytes), link), at: arrival)
         }
     }
 
@@ -86,20 +88,20 @@ extension World {
         resends.loses(between: nodes[link.from].replica, and: nodes[link.to].replica)
     }
 
-    private func shipOnce(_ cargo: Cargo, _ link: Link, over connection: Link) {
+    private func shipOnce(_ payload: Payload, _ link: Link, over connection: Link) {
         let delay = network.delay(&networkStream)
         guard network.passes(link), !network.isLost(&networkStream) else {
             breakConnection(connection)
             return
         }
         network.underWay += 1
-        agenda.schedule(.carries(cargo, link), after: delay)
+        events.schedule(.carries(payload, link), after: delay)
     }
 
-    func carries(_ cargo: Cargo, _ link: Link) {
-        if network.holds(cargo, link) { return }
+    func carries(_ payload: Payload, _ link: Link) {
+        if network.holds(payload, link) { return }
         let node = nodes[link.to]
-        switch cargo {
+        switch payload {
         case .raft(let bytes):
             guard node.isUp, network.passes(link) else { return mayResend(link) }
             do throws(DecodeError) {
@@ -115,7 +117,7 @@ extension World {
             network.underWay -= 1
             let way = Link(from: asker, to: link.to)
             guard network.connection(way) == connection else { return }
-            // Nobody is there to take the connection.
+            // The connection is refused.
             guard node.isUp else {
                 return noteLoss(of: node.store, to: nodes[asker], isAsker: true)
             }
@@ -124,7 +126,7 @@ extension World {
             arrived.from.store = nodes[asker].store
             arrived.from.connection = connection
             if case .request(var request) = envelope.body {
-                request.deadline = node.clock.now(at: agenda.now).instant + timeLeft
+                request.deadline = node.clock.now(at: events.now).instant + timeLeft
                 arrived.body = .request(request)
             }
             arrives(node.place(0), .shard, .received(arrived))
@@ -142,7 +144,7 @@ extension World {
 
     // MARK: Connections
 
-    /// Whatever is on it does not arrive; both ends learn it, each in its own time.
+    /// Drops the connection's messages. Each end detects the loss after its own delay.
     func breakConnection(_ link: Link) {
         network.breakConnection(link)
         mayResend(link)
@@ -152,7 +154,7 @@ extension World {
 
     private func noteLoss(of store: StoreID, to node: SimNode, isAsker: Bool) {
         network.underWay += 1
-        agenda.schedule(
+        events.schedule(
             .learnsLoss(
                 node: node.id, incarnation: node.incarnation, peer: store, isAsker: isAsker),
             after: networkStream.next() % 500_000_000)
@@ -180,10 +182,10 @@ extension World {
         let cut = SimNetwork.drawnCut(
             nodes.count, leader: nodes.firstIndex { $0.status?.isServing == true },
             &networkStream)
-        if let last = lastDrawnCut { mends(last) }
-        // Some only flap; some outlast several elections.
+        if let last = lastDrawnCut { healPartition(last) }
+        // Some partitions are brief, and others outlast several elections.
         let most: UInt64 = networkStream.chance(1, in: 3) ? 100_000_000 : 5_000_000_000
-        // Over slow links whoever sends something again has to know why (`Resends`).
+        // Slow links never stall, because `Resends` needs a known reason for each resend.
         let isStall = shape.linkBytesPerSecond == 0 && networkStream.chance(1, in: 4)
         self.cut(cut, for: networkStream.next() % most, isStall: isStall)
         lastDrawnCut = partitionCount
@@ -200,25 +202,25 @@ extension World {
         } else {
             network.add(links, as: partitionCount)
         }
-        agenda.schedule(.mends(partitionCount), after: nanoseconds)
+        events.schedule(.partitionHeals(partitionCount), after: nanoseconds)
     }
 
-    func mends(_ partition: Int) {
-        guard let isWhole = network.mend(partition) else { return }
+    func healPartition(_ partition: Int) {
+        guard let isWhole = network.heal(partition) else { return }
         note(-1, .named("network"), isWhole ? "is whole" : "mends one of its cuts")
-        freesWhatWaited()
+        deliverStalled()
     }
 
-    func heals() {
+    func healAll() {
         network.heal()
-        // A device that was to fail at its next write may have none before all faults are over.
+        // Cancels disk failures that are still waiting for a write.
         for node in nodes { node.disk.failsNext = nil }
-        freesWhatWaited()
+        deliverStalled()
     }
 
-    private func freesWhatWaited() {
-        for (cargo, link) in network.takeFreed() {
-            agenda.schedule(.carries(cargo, link), after: network.delay(&networkStream))
+    private func deliverStalled() {
+        for (payload, link) in network.takeFreed() {
+            events.schedule(.carries(payload, link), after: network.delay(&networkStream))
         }
     }
 }

@@ -1,5 +1,4 @@
-/// What a world does for its nodes: turns, envelopes between cores, disk, reader threads,
-/// deadlines.
+/// Runs the nodes: turns, envelopes between cores, reader threads and deadlines.
 internal import API
 internal import Base
 internal import Node
@@ -8,7 +7,7 @@ internal import Regions
 internal import Storage
 
 extension World {
-    /// So short that versions which clients still read become old within a world.
+    /// Short enough that versions in use reach this age during a simulation.
     static let historyKept = Duration.milliseconds(400)
     private static let garbageRoundPause = Duration.milliseconds(100)
 
@@ -28,14 +27,14 @@ extension World {
                 besideSnapshot: shape.logBytesKept + 1_000_000)
             try node.start(
                 cores: shape.cores, settings: settings, raft: raftSettings, logBytesKept: kept,
-                bug: options.hostBug, at: agenda.now, generator: &clockStream)
+                bug: options.hostBug, at: events.now, generator: &clockStream)
         } catch {
             violate(.durability, "node \(node.id) cannot start: \(error)")
             return
         }
         note(node.id, .named("node"), "starts for the \(node.incarnation). time")
         for core in node.cores { arrives(node.place(core.index), .shard, .deadlineReached) }
-        agenda.schedule(
+        events.schedule(
             .looksAtSpace(node: node.id, incarnation: node.incarnation), after: 1_000)
         scheduleFlush(node)
     }
@@ -63,7 +62,7 @@ extension World {
     private func scheduleTurn(of core: SimCore, _ place: CorePlace) {
         guard !core.turnIsScheduled, core.pausedUntil == nil else { return }
         core.turnIsScheduled = true
-        agenda.schedule(.turn(place), after: hostStream.next() % 20_000)
+        events.schedule(.turn(place), after: hostStream.next() % 20_000)
     }
 
     func turn(_ place: CorePlace) {
@@ -71,12 +70,12 @@ extension World {
         guard let core = node.core(place) else { return }
         core.turnIsScheduled = false
         guard core.pausedUntil == nil else { return }
-        // Now and then the loop takes only a part of what has come.
+        // Sometimes a turn takes only a part of the inbox.
         let whole = core.inbox.count
         let count =
             hostStream.chance(1, in: 8) && whole > 1
             ? 1 + Int(hostStream.next() % UInt64(whole)) : whole
-        let world = agenda.now
+        let world = events.now
         let output = core.turn(taking: count, at: node.clock.now(at: world)) { unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
         }
@@ -96,15 +95,14 @@ extension World {
 
     private func leave(_ output: SimCore.Output, _ core: SimCore, _ node: SimNode) {
         let place = node.place(core.index)
-        // A snapshot goes to the data behind what was to be applied before it came, else the data
-        // would go back: what is applied is handed over first.
+        // Applied entries are submitted before a snapshot, or they would overwrite its newer data.
         if !output.applied.isEmpty, node.disk.submit(output.applied) { scheduleWrite(.data, node) }
         if !output.logged.isEmpty {
             note(output.logged, node)
             submit(output.logged, node)
         }
         for position in output.discarded {
-            node.disk.discard(position, at: agenda.now)
+            node.disk.discard(position, at: events.now)
         }
         if output.stopsSnapshots { stopTransfers(of: node) }
         for wanted in output.snapshots { beginTransfer(wanted, node) }
@@ -113,15 +111,15 @@ extension World {
         for read in output.reads {
             node.readsOut += 1
             let delay = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
-            agenda.schedule(.reads(place, read), after: delay)
+            events.schedule(.reads(place, read), after: delay)
         }
         for message in output.fromLog {
-            says(message)
+            checkVote(message)
             readLater(message, node)
         }
         for envelope in output.envelopes {
             guard envelope.to.store == nil else {
-                if case .raft(let message) = envelope.body { says(message.message) }
+                if case .raft(let message) = envelope.body { checkVote(message.message) }
                 ship(envelope, from: node)
                 continue
             }
@@ -131,7 +129,7 @@ extension World {
         }
         for (exchange, response) in output.responses {
             responded(exchange, node)
-            agenda.schedule(
+            events.schedule(
                 .answered(
                     exchange, response, node: node.id, incarnation: node.incarnation),
                 after: 1_000 + hostStream.next() % 100_000)
@@ -139,34 +137,34 @@ extension World {
         scheduleDeadline(core, node)
     }
 
-    /// Takes long enough, now and then, for another leader's entries to stand there. Over slow
-    /// links messages keep their order, which a store sees to by itself (`LogReader`).
+    /// Delays the read, sometimes until another leader has overwritten the entries. On slow links
+    /// messages keep their order, as in a real store.
     private func readLater(_ message: RaftMessage, _ node: SimNode) {
         guard shape.linkBytesPerSecond == 0 else { return shipFromLog(message, node) }
         let usual = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
         let delay = diskStream.chance(1, in: 8) ? usual * 100 : usual
-        agenda.schedule(
+        events.schedule(
             .readsLog(message, node: node.id, incarnation: node.incarnation), after: delay)
     }
 
-    /// Things from one source arrive in the order in which they left.
+    /// Delivers an event after a delay. Events from one source keep their order.
     func post(
         _ event: Event, to place: CorePlace, _ unit: UnitAddress.Unit, from source: Int,
         delay: UInt64
     ) {
         guard let core = nodes[place.node].core(place) else { return }
-        let wanted = agenda.now + .nanoseconds(Int64(hostStream.next() % (delay + 1)))
+        let wanted = events.now + .nanoseconds(Int64(hostStream.next() % (delay + 1)))
         let at = max(wanted, core.lastArrivals[source] ?? .origin)
         core.lastArrivals[source] = at
-        agenda.schedule(.arrives(place, unit, event), at: at)
+        events.schedule(.arrives(place, unit, event), at: at)
     }
 
     private func scheduleDeadline(_ core: SimCore, _ node: SimNode) {
         guard let next = core.units.nextDeadline, next < .distantFuture else { return }
-        let at = node.clock.trueInstant(of: next, after: agenda.now)
+        let at = node.clock.trueInstant(of: next, after: events.now)
         if let scheduled = core.scheduledDeadline, scheduled <= at { return }
         core.scheduledDeadline = at
-        agenda.schedule(.deadline(node.place(core.index), at), at: at)
+        events.schedule(.deadline(node.place(core.index), at), at: at)
     }
 
     func deadline(_ place: CorePlace, _ instant: Instant) {
@@ -193,7 +191,7 @@ extension World {
             result = .failure(error)
         }
         let delay = diskStream.next() % 100_000
-        agenda.schedule(.arrives(place, .shard, .readFinished(read.token, result)), after: delay)
+        events.schedule(.arrives(place, .shard, .readFinished(read.token, result)), after: delay)
         node.readsOut -= 1
     }
 
@@ -206,8 +204,8 @@ extension World {
                     .diskSpace(space), to: node.place(core.index), unit, from: -2, delay: 0)
             }
         }
-        guard agenda.now < healsAt else { return }
-        agenda.schedule(
+        guard events.now < healsAt else { return }
+        events.schedule(
             .looksAtSpace(node: node.id, incarnation: incarnation), after: 50_000_000)
     }
 }

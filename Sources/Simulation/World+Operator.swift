@@ -1,10 +1,8 @@
-/// Whoever runs the group of a world: lets leadership move, stores join and leave, and replaces
-/// what was lost, in the middle of everything else.
+/// The simulated operator transfers leadership, adds and removes stores, and replaces lost ones.
 ///
-/// It asks for one change at a time and knows what any outsider could know: how the leader stands.
-/// A store that was removed, and one that lost its disk, comes back under a new number. A disk is
-/// lost only while the rest of the group has everything that is committed and can go on by itself:
-/// beyond that nothing is promised.
+/// It requests one change at a time and knows only the leader's status. A removed or wiped store
+/// returns with a new id. A disk is wiped only while the other stores have every committed entry
+/// and form a quorum.
 internal import Base
 internal import Node
 internal import Raft
@@ -19,12 +17,12 @@ package struct SimOperator: Sendable {
     }
 
     var asked: Asked?
-    /// Stores whose removal was asked for, whatever became of it: their numbers are spent.
+    /// Stores whose removal was requested, with any result. Their ids are never added again.
     var spent: Set<StoreID> = []
     private var lastStore: UInt32
     private var lastID: UInt64 = 0
     var generator: SeededGenerator
-    /// How often each thing was asked for, and how often it was done.
+    /// How often each kind of change was requested and completed.
     package internal(set) var counts: [String: Int] = [:]
 
     init(stores: Int, generator: SeededGenerator) {
@@ -46,11 +44,11 @@ package struct SimOperator: Sendable {
 }
 
 extension World {
-    // MARK: Asking
+    // MARK: Requests
 
-    /// The leader, if it has everything in its log committed and nobody leads in a later term: what
-    /// it takes for the membership is the one that is in force.
-    private var chief: SimNode? {
+    /// The leader of the latest term, if its whole log is committed, so that its membership is
+    /// current.
+    private var stableLeader: SimNode? {
         nodes.first { node in
             guard node.isUp, let status = node.status, status.isServing else { return false }
             return status.term == elections.lastTerm && status.commit == status.last
@@ -59,16 +57,16 @@ extension World {
     }
 
     func ask(_ change: GroupChange, of node: SimNode) {
-        guard !isAsking || isTold else { return }
+        guard !isAsking || isRecording else { return }
         let id = operation.newID()
-        operation.asked = SimOperator.Asked(id: id, change: change, node: node.id, at: agenda.now)
+        operation.asked = SimOperator.Asked(id: id, change: change, node: node.id, at: events.now)
         if case .remove(let store) = change { operation.spent.insert(store) }
         operation.count("\(change.kind) asked")
         note(-1, .named("operator"), "asks node \(node.id): \(change)")
         let event = Event.change(SimNode.group, id, change, nil)
         guard mayHappen(.arrives(node.place(0), .shard, event)) else { return }
         arrives(node.place(0), .shard, event)
-        matters(node)
+        scheduleTargetedFault(node)
     }
 
     private var isAsking: Bool { operation.asked != nil }
@@ -77,7 +75,7 @@ extension World {
         note(-1, .named("operator"), "hears of change \(id.number): \(result)")
         guard let asked = operation.asked, asked.id == id else { return }
         operation.asked = nil
-        tell("operator: \(asked.change): \(result)")
+        record("operator: \(asked.change): \(result)")
         if result == .done { operation.count("\(asked.change.kind) done") }
     }
 
@@ -90,9 +88,9 @@ extension World {
         ask(.transfer(to: target.store), of: node)
     }
 
-    /// Some change that leaves voters; of a leader that nobody knows it is refused.
+    /// Requests a random membership change that leaves at least one voter.
     func askForChange() {
-        let node = chief ?? nodes[Int(operation.generator.next() % UInt64(nodes.count))]
+        let node = stableLeader ?? nodes[Int(operation.generator.next() % UInt64(nodes.count))]
         guard node.isUp, let membership = node.status?.membership else { return }
         let members = membership.everyone
         let lost = members.contains { self.node(of: $0.store) == nil }
@@ -108,31 +106,34 @@ extension World {
         }
     }
 
-    // MARK: Looking after the group
+    // MARK: Repairs
 
     func operatorLooks() {
-        agenda.schedule(.operatorLooks, after: 200_000_000)
-        // Who was removed meanwhile hears nothing more, and cannot say what became of it.
-        if let asked = operation.asked, asked.at + .seconds(5) < agenda.now {
+        events.schedule(.operatorLooks, after: 200_000_000)
+        // A leader that was removed may never learn the result, so the request times out.
+        if let asked = operation.asked, asked.at + .seconds(5) < events.now {
             operation.asked = nil
         }
-        guard !isAsking, let chief, let members = chief.status?.membership.everyone else { return }
+        guard !isAsking, let stableLeader, let members = stableLeader.status?.membership.everyone
+        else { return }
         if let lost = members.first(where: { node(of: $0.store) == nil }) {
-            return ask(.remove(lost.store), of: chief)
+            return ask(.remove(lost.store), of: stableLeader)
         }
         for node in nodes where !members.contains(node.replica) {
             if operation.spent.contains(node.store) {
-                // It may go on for a while, and thinks that it belongs to the group.
+                // A removed store may keep running for a while as if it were a member.
                 if node.isUp, operation.generator.chance(1, in: 4) { wipe(node) }
-            } else if agenda.now >= healsAt || operation.generator.chance(1, in: 8) {
-                return ask(.add(node.store), of: chief)
+            } else if events.now >= healsAt || operation.generator.chance(1, in: 8) {
+                return ask(.add(node.store), of: stableLeader)
             }
         }
     }
 
-    /// Whether the group can do without what is on that disk.
+    /// Whether the group can tolerate the loss of this node's disk.
     func mayLose(_ node: SimNode) -> Bool {
-        guard !isAsking, let chief, let membership = chief.status?.membership else { return false }
+        guard !isAsking, let stableLeader, let membership = stableLeader.status?.membership else {
+            return false
+        }
         return membership.voters.ids.count >= 3
             && membership.everyone.allSatisfy { self.node(of: $0.store) != nil }
     }

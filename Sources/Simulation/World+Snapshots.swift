@@ -1,7 +1,6 @@
-/// How a world hands a snapshot from one node to another: what `SnapshotSending` decides where it
-/// is sent and `SnapshotShelf` where it comes, over a network that loses chunks and answers.
+/// Transfers snapshots with the production sender and receiver over a lossy network.
 ///
-/// Whatever is lost breaks the stream, as it does a connection; both ends know at once.
+/// A lost chunk or reply breaks the stream, which both ends detect at once.
 internal import Base
 internal import Node
 internal import Peers
@@ -10,14 +9,14 @@ internal import Regions
 internal import Storage
 
 struct SnapshotTransfer: Sendable {
-    /// On its way through the network.
+    /// The message in flight.
     enum UnderWay: Sendable {
         case greeting
         case chunk(SnapshotChunk)
     }
 
     var link: Link
-    /// The life of the sender.
+    /// The incarnation of the sender.
     var from: Int
     var wanted: SimCore.SnapshotWanted
     var source: SnapshotSource
@@ -27,7 +26,7 @@ struct SnapshotTransfer: Sendable {
     var underWay: UnderWay?
 }
 
-/// For a bug: the entries of one view under the facts of a later one.
+/// Implements `snapshotIsMislabelled`: the data of one view with the metadata of a later one.
 private final class MislabelledView: EngineView {
     private let content: any EngineView
     private let label: any EngineView
@@ -57,7 +56,7 @@ extension World {
     func beginTransfer(_ wanted: SimCore.SnapshotWanted, _ node: SimNode) {
         guard let target = self.node(of: wanted.to.store) else {
             let lost = Event.snapshotEnded(SimNode.group, to: wanted.to, at: nil)
-            agenda.schedule(.arrives(node.place(0), .shard, lost), after: 100_000_000)
+            events.schedule(.arrives(node.place(0), .shard, lost), after: 100_000_000)
             return
         }
         do throws(StorageError) {
@@ -71,19 +70,19 @@ extension World {
                 of: SimNode.group, from: view, origin: origin, leaderTerm: wanted.term,
                 chunkBytes: Self.chunkBytes)
             guard let source, source.snapshot.position.index >= wanted.atLeast else {
-                violate(.durability, "node \(node.id) has less data than its log begins behind")
+                violate(.durability, "node \(node.id) has compacted entries that its data lacks")
                 return
             }
             transfers[transferCount] = SnapshotTransfer(
                 link: Link(from: node.id, to: target), from: node.incarnation, wanted: wanted,
-                source: source, sending: SnapshotSending(origin: origin, at: agenda.now))
-            agenda.schedule(.transfers(transferCount), after: network.delay(&networkStream))
+                source: source, sending: SnapshotSending(origin: origin, at: events.now))
+            events.schedule(.transfers(transferCount), after: network.delay(&networkStream))
         } catch {
             violate(.durability, "node \(node.id) cannot make a snapshot: \(error)")
         }
     }
 
-    /// It does not lead any more.
+    /// Cancels the transfers of a node that has stopped leading.
     func stopTransfers(of node: SimNode) {
         transfers = transfers.filter { $0.value.link.from != node.id }
     }
@@ -106,25 +105,25 @@ extension World {
         transfers[number] = transfer
         if let isThere = end { return ended(number, isThere: isThere) }
         if transfer.underWay != nil {
-            agenda.schedule(.transfers(number), after: network.delay(&networkStream))
+            events.schedule(.transfers(number), after: network.delay(&networkStream))
         } else if let next = transfer.sending.nextDeadline {
-            agenda.schedule(.transfers(number), after: next.since(agenda.now).wholeNanoseconds)
+            events.schedule(.transfers(number), after: next.since(events.now).wholeNanoseconds)
         }
     }
 
-    /// Whether it is over, and all there.
+    /// Returns whether the transfer succeeded; nil while it continues.
     private func step(
         _ transfer: inout SnapshotTransfer, _ event: SnapshotSending.Event
     ) -> Bool? {
-        var events = [event]
+        var pending = [event]
         var end: Bool?
-        while !events.isEmpty {
+        while !pending.isEmpty {
             var effects: [SnapshotSending.Effect] = []
-            transfer.sending.step(events.removeFirst(), at: agenda.now, into: &effects)
+            transfer.sending.step(pending.removeFirst(), at: events.now, into: &effects)
             for effect in effects {
                 switch effect {
                 case .open: transfer.underWay = .greeting
-                case .read(let wanted): events.append(read(wanted, &transfer))
+                case .read(let wanted): pending.append(read(wanted, &transfer))
                 case .send: transfer.underWay = transfer.chunk.map { .chunk($0) }
                 case .close: transfer.underWay = nil
                 case .ended(let isThere): end = isThere
@@ -140,7 +139,7 @@ extension World {
         do throws(StorageError) {
             guard let chunk = try transfer.source.chunk(wanted) else { return .lost }
             transfer.chunk = chunk
-            let goesAt = transfer.pace.take(chunk.content.count, at: agenda.now)
+            let goesAt = transfer.pace.take(chunk.content.count, at: events.now)
             return .read(wanted, goesAt: goesAt)
         } catch {
             violate(.durability, "a snapshot cannot be read: \(error)")
@@ -154,14 +153,14 @@ extension World {
             && receiver.replica == transfer.wanted.to
     }
 
-    /// The answer, unless the chunk or that gets lost.
+    /// Delivers a chunk and returns the reply; nil if either is lost.
     private func hand(
         _ chunk: SnapshotChunk, _ transfer: SnapshotTransfer
     ) -> SnapshotAnswer? {
         guard reaches(transfer) else { return nil }
         do throws(DecodeError) {
             let chunk = try SnapshotChunk(decoding: chunk.encoded)
-            let answer = try nodes[transfer.link.to].disk.take(chunk, at: agenda.now)
+            let answer = try nodes[transfer.link.to].disk.take(chunk, at: events.now)
             return network.isLost(&networkStream) ? nil : answer
         } catch {
             violate(.durability, "a snapshot's chunk cannot be read: \(error)")
@@ -172,7 +171,7 @@ extension World {
     private func ended(_ number: Int, isThere: Bool) {
         guard let transfer = transfers.removeValue(forKey: number) else { return }
         let identity = transfer.source.snapshot
-        if isThere { tell(transfer, of: identity) }
+        if isThere { announce(transfer, of: identity) }
         let node = nodes[transfer.link.from]
         arrives(
             node.place(0), .shard,
@@ -180,11 +179,11 @@ extension World {
                 SimNode.group, to: transfer.wanted.to, at: isThere ? identity.position.index : nil))
     }
 
-    /// That all of it is there, if it still is.
-    private func tell(_ transfer: SnapshotTransfer, of identity: SnapshotIdentity) {
+    /// Delivers the Raft snapshot message, if the receiver still has the complete snapshot.
+    private func announce(_ transfer: SnapshotTransfer, of identity: SnapshotIdentity) {
         let (sender, receiver) = (nodes[transfer.link.from], nodes[transfer.link.to])
         guard reaches(transfer),
-            receiver.disk.shelve(.told(identity), at: agenda.now).contains(.tell)
+            receiver.disk.shelve(.told(identity), at: events.now).contains(.tell)
         else { return }
         let message = RaftMessage(
             from: sender.replica, to: receiver.replica, term: transfer.wanted.term,

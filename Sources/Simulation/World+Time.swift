@@ -1,5 +1,4 @@
-/// What time it is in a group, as its nodes have it: by that keys expire, whatever the wall clocks
-/// show.
+/// Tracks and checks the group's time, by which keys expire independently of the wall clocks.
 internal import Base
 internal import Node
 internal import Raft
@@ -10,48 +9,48 @@ extension World {
     static let ownClockFor = Duration.milliseconds(300)
     static let timeRecordedEvery = Duration.seconds(2)
 
-    /// The least and the greatest that a node let keys expire by.
+    /// The minimum and maximum of the group's time on any node during an interval.
     func times(from start: Instant, to end: Instant) -> ClosedRange<WallTime> {
         let ranges = nodes.compactMap { $0.groupTime.range(from: start, to: end) }
-        // Nothing happens where no node is up.
-        let any = nodes[0].clock.now(at: agenda.now).wall
+        // If no node was up, any time will do.
+        let any = nodes[0].clock.now(at: events.now).wall
         let low = ranges.map(\.lowerBound).min() ?? any
         return low...(ranges.map(\.upperBound).max() ?? any)
     }
 
-    /// - Returns: nil if nobody has said it yet, and the wall clock counts.
+    /// - Returns: nil if the node does not know the group's time yet and uses its wall clock.
     @discardableResult
     func noteTime(_ node: SimNode) -> WallTime? {
         guard let core = node.cores.first, node.isUp else { return nil }
-        let now = node.clock.now(at: agenda.now)
+        let now = node.clock.now(at: events.now)
         let known = core.groupTime(at: now)
-        node.groupTime.note(known ?? now.wall, at: agenda.now)
+        node.groupTime.note(known ?? now.wall, at: events.now)
         return known
     }
 
-    /// After a turn. The time of a leader only passes, and so it does when another one leads.
+    /// Checks after a turn that the leader's time has not jumped, even across a leader change.
     func checkTime(_ node: SimNode) {
         guard let known = noteTime(node), let status = node.status else { return }
-        let now = node.clock.now(at: agenda.now)
+        let now = node.clock.now(at: events.now)
         let isLeader = status.role == .leader
         // A leader that does not serve yet answers no request by its time.
         let leads = isLeader && status.isServing
-        // Whose word is the first follows its wall clock for a while.
+        // The first leader follows its wall clock for a while.
         let first = isLeader ? now.instant + World.ownClockFor : now.instant
-        let look = TimeLook(
-            at: now.instant, time: known, isLeaders: leads && node.ledAtTimeLook,
-            isOwnUntil: node.timeLook?.isOwnUntil ?? first)
+        let look = TimeSample(
+            at: now.instant, time: known, isLeaders: leads && node.ledAtTimeSample,
+            isOwnUntil: node.timeSample?.isOwnUntil ?? first)
         defer {
-            node.timeLook = look
-            node.ledAtTimeLook = leads
+            node.timeSample = look
+            node.ledAtTimeSample = leads
         }
-        if leads, !node.ledAtTimeLook, presentLeader === node, known < recordedTime {
+        if leads, !node.ledAtTimeSample, presentLeader === node, known < recordedTime {
             violate(
                 .expiry,
                 "node \(node.id) begins to lead at \(known.milliseconds) ms, and the log already "
                     + "contains the time \(recordedTime.milliseconds) ms")
         }
-        guard leads, let before = node.timeLook, now.instant > look.isOwnUntil,
+        guard leads, let before = node.timeSample, now.instant > look.isOwnUntil,
             let jump = look.jump(since: before)
         else { return }
         violate(.expiry, "for node \(node.id), which leads, the time jumps by \(jump) ms")
@@ -70,14 +69,14 @@ extension World {
         }
     }
 
-    /// All have heard of the same leader.
+    /// Checks that converged nodes agree on the group's time.
     func checkTimesAgree() {
         let times = nodes.compactMap { node in
-            node.cores.first?.groupTime(at: node.clock.now(at: agenda.now))?.milliseconds
+            node.cores.first?.groupTime(at: node.clock.now(at: events.now))?.milliseconds
         }
-        guard let low = times.min(), let high = times.max(), high - low > TimeLook.slack else {
+        guard let low = times.min(), let high = times.max(), high - low > TimeSample.slack else {
             return
         }
-        violate(.expiry, "what time it is differs by \(high - low) ms between nodes")
+        violate(.expiry, "the group's time differs by \(high - low) ms between nodes")
     }
 }

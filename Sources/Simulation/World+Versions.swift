@@ -1,4 +1,4 @@
-/// The clients of the versioned space in a world, and what the log contains of it.
+/// Connects the clients of the versioned key space to the nodes, and records its log changes.
 internal import API
 internal import Base
 internal import Node
@@ -6,21 +6,21 @@ internal import Regions
 internal import Storage
 
 extension World {
-    /// Between two requests of one client, usually.
+    /// The usual longest pause between two requests of a client.
     private static let thinkNanoseconds: UInt64 = 20_000_000
-    /// One pause of so many is as long as the history that is kept, so that some scans expire.
+    /// One pause in this many is as long as the history that is kept, so that some scans expire.
     private static let longPauseEvery: UInt64 = 16
 
     func versionedActs(_ client: Int) {
         guard versioned.clients[client].exchange == nil else { return }
         let given = versioned.clients[client].given
-        guard given != nil || agenda.now < endsAt && options.script == nil else { return }
+        guard given != nil || events.now < endsAt && options.script == nil else { return }
         let node = nodes[given?.node ?? Int(versioned.generator.next() % UInt64(nodes.count))]
         guard node.isListening else {
-            agenda.schedule(.versionedActs(client), after: 5_000_000)
+            events.schedule(.versionedActs(client), after: 5_000_000)
             return
         }
-        let (request, cursor) = versioned.begin(client, at: agenda.now)
+        let (request, cursor) = versioned.begin(client, at: events.now)
         let exchange = ExchangeID(
             slot: VersionedClients.firstSlot + UInt32(client),
             generation: UInt32(node.incarnation), stream: versioned.clients[client].stream)
@@ -40,16 +40,16 @@ extension World {
         var cursor: Bytes?
         do throws(UnreadableResponse) {
             let reply = try VersionedReply(response, to: request, cursor: &cursor)
-            versioned.answered(client, reply, cursor: cursor, at: agenda.now)
+            versioned.answered(client, reply, cursor: cursor, at: events.now)
             let node = versioned.clients[client].node + 1
-            tell("client \(client + 1) at \(node), \(request.shown): \(reply.shown)")
+            record("client \(client + 1) at \(node), \(request.shown): \(reply.shown)")
         } catch {
-            versioned.lost(client, at: agenda.now)
+            versioned.lost(client, at: events.now)
             violate(.answers, error.reason)
         }
         let isLong = versioned.generator.chance(1, in: Self.longPauseEvery)
         let pause = isLong ? Self.historyKept.wholeNanoseconds : Self.thinkNanoseconds
-        agenda.schedule(.versionedActs(client), after: 1 + versioned.generator.next() % pause)
+        events.schedule(.versionedActs(client), after: 1 + versioned.generator.next() % pause)
     }
 
     /// The connections to a node are gone.
@@ -68,9 +68,9 @@ extension World {
     }
 
     private func versionedLosesAnswer(_ client: Int) {
-        versioned.lost(client, at: agenda.now)
-        tell("client \(client + 1) has lost its connection")
-        agenda.schedule(.versionedActs(client), after: 1_000_000)
+        versioned.lost(client, at: events.now)
+        record("client \(client + 1) has lost its connection")
+        events.schedule(.versionedActs(client), after: 1_000_000)
     }
 
     // MARK: The log
@@ -83,7 +83,7 @@ extension World {
         }
     }
 
-    /// What was written and not removed, the oldest first.
+    /// The versions that were written and not removed, oldest first.
     var versionsLeft: [Key: [VersionedChange.Write]] {
         var left: [Key: [VersionedChange.Write]] = [:]
         for change in versionedChanges {
@@ -95,20 +95,20 @@ extension World {
         return left.filter { !$0.value.isEmpty }
     }
 
-    private static let cleanupPatience = 50
+    private static let cleanupRoundsMax = 50
 
-    /// While nothing is asked, every version that no read can see any more is removed.
+    /// Checks that an idle cluster removes every version that no read can see.
     func checkCleanup() {
         func superseded() -> [Key] {
             versionsLeft.filter { $0.value.count > 1 || $0.value.last?.value == nil }.keys.sorted()
         }
-        for _ in 0..<Self.cleanupPatience where violations.isEmpty {
+        for _ in 0..<Self.cleanupRoundsMax where violations.isEmpty {
             if superseded().isEmpty { return }
-            passes(100_000_000)
+            advance(100_000_000)
         }
         guard violations.isEmpty else { return }
         let keys = superseded().map(\.shown).joined(separator: ", ")
-        violate(.versionCleanup, "old versions are not removed, of \(keys)")
+        violate(.versionCleanup, "old versions remain of \(keys)")
     }
 
     func checkVersions() -> [Violation] {

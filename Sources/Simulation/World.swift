@@ -1,11 +1,11 @@
-/// A whole world in one thread: nodes, their disks and clocks, and the clients, from one seed.
+/// A world is one simulation: nodes, disks, clocks and clients, on one thread and from one seed.
 ///
-/// Everything that happens is an event on one agenda; every choice is drawn from a stream of its
-/// concern, so that a draw added to one does not shift the others. A world first runs with faults,
-/// then without: then everything must be answered and nothing may be left over.
+/// All events go through one queue. Each component has its own random stream, so a new draw in one
+/// does not affect the others. A world runs with faults and then without. At the end every request
+/// must be answered and every resource released.
 ///
-/// It mirrors `Runtime` and decides nothing that a node decides. It leaves out bytes on the wire:
-/// requests and responses travel as values.
+/// The world replaces `Runtime` and makes none of the node's decisions. Requests and responses are
+/// passed as values, not as bytes.
 internal import API
 internal import Base
 package import Failpoints
@@ -41,11 +41,11 @@ package struct WorldOptions: Sendable {
 package final class World {
     package let options: WorldOptions
     package let shape: Shape
-    var agenda = Agenda()
+    var events = EventQueue()
     package internal(set) var trace: Trace
     package internal(set) var history = History()
     package internal(set) var violations: [Violation] = []
-    /// Hears of each at once: a world with a bug may end in a trap.
+    /// Receives each violation immediately, because a run with a bug may end in a trap.
     package var violationSink: ((CheckerName) -> Void)?
     let progress = MonotonicProgress()
     let commitment = Commitment()
@@ -57,7 +57,7 @@ package final class World {
     var versioned: VersionedClients
     /// The latest time in any entry that was applied.
     var recordedTime = WallTime(milliseconds: 0)
-    /// What the log contains of the versioned space.
+    /// The log's changes to the versioned key space.
     var versionedChanges: [VersionedChange] = []
 
     var diskStream: SeededGenerator
@@ -65,10 +65,10 @@ package final class World {
     var clockStream: SeededGenerator
     var hostStream: SeededGenerator
     var networkStream: SeededGenerator
-    var strikeStream: SeededGenerator
+    var targetStream: SeededGenerator
     var network: SimNetwork
     package internal(set) var partitionCount = 0
-    /// Of the fault `partition`, which replaces its last one.
+    /// The last partition of the fault `partition`. The next one replaces it.
     var lastDrawnCut: Int?
     var transfers: [Int: SnapshotTransfer] = [:]
     var transferCount = 0
@@ -79,26 +79,26 @@ package final class World {
     var resends = Resends()
     var logs = LogMatching()
     var committed = CommittedLog()
-    /// No faults from here on.
+    /// The instant at which faults end.
     let healsAt: Instant
-    /// Clients send nothing new from here on.
+    /// The instant after which clients begin no new requests.
     let endsAt: Instant
     var syncCount = 0
     var effectOrder = EffectOrder()
-    /// How much of what is applied has its place in the order.
+    /// The last index that was added to `effectOrder`.
     var ordered: LogIndex = 0
     package internal(set) var eventCount = 0
     package internal(set) var crashCount = 0
     var faultTimes: [(fault: Fault, at: Instant)] = []
     package internal(set) var failpointHits: [Failpoint: Int] = [:]
-    /// Whether somebody looks on, and what there was to see.
-    var isTold = false
-    var told: [String] = []
-    /// Keys whose operations were too many to search: neither right nor wrong.
+    /// True while a scenario records its output.
+    var isRecording = false
+    var output: [String] = []
+    /// The number of keys whose linearizability search reached its step limit.
     package internal(set) var undecidedCount = 0
 
-    /// Clients of the versioned space that wait for what a story says.
-    private static let clientsOfStory = 9
+    /// How many clients of the versioned key space a scenario can use.
+    private static let scenarioClientCount = 9
 
     package init(_ options: WorldOptions) {
         self.options = options
@@ -112,10 +112,10 @@ package final class World {
         hostStream = root.split()
         networkStream = root.split()
         var failpointStream = root.split()
-        strikeStream = root.split()
-        // From a copy, so that nothing else is drawn differently.
-        var bankStream = strikeStream
-        // Worlds that differ in nothing but their crash would all draw the same tail for it.
+        targetStream = root.split()
+        // A copy, so that the other streams are not affected.
+        var bankStream = targetStream
+        // Without this, every crash point of a sweep would lose the same log tail.
         for _ in 0..<(options.crashPoint?.sync ?? 0) { _ = crashStream.next() }
         var shape =
             options.shape
@@ -123,22 +123,22 @@ package final class World {
         shape.failpoints = options.failpoints ?? shape.failpoints
         shape.versionedClients = options.versionedClients ?? shape.versionedClients
         self.shape = shape
-        // A script asks for what it wants to see, and nothing else.
+        // A fixed workload runs without random clients.
         bank = Bank(tellers: options.script == nil ? 3 : 0, generator: bankStream.split())
         versioned = VersionedClients(
-            count: options.script == nil ? shape.versionedClients : Self.clientsOfStory,
+            count: options.script == nil ? shape.versionedClients : Self.scenarioClientCount,
             generator: bankStream.split())
         network = SimNetwork(shape: shape)
         healsAt = .origin + shape.duration
         endsAt = healsAt + .milliseconds(500)
-        // From a copy, so that nothing else is drawn differently.
+        // A copy, so that the other streams are not affected.
         var copy = workloadStream
         clients = SimClients(
             shape: shape, script: options.script, generator: workloadStream, asks: copy.split())
         let wall = WallTime(milliseconds: 1_700_000_000_000 + clockStream.next() % 1_000_000_000)
         operation = SimOperator(stores: shape.nodes + shape.spares, generator: root.split())
         for id in 0..<shape.nodes + shape.spares {
-            // Each to its own side: the largest difference is twice the drift.
+            // Clocks drift in alternating directions, so two differ by at most twice the drift.
             let drift = shape.driftPartsPerMillion * (id % 2 == 0 ? 1 : -1)
             let clock = SimClock(wall: wall, driftPartsPerMillion: drift)
             let table = FailpointTable(shape.failpoints, generator: failpointStream.split())
@@ -153,32 +153,32 @@ package final class World {
     func begin() {
         for node in nodes { start(node) }
         for client in 0..<clients.count {
-            agenda.schedule(.clientActs(client), after: hostStream.next() % 1_000_000)
+            events.schedule(.clientActs(client), after: hostStream.next() % 1_000_000)
         }
         for teller in bank.tellers.indices {
-            agenda.schedule(.bankActs(teller), after: 2_000_000)
+            events.schedule(.bankActs(teller), after: 2_000_000)
         }
         for client in versioned.clients.indices {
-            agenda.schedule(.versionedActs(client), after: 2_000_000)
+            events.schedule(.versionedActs(client), after: 2_000_000)
         }
         for (fault, every) in shape.faults { scheduleNext(fault, every) }
-        agenda.schedule(.heals, at: healsAt)
+        events.schedule(.heals, at: healsAt)
     }
 
     /// Runs to the end.
     package func run() {
         begin()
-        if shape.hasOperator { agenda.schedule(.operatorLooks, after: 100_000_000) }
+        if shape.hasOperator { events.schedule(.operatorLooks, after: 100_000_000) }
         drain()
         checkAnswered()
         checkConverged()
-        // The last look: with everything healed, what is there, and can every key still be written?
+        // After all faults, every key must be readable and writable.
         clients.beginVerification()
-        agenda.schedule(.clientActs(clients.verifier), after: 1_000_000)
+        events.schedule(.clientActs(clients.verifier), after: 1_000_000)
         drain()
         if !bank.tellers.isEmpty {
             bankHasLastAudit = true
-            agenda.schedule(.bankActs(0), after: 1_000_000)
+            events.schedule(.bankActs(0), after: 1_000_000)
             drain()
         }
         checkCleanup()
@@ -189,25 +189,25 @@ package final class World {
         violations += checkHistory() + checkVersions()
     }
 
-    /// Takes events until all is at rest, or until far too much time has passed. What is left on
-    /// the agenda of a world at rest are deadlines of requests long answered.
+    /// Runs until the world is idle or a time limit is reached. The events that remain in an idle
+    /// world are deadlines of finished requests.
     private func drain() {
-        // Within that several nodes have to agree again.
-        let limit = agenda.now + shape.duration + .seconds(nodes.count > 1 ? 30 : 120)
-        while let next = agenda.nextInstant, next < limit, violations.count < 20, !isAtRest {
-            takesNext()
+        // A cluster must converge within this time.
+        let limit = events.now + shape.duration + .seconds(nodes.count > 1 ? 30 : 120)
+        while let next = events.nextInstant, next < limit, violations.count < 20, !isAtRest {
+            runNextEvent()
         }
     }
 
-    func takesNext() {
-        guard let event = agenda.next() else { return }
+    func runNextEvent() {
+        guard let event = events.next() else { return }
         eventCount += 1
         if mayHappen(event) { handle(event) }
     }
 
-    /// Whether nothing can happen any more unless a client begins it, and none will.
+    /// Whether all clients have finished and all nodes are idle and have converged.
     var isAtRest: Bool {
-        guard agenda.now >= endsAt || options.script != nil else { return false }
+        guard events.now >= endsAt || options.script != nil else { return false }
         return clients.areDone && bank.isIdle && !bankHasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
             && operation.asked == nil
@@ -216,21 +216,21 @@ package final class World {
     /// Printed with the hash: equal at the end of two runs that drew equally often.
     package var finalDraws: UInt64 {
         networkStream.peek ^ diskStream.peek ^ crashStream.peek ^ clockStream.peek ^ hostStream.peek
-            ^ clients.generator.peek ^ strikeStream.peek
+            ^ clients.generator.peek ^ targetStream.peek
     }
 
-    package var simulatedTime: Duration { agenda.now.since(.origin) }
+    package var simulatedTime: Duration { events.now.since(.origin) }
 
     func violate(_ checker: CheckerName, _ message: String) {
         violations.append(Violation(checker: checker, message: message))
         violationSink?(checker)
-        tell("VIOLATION \(checker)")
+        record("VIOLATION \(checker)")
         note(-1, .named("violation"), message)
     }
 
-    /// A line of the trace that is no unit's event.
+    /// Adds a line of text to the trace.
     func note(_ node: Int, _ place: Trace.Place, _ text: String) {
-        trace.note(agenda.now, node: node, place, .text(text))
+        trace.note(events.now, node: node, place, .text(text))
     }
 
     private func handle(_ event: WorldEvent) {
@@ -255,30 +255,30 @@ package final class World {
         case .versionedActs(let client): versionedActs(client)
         case .clientLeaves(let exchange, let node, let life):
             if nodes[node].incarnation == life, nodes[node].isUp { clientLeaves(exchange, node) }
-        case .fault(let fault): happens(fault)
+        case .fault(let fault): inject(fault)
         case .resumes(let place): resumes(place)
         case .diskHasRoom(let node, let life):
             if nodes[node].incarnation == life { setDiskFull(nodes[node], false) }
         case .stops(let node, let life):
             if nodes[node].incarnation == life, nodes[node].isUp { crash(nodes[node]) }
         case .restarts(let node): if !nodes[node].isUp { start(nodes[node]) }
-        case .carries(let cargo, let link): carries(cargo, link)
+        case .carries(let payload, let link): carries(payload, link)
         case .learnsLoss(let node, let life, let peer, let isAsker):
             network.underWay -= 1
             if nodes[node].incarnation == life, nodes[node].isUp {
                 learnsLoss(nodes[node], of: peer, isAsker: isAsker)
             }
         case .transfers(let transfer): goesOn(transfer)
-        case .mends(let partition): mends(partition)
-        case .strikes(let node, let life, let kinds):
-            if nodes[node].incarnation == life { strikes(nodes[node], among: kinds) }
+        case .partitionHeals(let partition): healPartition(partition)
+        case .targetedFault(let node, let life, let kinds):
+            if nodes[node].incarnation == life { injectTargetedFault(nodes[node], among: kinds) }
         case .cuts(let links, let length, let other):
-            cuts(links, for: length, restarts: other)
+            cutTargeted(links, for: length, restarts: other)
         case .operatorLooks: operatorLooks()
-        case .heals: heals()
+        case .heals: healAll()
         case .goesOn: break
         case .looksAtSpace(let node, let life): looksAtSpace(nodes[node], life)
-        case .keptBack(let event): handle(event)
+        case .delayed(let event): handle(event)
         }
     }
 }

@@ -13,7 +13,7 @@ struct Mutants: ParsableCommand {
     @Option(help: "Seeds to try for each.") var seeds: UInt64 = 500
     @Option(help: "How often each has to be found, for the median and the percentile.")
     var kills: Int = 3
-    @Option(help: "Where the stories are that are tried when no seed finds a bug.")
+    @Option(help: "The directory of the scenarios that run when no seed finds a bug.")
     var scenarios = "Tests/SimulationTests/Scenarios"
     @Argument(help: "Only these bugs.") var names: [String] = []
 
@@ -34,8 +34,8 @@ struct Mutants: ParsableCommand {
         let random = count - survivors - scripted
         let minutes = (ContinuousClock.now - start) / .seconds(60)
         print(
-            "\(count) bugs: \(random) (\(random * 100 / max(1, count)) %) fell to random seeds, "
-                + "\(scripted) to scripts, \(survivors) survived; in \(Int(minutes.rounded(.up))) "
+            "\(count) bugs: \(random) (\(random * 100 / max(1, count)) %) found by random seeds, "
+                + "\(scripted) by fixed tests, \(survivors) survived; in \(Int(minutes.rounded(.up))) "
                 + "minutes")
         if survivors > 0 { throw ExitCode(1) }
     }
@@ -51,21 +51,21 @@ struct Mutants: ParsableCommand {
             ])
             for trial in Trials.read(output) { verdict.add(trial) }
             guard verdict.seedsTried >= first else {
-                throw ValidationError("a world of \(bug) could not be begun: \(output)")
+                throw ValidationError("a world of \(bug) could not start: \(output)")
             }
         }
         verdict.tryScripts()
-        if !verdict.isKilled { try tell(bug, &verdict) }
+        if !verdict.isKilled { try tryScenarios(bug, &verdict) }
         return verdict
     }
 
-    private func tell(_ bug: KnownBug, _ verdict: inout Verdict) throws {
-        for story in Story.names {
-            let file = "\(scenarios)/\(story).txt"
-            let output = try ChildProcess.run(["tell", "--bug", "\(bug)", file])
+    private func tryScenarios(_ bug: KnownBug, _ verdict: inout Verdict) throws {
+        for scenario in Scenario.names {
+            let file = "\(scenarios)/\(scenario).txt"
+            let output = try ChildProcess.run(["scenario", "--bug", "\(bug)", file])
             let found = output.split(separator: "\n").filter { $0.hasPrefix("FOUND ") }
                 .compactMap { CheckerName(rawValue: String($0.dropFirst(6))) }
-            verdict.add(script: story, Set(found))
+            verdict.add(script: scenario, Set(found))
         }
     }
 }

@@ -9,7 +9,7 @@ struct MartletSim: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "martlet-sim",
         abstract: "Run simulated nodes, disks, clocks and clients from a seed.",
-        subcommands: [Run.self, Sweep.self, Tell.self, Mutants.self, Trials.self],
+        subcommands: [Run.self, Sweep.self, RunScenarios.self, Mutants.self, Trials.self],
         defaultSubcommand: Run.self)
 }
 
@@ -19,13 +19,13 @@ struct Run: ParsableCommand {
 
     @Option(help: "The first seed.") var seed: UInt64 = 1
     @Option(help: "How many seeds, one after the other.") var seeds: UInt64 = 1
-    @Option(help: "Go on with the next seeds until so many minutes have passed.")
+    @Option(help: "Run consecutive seeds for this many minutes.")
     var minutes: Int?
     @Option(help: "Simulated seconds under faults.") var seconds: Int = 2
-    @Option(help: "Nodes that hold the data together.") var nodes: Int = 1
-    @Option(help: "What is set at the nodes' failpoints, as MARTLET_FAILPOINTS; else it is drawn.")
+    @Option(help: "The number of nodes in the cluster.") var nodes: Int = 1
+    @Option(help: "Failpoints, in the syntax of MARTLET_FAILPOINTS; random by default.")
     var failpoints: String?
-    @Option(help: "Clients of the versioned key space; 12 make many transactions meet.")
+    @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
     var versionedClients: Int?
     @Option(help: "A known bug that is switched on, by its name in `mutants`.") var bug: String?
     @Flag(help: "Print every event and effect.") var trace = false
@@ -48,7 +48,7 @@ struct Run: ParsableCommand {
             (failpoints.map { " --failpoints '\($0)'" } ?? "")
             + (versionedClients.map { " --versioned-clients \($0)" } ?? "")
             + (bug.map { " --bug \($0)" } ?? "")
-        LastWords.prepare()
+        CrashMessage.prepare()
         var totals = Totals()
         let start = ContinuousClock.now
         let end = minutes.map { start + .seconds(60 * $0) }
@@ -62,7 +62,7 @@ struct Run: ParsableCommand {
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let replay =
                 "martlet-sim --seed \(next) --seconds \(seconds)\(cluster)\(again) --trace"
-            LastWords.set("seed \(next): a broken invariant\n  again: \(replay)")
+            CrashMessage.set("seed \(next): a broken invariant\n  again: \(replay)")
             let report = Report.run(options, trace: trace ? { print($0) } : nil)
             totals.add(report)
             if !report.isGood { print(report.text(replay: replay)) }
@@ -95,7 +95,7 @@ struct Sweep: ParsableCommand {
 extension KnownBug {
     static func named(_ name: String) throws -> KnownBug {
         guard let bug = all.first(where: { "\($0)" == name }) else {
-            throw ValidationError("\(name) is no bug of this build")
+            throw ValidationError("\(name) is unknown; use a name from docs/bugs.md")
         }
         return bug
     }

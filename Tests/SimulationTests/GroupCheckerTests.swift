@@ -56,8 +56,8 @@ import Testing
     }
 
     @Test func timeThatJumps() {
-        func look(_ milliseconds: UInt64, _ time: UInt64, leads: Bool) -> TimeLook {
-            TimeLook(
+        func look(_ milliseconds: UInt64, _ time: UInt64, leads: Bool) -> TimeSample {
+            TimeSample(
                 at: Instant(nanoseconds: milliseconds * 1_000_000),
                 time: WallTime(milliseconds: time), isLeaders: leads, isOwnUntil: .origin)
         }

@@ -113,7 +113,7 @@ import Testing
     }
 
     /// (1) a snapshot is put in place of the data, (2) the crash comes before the log's part of it:
-    /// the log begins anew behind it. Once something more was applied the same sight is a lost log.
+    /// the log begins anew behind it. Once something more was applied the same observation is a lost log.
     @Test func aCrashBetweenDataAndLogIsMended() throws {
         let log = MemoryLog()
         try RecoveredReplica.begin(

@@ -12,7 +12,7 @@ import Testing
         #expect(
             report.isGood,
             "\(report.text(replay: "martlet-sim --seed \(seed) --seconds 2 --trace"))")
-        #expect(report.calls > 0, "a world in which nobody asks anything proves nothing")
+        #expect(report.calls > 0, "a run without requests proves nothing")
     }
 
     /// Several nodes with one group: leaders change, links are cut, snapshots are sent. The first

@@ -1,13 +1,13 @@
-/// What is committed is on the disks of a majority of the voters, of both halves of a joint
-/// membership, synced: only so it outlives any minority (Raft §5.3; docs/bugs.md rows 2, 5, 14
-/// to 16, 18 and 19).
+/// A committed entry is synced on a majority of the voters, in both halves of a joint membership,
+/// so that it survives the loss of any minority (Raft §5.3; docs/bugs.md rows 2, 5, 14 to 16, 18
+/// and 19).
 package import Raft
 
 package struct Commitment {
     package init() {}
 
-    /// What is wrong with taking an entry for committed; nil if nothing is.
-    /// - Parameter isDurable: whether it would be in a replica's log after a crash now.
+    /// Returns a violation if the entry must not count as committed.
+    /// - Parameter isDurable: whether the entry would survive a crash of the replica now.
     package func commits(
         _ index: LogIndex, as membership: Membership, _ isDurable: (ReplicaID) -> Bool
     ) -> String? {
@@ -15,7 +15,7 @@ package struct Commitment {
         for voters in [membership.voters, membership.outgoing] where !voters.ids.isEmpty {
             let count = voters.ids.filter(holders.contains).count
             if count * 2 <= voters.ids.count {
-                return "entry \(index) is taken for committed and is on \(count) of the "
+                return "entry \(index) counts as committed but is on \(count) of the "
                     + "\(voters.ids.count) disks of its voters"
             }
         }

@@ -1,13 +1,13 @@
-/// The order in which writes were applied, which is that of the log.
+/// The order in which writes were applied, which is the order of the log.
 ///
-/// For linearizability it is only a hint, where to look first for an order that explains a history:
-/// whether one is right never depends on it. `StateOrderChecker` takes it for the truth.
+/// The linearizability search uses it only as a hint, and its verdict never depends on it.
+/// `StateOrderChecker` relies on it.
 internal import Base
 internal import Regions
 internal import Storage
 
 struct EffectOrder {
-    /// Comes after everything that has a place.
+    /// Sorts after every known position.
     static let unknown = UInt64.max
 
     private struct Deletion: Hashable {
@@ -35,19 +35,19 @@ struct EffectOrder {
     private var stored: [Bytes: UInt64] = [:]
     private var deleted: [Deletion: [(at: Instant, order: UInt64)]] = [:]
 
-    /// What was put last under each key: a touch puts it once more, and replaces nothing.
+    /// The last value of each key. A touch writes the same value again, which is no replacement.
     private var latest: [Key: Bytes] = [:]
 
-    /// For each key, when something replaced what was there, for certain.
+    /// For each key, the positions at which its value was certainly replaced.
     private var replacements: [Key: [UInt64]] = [:]
 
-    /// Readers see it from now on.
+    /// Records a batch that has become visible to reads.
     mutating func note(_ batch: WriteBatch, at instant: Instant) {
         for operation in batch.operations {
             count += 1
             let key = Key(Bytes(batch.arena[operation.key]))
             let value = Bytes(batch.arena[operation.value])
-            // Its values come again, so that none has a place of its own.
+            // Counter values repeat, so they have no unique position.
             guard key != RawSpace.key(SimKeys.counter) else { continue }
             if operation.kind == .put {
                 do {
@@ -87,15 +87,15 @@ struct EffectOrder {
         }
     }
 
-    /// The number of the first state of the store that holds a value; nil if it never reached it.
+    /// The number of the first state that contains the value; nil if it was never stored.
     func firstState(of value: Bytes) -> UInt64? { stored[value] }
 
-    /// The number of the first state that certainly holds it no more; nil if there is none.
+    /// The number of the first later state that certainly lacks the value; nil if there is none.
     func stateAfter(_ value: Bytes, under key: Key) -> UInt64? {
         guard let first = stored[value], let all = replacements[RawSpace.key(key)] else {
             return nil
         }
-        // The first one beyond `first`: they are in rising order.
+        // Binary search for the first replacement after `first`.
         var low = 0
         var high = all.count
         while low < high {
@@ -105,7 +105,7 @@ struct EffectOrder {
         return low < all.count ? all[low] : nil
     }
 
-    /// The place of a call's effect; `unknown` if it has none or had none.
+    /// The position of a call's effect; `unknown` if it had none.
     func place(of call: Call) -> UInt64 {
         if let value = call.command.storedValue?.value { return stored[value] ?? Self.unknown }
         let deletion: Deletion

@@ -1,15 +1,15 @@
 /// At most one leader in a term, at most one vote of a replica in a term, and terms that never
-/// fall, whatever crashes (Raft §5.2, §5.4; docs/bugs.md rows 1, 2 and 4).
+/// decrease, even across crashes (Raft §5.2, §5.4; docs/bugs.md rows 1, 2 and 4).
 internal import Base
 package import Raft
 
-/// Who leads in each term, as the replicas themselves see it.
+/// The leader of each term, as reported by the replicas themselves.
 package struct ElectionSafety {
     private var leaders: [Term: ReplicaID] = [:]
 
     package init() {}
 
-    /// What is wrong with `id` leading in `term`; nil if nothing is.
+    /// Records that `id` leads in `term`. Returns a violation if the term has another leader.
     package mutating func leads(_ id: ReplicaID, in term: Term) -> String? {
         guard let other = leaders[term] else {
             leaders[term] = id
@@ -23,7 +23,7 @@ package struct ElectionSafety {
     package private(set) var lastTerm: Term = 0
 }
 
-/// What replicas promise each other, as others can hear it.
+/// Checks the terms and votes in the messages that replicas send.
 package struct VoteOnce {
     private struct Voter: Hashable {
         var id: ReplicaID
@@ -35,17 +35,17 @@ package struct VoteOnce {
 
     package init() {}
 
-    /// What is wrong with a message that leaves; nil if nothing is.
+    /// Records an outgoing message. Returns a violation, or nil.
     package mutating func sends(_ message: RaftMessage) -> String? {
         let last = terms[message.from] ?? 0
         guard message.term >= last else {
-            return "replica \(message.from) speaks in term \(message.term) and spoke in \(last)"
+            return "replica \(message.from) sends term \(message.term) after term \(last)"
         }
         terms[message.from] = message.term
         let candidate: ReplicaID? =
             switch message.body {
             case .voteReply(isGranted: true): message.to
-            // Who asks for votes has given its own.
+            // A candidate has voted for itself.
             case .vote: message.from
             default: nil
             }

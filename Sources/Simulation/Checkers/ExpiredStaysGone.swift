@@ -1,17 +1,16 @@
-/// Once an answer has said that a value is gone, no later answer returns it: whatever the clocks
-/// show, whichever node leads, and however often nodes have restarted.
+/// After a response has reported a value as absent, no later response returns it, regardless of
+/// clock changes, leader changes and restarts.
 ///
-/// `Linearizability` does not say that of values that expire: it only knows by a clock when they
-/// may be seen, and a clock that was set back would excuse everything. Stale reads may show what
-/// was there before, as they do with deletes.
+/// `Linearizability` cannot check this for expiring values, because it uses a clock, and a clock
+/// that was set back would allow any result. Stale reads are exempt.
 internal import Base
 internal import Regions
 
 package struct ExpiredStaysGone {
-    /// Answers that a key was absent, in the order in which they came.
+    /// The responses that reported a key as absent, in order of arrival.
     private struct Absences {
         var endedAt: [Instant] = []
-        /// For each: the latest request among it and those before it.
+        /// For each response, the latest start of any request up to and including it.
         var invokedAt: [Instant] = []
 
         /// The latest request that was answered before that instant.

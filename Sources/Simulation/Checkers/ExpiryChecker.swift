@@ -1,5 +1,5 @@
-/// Expiry: fixed once, when the write is ordered, by the group's time at that moment; the same
-/// in every answer; and no answer shows a value after it, by the clock at the moment of reading.
+/// An expiry time is set once, from the group's time when the write is ordered. It is the same in
+/// every response, and no response returns the value after it.
 internal import Base
 internal import Regions
 
@@ -13,7 +13,7 @@ struct ExpiryChecker {
             if let stored = call.command.storedValue { writers[stored.value] = call }
         }
         var told: [Bytes: WallTime] = [:]
-        // Of these the search for an order knows which expiry may be seen (`KeyHistories`).
+        // The linearizability search checks the expiry of touched keys (`KeyHistories`).
         let touched = history.touchedKeys
         var messages: [String] = []
         for call in history.calls {

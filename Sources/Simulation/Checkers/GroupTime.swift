@@ -1,5 +1,4 @@
-/// By what time a node let keys expire: a line of points, each where the time did something else
-/// than pass.
+/// The history of the time by which a node expired keys. It has a point for each jump.
 package import Base
 
 package struct GroupTime: Sendable {
@@ -13,7 +12,7 @@ package struct GroupTime: Sendable {
 
     package init() {}
 
-    /// What may pass unnoted between two points; the simulated clocks show whole milliseconds.
+    /// The largest deviation that is not recorded. Simulated clocks have whole milliseconds.
     static let slackMilliseconds: UInt64 = 2
 
     package mutating func note(_ time: WallTime, at instant: Instant) {
@@ -27,11 +26,11 @@ package struct GroupTime: Sendable {
 
     package mutating func stop(at instant: Instant) { points.append(Point(at: instant)) }
 
-    /// The least and the greatest from `start` to `end`; nil if the node was down.
+    /// The minimum and maximum time from `start` to `end`; nil if the node was down.
     package func range(from start: Instant, to end: Instant) -> ClosedRange<WallTime>? {
         var found: [WallTime] = []
         var end = end
-        // From the last one back to the one that was in force at the start.
+        // Walks back to the point that was in effect at `start`.
         for point in points[..<countOfPoints(until: end)].reversed() {
             found += [max(point.at, start), end].compactMap { Self.show(point, at: $0) }
             guard point.at > start else { break }

@@ -1,14 +1,13 @@
-/// All that can be said of a history by itself, when all is over.
+/// The checkers that need only the complete history. They run at the end of a simulation.
 ///
-/// What a restart must find, what a node may hold and who must be answered is looked at while a
-/// world runs (`World+Checks`).
+/// Restarts, resource limits and liveness are checked during the simulation (`World+Checks`).
 package import Base
 internal import Regions
 
 package struct HistoryCheckers {
     let history: History
     let order: EffectOrder
-    /// What the node's wall clock showed while a call can have had its effect.
+    /// The range of wall times during which a call can have taken effect.
     let wall: (Call) -> ClosedRange<WallTime>
     /// The greatest wall time between two instants.
     let wallMax: (Instant, Instant) -> WallTime
@@ -24,8 +23,7 @@ package struct HistoryCheckers {
         self.wallMax = wallMax
     }
 
-    /// For a history of a node whose wall clock shows true time, in the order in which its calls
-    /// began.
+    /// For a hand-written history of one node with an exact clock. Calls are sorted by start.
     package init(calls: [Call]) {
         func wall(_ instant: Instant) -> WallTime {
             WallTime(milliseconds: instant.nanoseconds / 1_000_000)
@@ -40,7 +38,7 @@ package struct HistoryCheckers {
     package func violations() -> (violations: [Violation], undecided: Int) {
         let keys = KeyHistories(history, order: order, wall: wall)
         let presence = Presence(history)
-        var found = keys.strangers.map { Violation(checker: .atomicity, message: $0) }
+        var found = keys.foreignValues.map { Violation(checker: .atomicity, message: $0) }
         found += StaleReads(history: history).violations()
         found += StateOrderChecker(history: history, order: order).violations()
         found += ExpiryChecker(history: history, wall: wall).violations()
@@ -83,7 +81,7 @@ package struct HistoryCheckers {
                 + "\(last)\n  and none of these can come next:\n\(next)")
     }
 
-    /// What a node that starts after a crash must have in its store, and must not.
+    /// Checks the stored data of a node that starts after a crash.
     package static func afterCrash(
         calls: [Call], stored: [Key: Bytes], crashedAt: Instant
     ) -> [Violation] {

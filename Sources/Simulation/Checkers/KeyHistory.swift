@@ -1,24 +1,23 @@
-/// A world's history cut by key, as operations on one register.
+/// Splits a history by key into operations on one register each.
 ///
-/// Sound, and weaker than the whole: a range delete counts as a delete of every key of its range,
-/// at a moment of its own for each key within the one interval; a page counts as a read of every
-/// key that it covers; a count is not looked at here (`CountChecker` does that).
+/// The check is sound but incomplete. A range delete counts as a separate delete of each key, and a
+/// page as a separate read of each key that it covers. `CountChecker` checks counts.
 internal import Base
 internal import Regions
 
-/// What a register operation wants to see and leaves behind.
+/// The observations and the effect of one operation on a register.
 struct RegisterOperation {
-    enum Sight {
-        /// Nothing is looked at.
+    enum Observation {
+        /// The operation observes nothing.
         case anything
         case absent
         case present
-        /// This very value.
+        /// Exactly this value.
         case value(Int)
         /// One of these values, or, negated, none of them.
         case oneOf([Int])
         case noneOf([Int])
-        /// The value that is there expires then; nil: never.
+        /// The expiry time of the current value; nil: never.
         case expiring(WallTime?)
     }
 
@@ -26,9 +25,9 @@ struct RegisterOperation {
         case none
         case set(Int)
         case clear
-        /// The value stays, and expires as `touches` says at that place.
+        /// Keeps the value and sets its expiry to that of `touches` at this index.
         case keep(Int)
-        /// The number that is there, else 0, grows by that.
+        /// Adds to the stored number. An absent key counts as 0.
         case add(Int)
     }
 
@@ -36,29 +35,28 @@ struct RegisterOperation {
     var invoked: Instant
     /// The latest instant at which it can have taken effect.
     var returned: Instant
-    var sights: [Sight]
+    var observations: [Observation]
     var effect: Effect
-    /// With an unknown outcome it may as well not have happened.
+    /// True if the outcome is unknown, so the operation may not have happened.
     var isOptional: Bool
     /// The operation before it in its request, on the same key: an index into the key's operations.
     var predecessor: Int?
-    /// Where its effect came among all (`EffectOrder`).
+    /// The position of its effect in `EffectOrder`.
     var place: UInt64
-    /// What the node's wall clock showed while it ran.
+    /// The range of wall times during the operation.
     var wall: ClosedRange<WallTime>
 }
 
-/// A value that some command of the history may have stored; every command stores another one.
+/// A value that a command may have stored. Every command stores a different value.
 struct StoredValue {
     var key: Key
     var bytes: Bytes
     var invoked: Instant
-    /// When it expires, as far as is known: exactly if a read told, else by the clock while it was
-    /// written.
+    /// The expiry time: exact if a read returned it, else estimated from the time of the write.
     var expiry: ClosedRange<WallTime>?
 }
 
-/// The expiry that a touch gave to what was there.
+/// The expiry time that a touch set.
 struct Touch {
     var invoked: Instant
     var expiry: ClosedRange<WallTime>?
@@ -72,12 +70,12 @@ struct KeyHistories {
     private var valueIndex: [Bytes: Int] = [:]
     private var tagIndex: [Fingerprint: Int] = [:]
     fileprivate(set) var operations: [Key: [RegisterOperation]] = [:]
-    /// Values that were seen and that nobody wrote to that key.
-    private(set) var strangers: [String] = []
+    /// Messages about values that were read under a key to which no client wrote them.
+    private(set) var foreignValues: [String] = []
     private let wall: (Call) -> ClosedRange<WallTime>
     private let order: EffectOrder
     private var lastOfRequest: [Key: (request: Int, index: Int)] = [:]
-    /// By call: where a write of the key stands among its operations.
+    /// For each key, maps the id of a writing call to its index in `operations`.
     private var writes: [Key: [Int: Int]] = [:]
 
     init(
@@ -119,9 +117,9 @@ struct KeyHistories {
 
     private mutating func index(of bytes: Bytes, _ key: Key, _ call: Call) -> Int? {
         if let index = valueIndex[bytes], values[index].key == key { return index }
-        strangers.append(
+        foreignValues.append(
             "call \(call.id) \(call.command.shown) saw \(bytes.shownValue) (\(bytes.count) bytes) "
-                + "under \(key.shown), which nobody wrote there")
+                + "under \(key.shown), which no client wrote there")
         return nil
     }
 
@@ -133,11 +131,11 @@ struct KeyHistories {
         switch call.command {
         case .get(let key):
             guard case .read(let seen) = call.answer else { return }
-            var sights = [sight(seen, key, call)]
+            var observations = [observation(seen, key, call)]
             if case .value(_, let expiresAt) = seen, touchedKeys.contains(key) {
-                sights.append(.expiring(expiresAt))
+                observations.append(.expiring(expiresAt))
             }
-            append(call, key, sights, .none)
+            append(call, key, observations, .none)
         case .put(let put):
             let index = valueIndex[put.value] ?? 0
             addConditional(call, put.key, put.condition, .set(index))
@@ -164,12 +162,12 @@ struct KeyHistories {
         var expiry = touch.timeToLive.map {
             range.lowerBound.adding(seconds: $0)...range.upperBound.adding(seconds: $0)
         }
-        var seen = RegisterOperation.Sight.present
+        var seen = RegisterOperation.Observation.present
         switch call.answer {
         case .conditionFailed: return addConditional(call, touch.key, touch.condition, .none)
         case .touched(let tag, let expiresAt):
             seen = .oneOf([tagIndex[tag] ?? -1])
-            // A number that no write can have produced is never seen.
+            // Only a possible expiry time is accepted, so reads of an impossible one fail.
             if let expiresAt, expiry?.contains(expiresAt) == true { expiry = expiresAt...expiresAt }
         case nil, .unknown, .read, .written, .deleted, .swapped, .notSwapped, .page, .counted,
             .rangeDeleted, .incremented, .refused:
@@ -177,19 +175,19 @@ struct KeyHistories {
         }
         touches.append(Touch(invoked: call.invokedAt, expiry: expiry))
         append(
-            call, touch.key, sights(of: touch.condition) + [seen], .keep(touches.count - 1))
+            call, touch.key, observations(of: touch.condition) + [seen], .keep(touches.count - 1))
     }
 
     private mutating func addConditional(
         _ call: Call, _ key: Key, _ condition: RawCondition, _ effect: RegisterOperation.Effect
     ) {
-        let held = sights(of: condition)
+        let held = observations(of: condition)
         switch call.answer {
         case .written(let previous), .deleted(let previous):
-            let seen = previous.map { [sight($0, key, call)] } ?? []
+            let seen = previous.map { [observation($0, key, call)] } ?? []
             append(call, key, held + seen, effect)
         case .conditionFailed(let actual):
-            let seen: RegisterOperation.Sight =
+            let seen: RegisterOperation.Observation =
                 actual.map { .oneOf([tagIndex[$0] ?? -1]) } ?? .absent
             append(call, key, [failed(condition), seen], .none)
         case nil, .unknown, .read, .swapped, .notSwapped, .page, .counted, .rangeDeleted, .touched,
@@ -198,8 +196,8 @@ struct KeyHistories {
         }
     }
 
-    /// What a condition that held has seen.
-    private func sights(of condition: RawCondition) -> [RegisterOperation.Sight] {
+    /// The observations that a satisfied condition implies.
+    private func observations(of condition: RawCondition) -> [RegisterOperation.Observation] {
         switch condition {
         case .none: [.anything]
         case .absent: [.absent]
@@ -211,8 +209,8 @@ struct KeyHistories {
         }
     }
 
-    /// What one that did not hold has seen, beside the tag in its answer.
-    private func failed(_ condition: RawCondition) -> RegisterOperation.Sight {
+    /// The observation that a failed condition implies, besides the tag in the response.
+    private func failed(_ condition: RawCondition) -> RegisterOperation.Observation {
         switch condition {
         case .none, .presentMatchingNone: .anything
         case .absent: .present
@@ -223,7 +221,7 @@ struct KeyHistories {
     }
 
     private mutating func addSwap(_ call: Call, _ swap: RawCompareAndSwap) {
-        let expected: RegisterOperation.Sight =
+        let expected: RegisterOperation.Observation =
             swap.expected.map { bytes in valueIndex[bytes].map { .value($0) } ?? .oneOf([]) }
             ?? .absent
         let effect: RegisterOperation.Effect =
@@ -236,9 +234,9 @@ struct KeyHistories {
             append(call, swap.key, [expected], effect)
             return
         }
-        let differs: RegisterOperation.Sight =
+        let differs: RegisterOperation.Observation =
             swap.expected.map { .noneOf([valueIndex[$0] ?? -1]) } ?? .present
-        append(call, swap.key, [differs, sight(seen, swap.key, call)], .none)
+        append(call, swap.key, [differs, observation(seen, swap.key, call)], .none)
     }
 
     /// A page is a read of each key from where it began to its last entry, or to the end of the
@@ -253,19 +251,20 @@ struct KeyHistories {
                 covered.end = last.successor
             }
         }
-        var seen: [Key: RegisterOperation.Sight] = [:]
+        var seen: [Key: RegisterOperation.Observation] = [:]
         for entry in entries {
             seen[entry.key] =
-                entry.value.map { sight(.value($0, expiresAt: nil), entry.key, call) } ?? .present
+                entry.value.map { observation(.value($0, expiresAt: nil), entry.key, call) }
+                ?? .present
         }
         for key in SimKeys.sorted where covered.contains(key) {
             append(call, key, [seen[key] ?? .absent], .none)
         }
     }
 
-    private mutating func sight(
+    private mutating func observation(
         _ seen: Seen, _ key: Key, _ call: Call
-    ) -> RegisterOperation.Sight {
+    ) -> RegisterOperation.Observation {
         switch seen {
         case .absent: .absent
         case .value(let bytes, _) where key == SimKeys.counter:
@@ -275,7 +274,7 @@ struct KeyHistories {
     }
 
     private mutating func append(
-        _ call: Call, _ key: Key, _ sights: [RegisterOperation.Sight],
+        _ call: Call, _ key: Key, _ observations: [RegisterOperation.Observation],
         _ effect: RegisterOperation.Effect
     ) {
         let index = operations[key]?.count ?? 0
@@ -284,7 +283,7 @@ struct KeyHistories {
         if call.command.isWrite { writes[key, default: [:]][call.id] = index }
         let operation = RegisterOperation(
             call: call.id, invoked: earliest(call, behind: seen, key), returned: call.effectBefore,
-            sights: sights,
+            observations: observations,
             effect: effect, isOptional: !call.isAcknowledged,
             predecessor: last?.request == call.request ? last?.index : seen,
             place: order.place(of: call), wall: wall(call))
@@ -296,8 +295,8 @@ struct KeyHistories {
 // MARK: Stale reads
 
 extension KeyHistories {
-    /// What a stale read has seen was there at some moment from then on. Its replica's clock may
-    /// run slower than true time, by less than a quarter in any world.
+    /// The earliest instant whose state the call may have read. For a stale read it allows for a
+    /// slow clock, which loses less than a quarter in any simulation.
     private func earliest(_ call: Call, behind write: Int?, _ key: Key) -> Instant {
         guard let age = call.stamp?.ageMilliseconds, call.ask?.staleMilliseconds != nil else {
             return call.invokedAt
@@ -309,7 +308,7 @@ extension KeyHistories {
         return max(from, before.invoked)
     }
 
-    /// In the order in which they began, stale reads where they look back to.
+    /// Sorts the operations by start. A stale read starts at the oldest state that it may read.
     fileprivate mutating func sort(_ key: Key) {
         guard let all = operations[key] else { return }
         let order = all.indices.sorted { (all[$0].invoked, $0) < (all[$1].invoked, $1) }
@@ -325,7 +324,7 @@ extension KeyHistories {
 }
 
 extension RawCommand {
-    /// What it stores if it does.
+    /// The value that the command stores if it succeeds.
     var storedValue: (key: Key, value: Bytes, timeToLive: UInt64?)? {
         switch self {
         case .put(let put): return (put.key, put.value, put.timeToLive)

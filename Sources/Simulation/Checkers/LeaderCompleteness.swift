@@ -1,14 +1,14 @@
-/// Leader Completeness (Raft, Figure 3): what is committed is in the log of every leader of a later
-/// term (docs/bugs.md rows 3, 28, 29 and 57).
+/// Leader Completeness (Raft, Figure 3): every committed entry is in the log of every leader of a
+/// later term (docs/bugs.md rows 3, 28, 29 and 57).
 package import Base
 package import Raft
 
 extension CommittedLog {
-    /// What a new leader lacks; nil if it has everything.
+    /// Returns a violation if a new leader lacks a committed entry.
     ///
-    /// One that hears late that it was elected may lead after another did in a later term: what
-    /// that one has committed it need not have.
-    /// - Parameter entries: its log, by index, from its base on.
+    /// A replica may learn of its election after a later term has begun. It does not need the
+    /// entries of later terms.
+    /// - Parameter entries: the leader's log by index, from its base on.
     package func missing(
         from entries: [LogIndex: Bytes], base: LogIndex, end: LogIndex, in term: Term
     ) -> String? {

@@ -1,19 +1,18 @@
-/// Linearizability of one register: is there an order of its operations, each at a moment between
-/// its call and its answer, in which every answer is right?
+/// Checks that one register is linearizable: some order of its operations, each between its request
+/// and its response, explains every response.
 ///
-/// The search of Wing and Gong (1993) with the memory of Lowe (2017): a set of operations already
-/// placed, with the value that they leave, is tried once. Operations of one request keep their
-/// order. One with an unknown outcome may be left out, or be placed up to the moment at which it is
-/// known to be over: also behind reads of its own request, which have seen that it was not there
-/// yet (a failing disk can bring it to light at the next start), but not behind a later write.
+/// This is the search of Wing and Gong (1993) with the memoization of Lowe (2017). Operations of
+/// one request keep their order. An operation with an unknown outcome may be omitted, or placed up
+/// to the instant at which it is settled. It may follow reads of its own request, because a write
+/// to a failing disk can appear at the next start. It may not follow a later write of its request.
 internal import Base
 
 struct RegisterSearch {
     enum Verdict {
         case linearizable
-        /// The longest order that was found, and the operations none of which can come next.
+        /// The longest valid order found, and the operations that cannot follow it.
         case impossible(prefix: [Int], stuck: [Int])
-        /// Too much to search.
+        /// The search reached its step limit.
         case undecided
     }
 
@@ -29,9 +28,9 @@ struct RegisterSearch {
     private let invoked: [UInt64]
     private let returned: [UInt64]
     private let isOptional: [Bool]
-    /// The last one before it in its request that has a known outcome.
+    /// For each operation, the last earlier one in its request that has a known outcome.
     private let predecessors: [Int?]
-    /// Those behind it in its request that may change something.
+    /// For each operation, the later writes in its request.
     private let laterWrites: [[Int]]
     /// Empty for a counter, whose state is its number.
     private let values: [StoredValue]
@@ -42,7 +41,7 @@ struct RegisterSearch {
     private var placed: [Bool]
     private var low = 0
     private var visited: Set<Configuration> = []
-    /// Optional writes of values that no answer can be explained by.
+    /// Marks optional writes whose value explains no response.
     private var isUseless: [Bool]
     private var optionals: [Int]
 
@@ -80,8 +79,8 @@ struct RegisterSearch {
     private static func useless(_ operations: [RegisterOperation]) -> [Bool] {
         var seen: Set<Int> = []
         var anyWillDo = false
-        for sight in operations.flatMap(\.sights) {
-            switch sight {
+        for observation in operations.flatMap(\.observations) {
+            switch observation {
             case .anything, .absent, .expiring: break
             case .present, .noneOf: anyWillDo = true
             case .value(let value): seen.insert(value)
@@ -98,11 +97,10 @@ struct RegisterSearch {
 
     private struct Frame {
         var value: Int
-        /// The last operation placed is optional: unless the next one looks, it might as well be
-        /// left out.
+        /// True after an optional operation. Placing it is useful only if the next one observes it.
         var mustBeSeen = false
         var candidates: [Int]
-        /// There is no other way to go on, so whoever comes here again has been caught before.
+        /// A frame with one candidate needs no memoization: an earlier frame detects the repeat.
         var isOnlyWay: Bool { candidates.count == 1 }
         var next = 0
         var placedIndex: Int?
@@ -188,11 +186,10 @@ struct RegisterSearch {
         return Configuration(low: low, window: window, value: value, mustBeSeen: mustBeSeen)
     }
 
-    /// Operations that may come next and whose answer would be right, the likeliest in front.
+    /// The operations that may come next with a correct response, the most likely first.
     private func candidates(_ value: Int, _ mustBeSeen: Bool) -> [Int] {
         var found: [Int] = []
-        // Nothing may come before an operation that had ended before it began; operations are in
-        // the order in which they began.
+        // No operation may precede one that ended before it began. Operations are sorted by start.
         var earliestReturn = UInt64.max
         var index = low
         while index < invoked.count, invoked[index] <= earliestReturn {
@@ -209,7 +206,7 @@ struct RegisterSearch {
             invoked[index] > bound || mustBeSeen && operations[index].isBlind
         }
         if found.count < 2 { return found }
-        // A read that is right now can stand here at once: it changes nothing for the others.
+        // A read that is valid now can be placed at once, because it affects no other operation.
         if let read = found.first(where: { operations[$0].isRead && endsNothing($0) }) {
             return [read]
         }
@@ -232,8 +229,8 @@ struct RegisterSearch {
         if isUseless[index] { return false }
         if let before = predecessors[index], !placed[before] { return false }
         guard isOptional[index] else { return true }
-        // It is over: something that began after its end stands already, or a write that follows it
-        // in its request.
+        // It is too late if a later write of its request, or an operation that began after its end,
+        // is already placed.
         if laterWrites[index].contains(where: { placed[$0] }) { return false }
         var later = operations.count - 1
         while later > index, invoked[later] > returned[index] {
@@ -253,14 +250,14 @@ struct RegisterSearch {
         }
     }
 
-    // A state is -1 for absence, else the value's index; and behind a touch that many times the
-    // number of values more as the touch has place, counted from 1.
+    // Extracts the value's index from a state. A state is -1 for an absent key. Otherwise it is
+    // `index + (touch + 1) * values.count`, where `touch` is -1 before any touch.
 
     private func stored(_ state: Int) -> Int {
         state < 0 || values.isEmpty ? state : state % values.count
     }
 
-    /// When what is there was written or touched, and when it expires; nil: never.
+    /// When the current value was written or touched, and when it expires; nil: never.
     private func expiry(_ state: Int) -> (since: Instant, range: ClosedRange<WallTime>)? {
         guard !values.isEmpty else { return nil }
         let touch = state / values.count
@@ -271,9 +268,9 @@ struct RegisterSearch {
     }
 
     private func admits(_ operation: RegisterOperation, _ value: Int) -> Bool {
-        for sight in operation.sights {
+        for observation in operation.observations {
             let isRight =
-                switch sight {
+                switch observation {
                 case .anything: true
                 case .absent: mayBeAbsent(operation, value)
                 case .present: mayBePresent(operation, value)
@@ -319,9 +316,9 @@ extension RegisterOperation {
 
     fileprivate var isRead: Bool { !changes && !isOptional }
 
-    /// Nothing that was there matters to it.
+    /// True if the operation does not depend on the current value.
     fileprivate var isBlind: Bool {
         if case .add = effect { return false }
-        return sights.allSatisfy { if case .anything = $0 { true } else { false } }
+        return observations.allSatisfy { if case .anything = $0 { true } else { false } }
     }
 }

@@ -13,7 +13,7 @@ package struct LogMatching {
 
     private struct Seen {
         var record: Bytes
-        /// Of the entry before it; nil if nobody who has this one knows.
+        /// The term of the previous entry; nil if no replica with this entry has reported it.
         var before: Term?
     }
 
@@ -21,7 +21,7 @@ package struct LogMatching {
 
     package init() {}
 
-    /// What is wrong with an entry that a replica takes into its log; nil if nothing is.
+    /// Records an entry that a replica appends to its log. Returns a violation, or nil.
     package mutating func takes(
         _ record: Bytes, at index: LogIndex, term: Term, after before: Term?, by id: ReplicaID
     ) -> String? {
@@ -34,7 +34,7 @@ package struct LogMatching {
             return "replica \(id) has another entry \(index) of term \(term) than others"
         }
         if let known = seen.before, let before, known != before {
-            return "entry \(index) of term \(term) stands behind term \(known), and behind "
+            return "entry \(index) of term \(term) follows term \(known), but follows "
                 + "term \(before) at replica \(id)"
         }
         if seen.before == nil { entries[place]?.before = before }

@@ -1,5 +1,5 @@
-/// Terms, commit indices and what is applied never go back while a replica lives (Raft §5.1, §5.3;
-/// docs/bugs.md rows 17 and 57). What it has told others outlives it: `VoteOnce` looks at that.
+/// The term, commit index and applied index of a running replica never decrease (Raft §5.1, §5.3;
+/// docs/bugs.md rows 17 and 57). `VoteOnce` checks terms and votes across restarts.
 internal import Base
 internal import Node
 package import Raft
@@ -23,8 +23,8 @@ package struct MonotonicProgress {
 
     package init() {}
 
-    /// What is wrong with how a replica stands; nil if nothing is.
-    /// - Parameter last: how it stood before; nil for the first time in a life.
+    /// Returns a violation if the replica has moved backwards.
+    /// - Parameter last: its previous status; nil after a start.
     package func goesOn(_ status: Place, from last: Place?) -> String? {
         guard let last else { return nil }
         if status.term < last.term {

@@ -1,11 +1,8 @@
-/// What is certain about a key over an interval, from calls and answers alone: that it was there,
-/// or that it was not. Where calls overlap nothing is certain, so what builds on this is sound and
-/// not complete.
+/// Derives from a history whether a key was certainly present or certainly absent during an
+/// interval. Overlapping calls give no certainty, so the result is sound but incomplete.
 ///
-/// A key was there from some moment on if a write of it was acknowledged and every delete that may
-/// have happened was over before that write was asked for; and the other way round. So for each
-/// kind of write it is enough to know the last request of an acknowledged one, and the last end of
-/// any.
+/// A key is present if a write was acknowledged and every possible delete ended before this write
+/// began. Absence is symmetric.
 internal import Base
 internal import Regions
 
@@ -20,10 +17,9 @@ struct Presence {
         var expires: Bool
     }
 
-    /// In the order of their requests.
+    /// The writes of each key, sorted by start.
     private var writes: [Key: [Write]] = [:]
-    /// For each write, the latest end of all that were asked for before it: bounds how far back to
-    /// look.
+    /// For each write, the latest end of all writes up to it. It bounds the backward search.
     private var latestEnds: [Key: [Instant]] = [:]
 
     init(_ history: History) {
@@ -70,8 +66,7 @@ struct Presence {
         var latestBad = Instant.origin
         var hasBad = false
         var index = firstIndex(after: end, in: writes) - 1
-        // Backwards: a good write is good enough if no bad one, before or after it, ended later
-        // than it began.
+        // Searches backwards for a good write that began after every bad write had ended.
         var best = Instant.origin
         var hasGood = false
         while index >= 0 {
@@ -110,7 +105,7 @@ struct Presence {
 extension RawCommand {
     fileprivate enum EffectOnPresence {
         case stores, removes
-        /// It may end what is there, or keep it: certain is neither.
+        /// The command may remove the value or keep it.
         case mayEither
     }
 

@@ -1,11 +1,11 @@
-/// Replicas that have applied the same entries hold the same data, byte for byte, but for values
+/// Replicas that have applied the same entries hold the same data, byte for byte, except for values
 /// that expire.
 internal import Base
 internal import Regions
 package import Storage
 
 package struct ReplicasEqual {
-    /// What differs between the first engine and another one; nil if nothing does.
+    /// Describes a difference between the first engine and any other; nil if all are equal.
     package static func difference(
         _ engines: [any KeyValueEngine]
     ) throws(StorageError) -> String? {
@@ -28,9 +28,9 @@ package struct ReplicasEqual {
         for family in ColumnFamily.allCases {
             let name = Bytes("\(family) ".utf8)
             _ = try engine.view().scan(family, .all, reverse: false, tier: .disk) { key, value in
-                // Until the next apply: who got a snapshot says so.
+                // A replica that installed a snapshot keeps this marker until its next apply.
                 if family == .meta, key.starts(with: Bytes("staged/".utf8)) { return .more }
-                // What has expired may be gone at one of them and not yet at another.
+                // Replicas drop expired values at different times.
                 if family == .raw, RawRecord.isExpired(value, at: .latest) { return .more }
                 content[Key(name + Bytes(key))] = Bytes(value)
                 return .more

@@ -1,8 +1,8 @@
-/// What is sent to a follower stays within a small multiple of what it needs.
+/// A leader sends each entry to a follower only a few times.
 ///
-/// Over a connection that stands entries arrive, however late. So whoever leads may send an entry
-/// again only when it has reason to think it lost; each reason that a world knows of begins the
-/// count anew. Silence is none: a slow link is silent for as long as it takes.
+/// An open connection delivers every entry eventually. So a leader may resend an entry only after a
+/// possible loss, and each possible loss resets the count. A missing reply is no reason to resend,
+/// because the link may be slow.
 internal import Base
 package import Raft
 
@@ -14,18 +14,18 @@ package struct Resends {
 
     private struct Flow {
         var term: Term
-        /// How often each entry went.
+        /// How often each entry was sent.
         var counts: [LogIndex: Int] = [:]
     }
 
-    /// One for the entry, one for a guess where the logs agree, one for an answer that was late.
+    /// One original, one probe for the matching index, and one copy after a late reply.
     package static let copiesMax = 3
 
     private var flows: [Way: Flow] = [:]
 
     package init() {}
 
-    /// What is wrong with a message that leaves; nil if nothing is.
+    /// Records an outgoing message. Returns a violation, or nil.
     package mutating func sends(_ message: RaftMessage) -> String? {
         guard case .append(let append) = message.body, !append.entries.isEmpty else { return nil }
         let way = Way(from: message.from, to: message.to)
@@ -41,7 +41,7 @@ package struct Resends {
         return nil
     }
 
-    /// Something between the two may have been lost.
+    /// Resets the counts, because a message between the two replicas may have been lost.
     package mutating func loses(between one: ReplicaID, and other: ReplicaID) {
         flows[Way(from: one, to: other)] = nil
         flows[Way(from: other, to: one)] = nil

@@ -1,18 +1,17 @@
-/// What a crash must leave: looked at in the store itself, when a node starts, before any request.
+/// Checkers that read the store of a restarted node directly, before it serves requests.
 internal import Base
 internal import Regions
 
-/// Every acknowledged write is there unless a later one replaced it, and nothing is there that was
-/// refused.
+/// Every acknowledged write is stored unless a later one replaced it. No refused write is stored.
 struct DurabilityChecker {
     let history: History
-    /// What the store holds.
+    /// The content of the store.
     let stored: [Key: Bytes]
     /// Whether a value may be gone because it has expired.
     let mayHaveExpired: (Call) -> Bool
 
     func violation() -> Violation? {
-        // What a counter lost shows in its next sum.
+        // A lost increment is detected by the result of the next one.
         for key in SimKeys.sorted where key != SimKeys.counter {
             let writes = history.calls.filter { $0.mayHaveWritten(key) }
             let message =
@@ -27,7 +26,7 @@ struct DurabilityChecker {
 
     private func present(_ key: Key, _ value: Bytes, _ writes: [Call]) -> String? {
         guard let writer = writes.first(where: { $0.command.storedValue?.value == value }) else {
-            return "\(value.shownValue) is there, which nobody wrote or which was refused"
+            return "\(value.shownValue) is there, which no client wrote or which was refused"
         }
         guard let lost = later(than: writer.effectBefore, writes) else { return nil }
         return "\(value.shownValue) of call \(writer.id) is there, and call \(lost.id) "
@@ -50,11 +49,10 @@ struct DurabilityChecker {
     }
 }
 
-/// A range delete that a crash cut off happened as a whole or not at all.
+/// A range delete that a crash interrupted is applied completely or not at all.
 ///
-/// A value that is still there and was written before the delete was asked for says that it did not
-/// happen. A key that is not there, and that nothing but this delete can have removed, says that it
-/// did.
+/// A remaining value that is older than the delete proves that it was not applied. A missing key
+/// that only this delete can have removed proves that it was.
 struct AtomicityChecker {
     let history: History
     let stored: [Key: Bytes]
@@ -101,7 +99,7 @@ struct AtomicityChecker {
 }
 
 extension RawCommand {
-    /// It leaves the value that is there.
+    /// A touch does not change the value.
     fileprivate var isTouch: Bool { if case .touch = self { true } else { false } }
 }
 

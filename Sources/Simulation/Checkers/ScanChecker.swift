@@ -1,7 +1,7 @@
-/// Scans: entries in order and once each, within the bounds and the limit, and on some page every
-/// key that was there from the first page's request to the last page's answer.
+/// A scan returns its entries in order, once each, and within its bounds and limit. It returns
+/// every key that was present from its first request to its last response.
 ///
-/// A raw cursor pins no snapshot, so nothing more is promised between two pages.
+/// A raw cursor pins no snapshot, so there is no further guarantee across pages.
 internal import Base
 internal import Regions
 
@@ -56,7 +56,7 @@ struct ScanChecker {
     }
 }
 
-/// Counts: at least what was certainly there during the count, and at most what can have been.
+/// A count is between the number of keys that were certainly present and possibly present.
 struct CountChecker {
     let history: History
     let presence: Presence

@@ -32,14 +32,14 @@ package struct Serializability {
         _ request: VersionedRequest, _ version: UInt64, _ mismatch: Int?,
         _ results: [VersionedResult]
     ) -> Violation? {
-        // It has committed at this version…
+        // Either the transaction committed at this version.
         let before = replay.outcome(
             of: request, reading: max(version, 1) - 1, at: version, goesOn: results.goesOn)
         let committed = Set(replay.committed(at: version))
         if before.agrees(mismatch, results, at: version), Set(before.writes.values) == committed {
             return nil
         }
-        // …or found nothing to write, at the version of an earlier commit.
+        // Or it had nothing to write, and has the version of an earlier commit.
         let after = replay.outcome(
             of: request, reading: version, at: version, goesOn: results.goesOn)
         if after.writes.isEmpty, after.agrees(mismatch, results, at: version) { return nil }

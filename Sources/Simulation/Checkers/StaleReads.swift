@@ -1,9 +1,8 @@
-/// What answers claim of themselves: a read that names a version has it, a stale one is within its
-/// bound, a replica of the wanted kind has answered.
+/// Checks the headers of read responses: the minimum version, the staleness bound and the role of
+/// the replica must match the request.
 ///
-/// Whether the claims are true is for linearizability: there a stale read may look back as far as
-/// its answer admits, and no further, and one that names a write's version comes behind that write
-/// (`KeyHistories`).
+/// The linearizability search checks that these headers are true (`KeyHistories`). A stale read may
+/// return data as old as its header states, and a read with a write's version follows that write.
 internal import Base
 internal import Regions
 
@@ -20,10 +19,10 @@ struct StaleReads {
         }
     }
 
-    private func faults(of call: Call, _ ask: ReadAsk) -> [String] {
+    private func faults(of call: Call, _ ask: SimReadOptions) -> [String] {
         var faults: [String] = []
         guard let stamp = call.stamp, let version = stamp.version, let role = stamp.role else {
-            return ["does not say what it read, or whose"]
+            return ["has no version or role header"]
         }
         if version < ask.minVersion {
             faults.append("read version \(version), and wanted \(ask.minVersion)")
@@ -37,7 +36,7 @@ struct StaleReads {
                 faults.append("may be \(stamp.ageMilliseconds ?? .max) ms old, of \(bound)")
             }
         } else if stamp.ageMilliseconds != nil {
-            faults.append("is stale and was not to be")
+            faults.append("is stale although a linearizable read was requested")
         }
         return faults
     }

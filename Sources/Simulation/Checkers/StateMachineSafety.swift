@@ -3,18 +3,18 @@
 package import Base
 package import Raft
 
-/// What is known to be committed: what anyone has applied.
+/// The entries known to be committed, which are those that any replica has applied.
 package struct CommittedLog {
-    /// By index: what was applied there first.
+    /// The first entry applied at each index.
     package private(set) var records: [LogIndex: Bytes] = [:]
-    /// By index: no leader of a later term can have committed it.
+    /// For each index, an upper bound of the term in which it was committed.
     private var terms: [LogIndex: Term] = [:]
     package private(set) var last: LogIndex = 0
 
     package init() {}
 
-    /// What is wrong with a replica's applying an entry; nil if nothing is.
-    /// - Parameter lastTerm: the latest in which anyone has led so far.
+    /// Records that a replica applies an entry. Returns a violation, or nil.
+    /// - Parameter lastTerm: the latest term that has had a leader.
     package mutating func applies(
         _ record: Bytes, at index: LogIndex, by id: ReplicaID, lastTerm: Term
     ) -> String? {
@@ -27,7 +27,7 @@ package struct CommittedLog {
         return first == record ? nil : "replica \(id) applies another entry \(index) than others"
     }
 
-    /// Whether every leader of that term has to have it: one of an earlier term committed it.
+    /// Whether the entry was committed before `term`, so that this term's leader must have it.
     func isCommitted(_ index: LogIndex, before term: Term) -> Bool {
         terms[index].map { $0 < term } ?? false
     }

@@ -1,10 +1,9 @@
-/// One request's commands, over all its keys: what each sees and writes belongs to a state of the
-/// store, and none belongs to an older one than a command before it. All entries of a page belong
-/// to one state.
+/// The commands of one request see states of the store that never go backwards, across all keys.
+/// All entries of a page come from one state.
 ///
-/// Linearizability of each key says nothing of this: the commands of a request are under way at the
-/// same time. The states are numbered by the order in which batches reached the disk
-/// (`EffectOrder`). Absence is not looked at: what expires leaves no mark in that order.
+/// Linearizability per key does not imply this, because the commands of a request are concurrent.
+/// `EffectOrder` numbers the states. Absent keys are not checked, because expiry has no position in
+/// that order.
 internal import Base
 internal import Regions
 
@@ -35,7 +34,7 @@ struct StateOrderChecker {
                         checker: .order,
                         message: "call \(call.id) \(call.command.shown) of request \(request) saw "
                             + "\(value.shownValue) under \(key.shown), which was replaced before "
-                            + "something came that it saw as well, or a command before it"))
+                            + "another value that this request had already seen"))
                 break
             }
         }

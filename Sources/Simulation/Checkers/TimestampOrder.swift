@@ -50,7 +50,7 @@ package struct TimestampOrder {
 
     private func inTime() -> [Violation] {
         var found: [Violation] = []
-        // What was told up to each instant, in the order of the answers.
+        // The highest version returned up to each instant, in the order of the responses.
         var told: [(at: Instant, version: UInt64)] = []
         for call in history.calls.sorted(by: { $0.answeredAt < $1.answeredAt }) {
             guard case .done(let answered, _, let results)? = call.reply else { continue }

@@ -1,13 +1,13 @@
 /// The versioned space as it was at any version: all commits in the order of their timestamps.
 ///
-/// It knows what the log contained, also what was removed later, and how a transaction of one
-/// request is defined, but nothing of how a node carries it out.
+/// It is a model of one-request transactions over all versions in the log, including removed ones.
+/// It shares no code with the node.
 internal import Base
 
 package struct VersionReplay {
     typealias Write = VersionedChange.Write
 
-    /// Of each key, the oldest first.
+    /// The versions of each key, oldest first.
     private(set) var writes: [Key: [Write]] = [:]
     private var keys: [Key] = []
     private var atVersion: [UInt64: [Write]] = [:]
@@ -21,7 +21,7 @@ package struct VersionReplay {
         keys = writes.keys.sorted()
     }
 
-    /// What was committed with that version.
+    /// The writes committed at this version.
     func committed(at version: UInt64) -> [Write] { atVersion[version] ?? [] }
 
     func entry(_ key: Key, at version: UInt64) -> VersionedEntry? {
@@ -45,8 +45,8 @@ package struct VersionReplay {
         var results: [VersionedResult] = []
         var writes: [Key: Write] = [:]
 
-        /// Whether an answer says the same. What a transaction has written itself has no expiry in
-        /// its own answer, because it is not committed yet.
+        /// Whether a response matches. A transaction reads its own writes without an expiry time,
+        /// because they are not committed yet.
         func agrees(
             _ mismatch: Int?, _ results: [VersionedResult], at version: UInt64
         ) -> Bool {
@@ -57,9 +57,7 @@ package struct VersionReplay {
         }
     }
 
-    /// - Parameters:
-    ///   - read: the version of the state that the transaction reads.
-    ///   - version: its own, which what it writes gets.
+    /// Runs a request alone on the state at version `read`. Its writes get `version`.
     func outcome(
         of request: VersionedRequest, reading read: UInt64, at version: UInt64,
         goesOn: (Int) -> Bool

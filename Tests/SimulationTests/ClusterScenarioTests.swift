@@ -1,41 +1,41 @@
-// Stories of whole clusters: what they are told, and below it what whoever looks on can see.
+// Scenarios of whole clusters: commands, each followed by the observable results.
 //
-// Lines at the margin are commands and remarks; an empty line begins a chapter with a cluster of
-// its own (`Simulation.Story` has the words). `REWRITE_SCENARIOS=1 swift test --filter StoryTests`
-// writes them anew, to be reviewed as a diff. No chapter violates a property.
+// Lines at the margin are commands and remarks; an empty line begins a scenario with a cluster of
+// its own (`Simulation.Scenario` has the syntax). No scenario violates a property.
+// `REWRITE_SCENARIOS=1 swift test --filter ClusterScenarioTests` rewrites the results for review.
 import Foundation
 import Simulation
 import Testing
 
-@Suite struct StoryTests {
+@Suite struct ClusterScenarioTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Scenarios")
 
-    @Test(arguments: Story.names) func story(_ name: String) throws {
+    @Test(arguments: Scenario.names) func scenario(_ name: String) throws {
         let file = Self.folder.appending(path: name + ".txt")
         let written = try String(contentsOf: file, encoding: .utf8)
-        let chapters = Story.chapters(of: written)
-        let played = chapters.map { Story.play($0) }
+        let scenarios = Scenario.split(file: written)
+        let played = scenarios.map { Scenario.play($0) }
         let text = played.map(\.text).joined(separator: "\n\n") + "\n"
         if ProcessInfo.processInfo.environment["REWRITE_SCENARIOS"] != nil {
             try text.write(to: file, atomically: true, encoding: .utf8)
         }
-        for (expected, actual) in zip(chapters, played) { #expect(expected == actual.text + "\n") }
+        for (expected, actual) in zip(scenarios, played) { #expect(expected == actual.text + "\n") }
         #expect(text == written)
         #expect(played.filter { !$0.checkers.isEmpty }.isEmpty)
         #expect(!text.contains("no such command"))
     }
 
     /// As in `make sim`, which plays thousands.
-    @Test func drawnStoriesViolateNothing() {
+    @Test func generatedScenariosViolateNothing() {
         for seed in UInt64(1)...200 {
-            let played = Story.play(DrawnStory.chapter(seed: seed))
+            let played = Scenario.play(GeneratedScenario.text(seed: seed))
             #expect(played.checkers.isEmpty, "\(played.text)")
             #expect(!played.text.contains("no such command"), "\(played.text)")
         }
     }
 
-    /// What random worlds hardly ever meet, a story shows: and a checker says so.
+    /// Scenarios detect the known bugs that random simulations rarely trigger.
     #if MARTLET_MUTATIONS
         @Test(arguments: [
             ("raft.forgetsPromises", "reads"), ("raft.keepsLeaseInTransfer", "reads"),
@@ -59,11 +59,11 @@ import Testing
             ("raft.leavesJointEarly", "membership"), ("raft.changesEarly", "membership"),
             ("raft.removedNeverCampaigns", "membership"), ("raft.commitsOldTerms", "partitions"),
         ])
-        func aBugIsFound(_ name: String, _ story: String) throws {
+        func aBugIsFound(_ name: String, _ fileName: String) throws {
             let bug = try #require(KnownBug.all.first { "\($0)" == name })
-            let file = Self.folder.appending(path: story + ".txt")
-            let chapters = Story.chapters(of: try String(contentsOf: file, encoding: .utf8))
-            #expect(chapters.contains { !Story.play($0, bug: bug).checkers.isEmpty })
+            let file = Self.folder.appending(path: fileName + ".txt")
+            let scenarios = Scenario.split(file: try String(contentsOf: file, encoding: .utf8))
+            #expect(scenarios.contains { !Scenario.play($0, bug: bug).checkers.isEmpty })
         }
     #endif
 }

@@ -1,24 +1,26 @@
-/// `martlet-sim tell FILE`: runs the scenarios of a file, optionally with a known bug.
+/// `martlet-sim scenario FILE`: runs the scenarios of a file, optionally with a known bug.
 import ArgumentParser
 internal import Glibc
 import Simulation
 
-struct Tell: ParsableCommand {
+struct RunScenarios: ParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Play the chapters of a story; exit 1 if one of them violates a property.")
+        commandName: "scenario",
+        abstract: "Run the scenarios of a file; exit 1 if one of them violates a property.")
 
     @Option(help: "A known bug that is switched on, by its name in `mutants`.") var bug: String?
-    @Option(help: "Instead of a file: the first of the chapters that are drawn.")
+    @Option(help: "Without a file: the seed of the first generated scenario.")
     var drawn: UInt64 = 1
-    @Option(help: "How many of those; only bad ones are printed.") var count: UInt64 = 0
-    @Argument(help: "A file of chapters, as in Tests/SimulationTests/Scenarios.") var file: String?
+    @Option(help: "How many scenarios to generate; only failed ones are printed.") var count:
+        UInt64 = 0
+    @Argument(help: "A file of scenarios, as in Tests/SimulationTests/Scenarios.") var file: String?
 
     func run() throws {
         let known = try bug.map(KnownBug.named)
-        guard let file else { return try tellDrawn(known) }
+        guard let file else { return try runGenerated(known) }
         var found = false
-        for chapter in Story.chapters(of: try TextFile.read(file)) {
-            let played = Story.play(chapter, bug: known) { checker in
+        for scenario in Scenario.split(file: try TextFile.read(file)) {
+            let played = Scenario.play(scenario, bug: known) { checker in
                 guard bug != nil else { return }
                 print("FOUND \(checker.rawValue)")
                 flushStandardOutput()
@@ -29,16 +31,16 @@ struct Tell: ParsableCommand {
         if found { throw ExitCode(1) }
     }
 
-    private func tellDrawn(_ known: KnownBug?) throws {
-        LastWords.prepare()
+    private func runGenerated(_ known: KnownBug?) throws {
+        CrashMessage.prepare()
         var bad = 0
         for seed in drawn..<drawn + max(1, count) {
-            LastWords.set("drawn story \(seed): a broken invariant")
-            let played = Story.play(DrawnStory.chapter(seed: seed), bug: known)
+            CrashMessage.set("generated scenario \(seed): a broken invariant")
+            let played = Scenario.play(GeneratedScenario.text(seed: seed), bug: known)
             if !played.checkers.isEmpty { bad += 1 }
             if !played.checkers.isEmpty || count == 0 { print(played.text + "\n") }
         }
-        print("\(max(1, count)) drawn stories, \(bad) bad")
+        print("\(max(1, count)) generated scenarios, \(bad) bad")
         if bad > 0 { throw ExitCode(1) }
     }
 }

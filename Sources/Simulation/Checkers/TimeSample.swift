@@ -1,13 +1,13 @@
-/// Whether the time of a group only passes: for one leader, and from one to the next.
+/// Checks that the time of a group does not jump, under one leader or between leaders.
 package import Base
 
-/// What time it was for a node at one of its turns.
-package struct TimeLook: Sendable {
-    /// By its monotonic clock.
+/// The group's time on a node at one of its turns.
+package struct TimeSample: Sendable {
+    /// The reading of the node's monotonic clock.
     var at: Instant
     var time: WallTime
     var isLeaders: Bool
-    /// Until then it follows the wall clock.
+    /// Until this instant the group's time may follow the node's wall clock.
     var isOwnUntil: Instant
 
     package init(at: Instant, time: WallTime, isLeaders: Bool, isOwnUntil: Instant) {
@@ -17,13 +17,13 @@ package struct TimeLook: Sendable {
         self.isOwnUntil = isOwnUntil
     }
 
-    /// Milliseconds that a message may be on its way before anybody has to notice.
+    /// The tolerance for message delays, in milliseconds.
     static let slack: UInt64 = 1_000
-    /// Of a leader, which is drawn to its own clock by a tenth.
+    /// A leader slews the time towards its wall clock by a tenth. A ninth is tolerated.
     private static let drawnShare: UInt64 = 9
 
-    /// Milliseconds by which the time did more than pass since then; nil if it did not.
-    package func jump(since before: TimeLook) -> Int64? {
+    /// The jump since an earlier sample, in milliseconds; nil if it is within the tolerance.
+    package func jump(since before: TimeSample) -> Int64? {
         let passed = at.since(before.at).wholeNanoseconds / 1_000_000
         let moved = Int64(time.milliseconds) - Int64(before.time.milliseconds) - Int64(passed)
         let allowed = before.isLeaders ? GroupTime.slackMilliseconds : Self.slack

@@ -1,12 +1,12 @@
-/// Stories: a cluster of whole nodes is told what to do, line by line, and below each line stands
-/// what whoever looks on can see: who leads, what clients hear, what becomes of the members.
-///
+// A scenario controls a simulated cluster with one command per line. Each command is followed by
+// its observable results: leader changes, responses and membership changes.
+//
 ///     cluster 3 spare 1      stores 1 to 3 begin, 4 is empty; `set NAME N` before it
 ///     lead 2                 leadership is handed on until store 2 has it
 ///     await leader 2 3       until one of those serves; without numbers: any
-///     await candidate        until somebody asks for votes
+///     await candidate        until a node requests votes
 ///     await answers          until every client has been answered
-///     run 500 / run 80us     so much time passes
+///     run 500 / run 80us     advances the time
 ///     write a=1 at 2         a client asks node 2, as HTTP; also create (if absent), replace (if
 ///                            present), `swap a 1 2`, erase, read, and `scan at 2`;
 ///                            `write a=1 for 30 at 2` expires after 30 seconds
@@ -16,35 +16,35 @@
 ///                            milliseconds ahead of it
 ///     versions               how many versions of each key the log has left
 ///     partition 1 | 2 3      nothing passes from one side to another
-///     cut 1 > 2 / cut 1 2    nothing passes that way, or between them; `heal` mends all
-///     hold 1 > 2 / hold 1 2  what replicas say that way waits until `heal` or `partition`
-///     crash 1 / start 1      power loss, also of whoever is `leader`, and back
-///     pause 1 / resume 1     it stands still for a while
+///     cut 1 > 2 / cut 1 2    nothing passes that way, or between them; `heal` ends all cuts
+///     hold 1 > 2 / hold 1 2  Raft messages on that link wait until `heal` or `partition`
+///     crash 1 / start 1      power loss (also `crash leader`), and restart
+///     pause 1 / resume 1     stops and resumes its cores
 ///     wipe 1                 it loses its disk and is another store from then on
 ///     slow 1 700             each sync of its log takes so long; `slow 1 0`: as before
-///     lag 1 700              the same of each write of its data
+///     lag 1 700              the same for each write of its data
 ///     fill 1 / clear 1       its disk has room for deletes only, and has room again
 ///     clock 1 -700           its wall clock is set back, or ahead, by so much
-///     add 4 at 1 / remove 2 at 1 / transfer 3 at 1       what an operator asks
+///     add 4 at 1 / remove 2 at 1 / transfer 3 at 1       operator requests
 ///     flush 1                its data is on disk, and its log may be cut
 ///     status                 a line for each node
 ///
-/// A chapter ends with everything mended: all have to come to one state, and all checkers speak.
-/// It is the same world that seeds play in, without faults of its own; nodes count from 1 here.
+/// At the end of a scenario all faults heal, the members must converge, and all checkers run.
+/// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
 internal import Base
 internal import Node
 internal import Raft
 internal import Regions
 internal import Storage
 
-package struct Story {
+package struct Scenario {
     private var shape = Shape()
     private var seed: UInt64 = 1
     private var world: World?
     private var lines: [String] = []
     private let bug: KnownBug?
     private let sink: ((CheckerName) -> Void)?
-    /// Checkers that spoke.
+    /// The checkers that reported a violation.
     package private(set) var checkers: Set<CheckerName> = []
 
     private init(bug: KnownBug?, sink: ((CheckerName) -> Void)?) {
@@ -56,42 +56,42 @@ package struct Story {
         shape.electionMilliseconds = 300
     }
 
-    /// Of the files, by what they tell of.
+    /// The names of the scenario files.
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions",
     ]
 
-    /// An empty line parts them; each has a cluster of its own.
-    package static func chapters(of text: String) -> [String] {
-        var chapters: [String] = [""]
+    /// Splits a file at empty lines. Each scenario has its own cluster.
+    package static func split(file text: String) -> [String] {
+        var scenarios: [String] = [""]
         for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
             if line.isEmpty {
-                if chapters.last != "" { chapters.append("") }
+                if scenarios.last != "" { scenarios.append("") }
             } else {
-                chapters[chapters.count - 1] += line + "\n"
+                scenarios[scenarios.count - 1] += line + "\n"
             }
         }
-        return chapters.filter { !$0.isEmpty }
+        return scenarios.filter { !$0.isEmpty }
     }
 
-    /// The chapter anew: its lines at the margin, and under each what came of it.
-    /// - Parameter sink: hears of every checker at once, should a bug end the chapter in a trap.
+    /// Runs a scenario and returns its commands, each followed by its output.
+    /// - Parameter sink: receives each violation immediately, in case the run ends in a trap.
     package static func play(
-        _ chapter: String, bug: KnownBug? = nil, sink: ((CheckerName) -> Void)? = nil
+        _ text: String, bug: KnownBug? = nil, sink: ((CheckerName) -> Void)? = nil
     ) -> (text: String, checkers: Set<CheckerName>) {
-        var story = Story(bug: bug, sink: sink)
-        for line in chapter.split(separator: "\n") where !line.hasPrefix(" ") {
-            story.lines.append(String(line))
+        var scenario = Scenario(bug: bug, sink: sink)
+        for line in text.split(separator: "\n") where !line.hasPrefix(" ") {
+            scenario.lines.append(String(line))
             let words = line.split(separator: " ").map(String.init)
             guard !line.hasPrefix("#") else { continue }
-            if !story.play(words[0], Array(words.dropFirst())) {
-                story.lines.append("  no such command")
+            if !scenario.play(words[0], Array(words.dropFirst())) {
+                scenario.lines.append("  no such command")
             }
-            story.collect()
+            scenario.collect()
         }
-        story.end()
-        return (story.lines.joined(separator: "\n"), story.checkers)
+        scenario.end()
+        return (scenario.lines.joined(separator: "\n"), scenario.checkers)
     }
 
     // MARK: Commands
@@ -105,11 +105,11 @@ package struct Story {
             begin()
             return true
         case (_, let world?):
-            if let asked = StoryWords.commands(verb, words) {
-                world.asks(asked.commands, at: asked.node)
+            if let asked = ScenarioSyntax.commands(verb, words) {
+                world.submit(asked.commands, at: asked.node)
                 return true
             }
-            if ["txn", "past", "ahead"].contains(verb) { return world.asks(verb, words) }
+            if ["txn", "past", "ahead"].contains(verb) { return world.submit(verb, words) }
             return play(verb, words, in: world)
         default: return false
         }
@@ -123,7 +123,7 @@ package struct Story {
         case "log-bytes": shape.logBytesKept = value
         case "window-entries": shape.windowEntries = value
         case "apply": shape.applyMicroseconds = UInt64(value)
-        case "strikes": shape.strikesOfTen = UInt64(value)
+        case "targeted-faults": shape.targetedFaultsOfTen = UInt64(value)
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)
         case "network": shape.networkMicroseconds = UInt64(value)
@@ -139,7 +139,7 @@ package struct Story {
         options.script = Array(repeating: [], count: 9)
         options.failpoints = []
         let world = World(options)
-        world.isTold = true
+        world.isRecording = true
         world.violationSink = sink
         world.begin()
         self.world = world
@@ -170,18 +170,18 @@ package struct Story {
             if verb == "slow" { node.syncTakes = latency } else { node.applyTakes = latency }
         case "clock":
             guard let node = nodes.first, numbers.count == 2 else { return false }
-            node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.agenda.now)
+            node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
         case "keep": world.versioned.named[words[0]] = world.versioned.lastVersion
-        case "versions": world.told.append(world.shownVersions)
-        case "run": world.passes(StoryWords.nanoseconds(words[0]))
-        case "await" where words[0] == "leader": world.awaitsLeader(numbers.map { $0 - 1 })
-        case "await" where words[0] == "candidate": world.awaitsCandidate()
-        case "await": world.awaits("answers") { world.clients.areDone && world.versioned.isIdle }
-        case "partition": world.parts(words)
-        case "cut": world.cuts(words)
-        case "hold": world.holdsUp(words)
-        case "heal": world.heals()
-        case "status": for node in world.nodes { world.told.append(StoryWords.status(node)) }
+        case "versions": world.output.append(world.shownVersions)
+        case "run": world.advance(ScenarioSyntax.nanoseconds(words[0]))
+        case "await" where words[0] == "leader": world.waitForLeader(numbers.map { $0 - 1 })
+        case "await" where words[0] == "candidate": world.waitForCandidate()
+        case "await": world.waitFor("answers") { world.clients.areDone && world.versioned.isIdle }
+        case "partition": world.partition(words)
+        case "cut": world.cutLinks(words)
+        case "hold": world.stallLinks(words)
+        case "heal": world.healAll()
+        case "status": for node in world.nodes { world.output.append(ScenarioSyntax.status(node)) }
         default: return false
         }
         return true
@@ -189,9 +189,9 @@ package struct Story {
 
     private func act(_ verb: String, _ node: SimNode, in world: World) {
         switch verb {
-        case "lead": world.leads(node)
+        case "lead": world.makeLeader(node)
         case "crash": world.crash(node)
-        case "start": world.starts(node)
+        case "start": world.startIfDown(node)
         case "pause": world.freeze(node, nanoseconds: 3_600_000_000_000)
         case "resume": for core in node.cores { world.resumes(node.place(core.index)) }
         case "wipe": world.wipe(node)
@@ -200,18 +200,18 @@ package struct Story {
         }
     }
 
-    // MARK: What came of it
+    // MARK: Output
 
     private mutating func collect() {
         guard let world else { return }
-        lines += world.told.map { "  " + $0 }
-        world.told = []
+        lines += world.output.map { "  " + $0 }
+        world.output = []
     }
 
     private mutating func end() {
         guard let world else { return }
-        world.isTold = false
-        world.endsWell()
+        world.isRecording = false
+        world.finishScenario()
         for violation in world.violations { lines.append("  VIOLATION \(violation)") }
         checkers = Set(world.violations.map(\.checker))
     }

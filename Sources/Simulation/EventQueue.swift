@@ -1,14 +1,14 @@
-/// What is going to happen in a world, in order: a heap of (instant, sequence number, event).
+/// The future events of a simulation: a heap of (instant, sequence number, event).
 ///
-/// Two events of one instant happen in the order in which they were scheduled, so that nothing
-/// depends on how a heap breaks ties.
+/// Events of the same instant run in the order in which they were scheduled, so nothing depends on
+/// how the heap breaks ties.
 internal import API
 internal import Base
 internal import Node
 internal import Raft
 internal import Regions
 
-/// One life of one core: what was meant for an earlier life finds nobody.
+/// A core in one incarnation of its node. Events for an earlier incarnation are dropped.
 struct CorePlace: Hashable, Sendable {
     var node: Int
     var core: Int
@@ -16,19 +16,19 @@ struct CorePlace: Hashable, Sendable {
 }
 
 enum WorldEvent: Sendable {
-    /// Something reaches a core's inbox.
+    /// An event reaches a core's inbox.
     case arrives(CorePlace, UnitAddress.Unit, Event)
-    /// A core takes what is in its inbox.
+    /// A core processes its inbox.
     case turn(CorePlace)
     case deadline(CorePlace, Instant)
-    /// A worker's batch reaches the log or the data…
+    /// A disk worker writes its batch to the log or the data.
     case writes(SimDisk.Part, node: Int, incarnation: Int)
-    /// …and those who wait for it are told.
+    /// A disk worker reports its finished batch to the cores.
     case reports(SimDisk.Part, node: Int, incarnation: Int)
-    /// The data is written out, as RocksDB does when it likes.
+    /// The data is flushed. RocksDB may do this at any time.
     case flushes(node: Int, incarnation: Int)
     case reads(CorePlace, SimCore.Read)
-    /// The entries of an append are read from the log, and it leaves.
+    /// The entries of an append message are read from the log and sent.
     case readsLog(RaftMessage, node: Int, incarnation: Int)
     /// A response reaches its client.
     case answered(ExchangeID, Response, node: Int, incarnation: Int)
@@ -41,31 +41,31 @@ enum WorldEvent: Sendable {
     case diskHasRoom(node: Int, incarnation: Int)
     case stops(node: Int, incarnation: Int)
     case restarts(node: Int)
-    /// Something reaches the other end of a link.
-    case carries(Cargo, Link)
-    /// A node learns that a connection is gone: by which it asks that peer, or is asked by it.
+    /// A payload reaches the end of a link.
+    case carries(Payload, Link)
+    /// A node detects a broken connection. `isAsker`: this node sends the requests on it.
     case learnsLoss(node: Int, incarnation: Int, peer: StoreID, isAsker: Bool)
-    /// The next chunk of a snapshot leaves.
+    /// The snapshot transfer with this number takes its next step.
     case transfers(Int)
-    /// Whoever runs the group looks after its members.
+    /// The operator checks and repairs the membership.
     case operatorLooks
-    /// That partition is over.
-    case mends(Int)
-    /// A node is struck at a moment that matters.
-    case strikes(node: Int, incarnation: Int, among: [Strike])
-    /// Links are cut, for so long; a node may be restarted with it.
+    /// The partition with this number ends.
+    case partitionHeals(Int)
+    /// One of these targeted faults hits a node.
+    case targetedFault(node: Int, incarnation: Int, among: [TargetedFault])
+    /// Links are cut for a duration. A node may restart at the same time.
     case cuts([Link], nanoseconds: UInt64, restarts: Int?)
-    /// No faults from here on.
+    /// All faults end.
     case heals
-    /// A story has let so much time pass.
+    /// Advances the clock to the end of a scenario's `run` command.
     case goesOn
     case looksAtSpace(node: Int, incarnation: Int)
-    /// A failpoint let it wait.
-    indirect case keptBack(WorldEvent)
+    /// An event that a failpoint delayed.
+    indirect case delayed(WorldEvent)
 }
 
-struct Agenda {
-    /// Small, because a heap moves its entries about: the events themselves stay where they are.
+struct EventQueue {
+    /// Kept small, because the heap moves its entries. The events stay in their slots.
     private struct Entry {
         var at: UInt64
         var sequence: UInt64
@@ -111,7 +111,7 @@ struct Agenda {
         schedule(event, at: Instant(nanoseconds: now.nanoseconds + nanoseconds))
     }
 
-    /// Takes the next event; time goes on to its instant.
+    /// Removes the next event and advances the time to its instant.
     mutating func next() -> WorldEvent? {
         guard let first = heap.first, let last = heap.popLast() else { return nil }
         if !heap.isEmpty {

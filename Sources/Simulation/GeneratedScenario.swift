@@ -1,14 +1,13 @@
-/// Stories that nobody wrote: short chapters whose lines are drawn from a seed.
+/// Generates short scenarios from a seed.
 ///
-/// A whole world meets everything a little; what only a certain order of things shows, it meets
-/// once in thousands of runs. A chapter takes a few milliseconds of a processor and goes straight
-/// to where consensus goes wrong: a leader is put away and asked again when others have one,
-/// voters restart, members come in the middle of it, reigns are too short to commit anything. Who
-/// does what to whom, and how long after, is drawn. The text is the replay: `martlet-sim tell`.
+/// A random simulation needs thousands of runs to reach a specific order of events. A generated
+/// scenario takes milliseconds and aims at the critical cases of consensus: requests to a deposed
+/// leader, restarts of voters, concurrent membership changes, and very short terms. Nodes and
+/// delays are random. `martlet-sim scenario` replays the text.
 internal import Base
 
-package enum DrawnStory {
-    package static func chapter(seed: UInt64) -> String {
+package enum GeneratedScenario {
+    package static func text(seed: UInt64) -> String {
         var author = Author(seed: seed)
         return author.write()
     }
@@ -18,7 +17,7 @@ private struct Author {
     private var generator: SeededGenerator
     private let seed: UInt64
     private var lines: [String] = []
-    /// Began the group, and may join it.
+    /// The numbers of initial members, and of stores that may join.
     private var founders = 3
     private var spares = 0
     private var lastValue = 0
@@ -43,7 +42,7 @@ private struct Author {
         lines.append("write a=\(lastValue) at \(node)")
     }
 
-    /// Twice, for a node with two cores has each client at one of them.
+    /// Sends two requests, to reach both cores of a node.
     private mutating func ask(_ node: Int) {
         let words = ["read a", "read a", "replace a=r\(lastValue)", "create a=c\(lastValue)"]
         for _ in 0..<2 { lines.append("\(words[pick(0...3)]) at \(node)") }
@@ -51,14 +50,14 @@ private struct Author {
 
     private func list(_ nodes: [Int]) -> String { nodes.map(String.init).joined(separator: " ") }
 
-    // MARK: A chapter
+    // MARK: A scenario
 
     mutating func write() -> String {
         lines = ["set seed \(seed)"]
         sometimes("set cores 2")
         sometimes("set window-entries 1", "set network \([5_000, 20_000][pick(0...1)])")
         sometimes("set log-bytes 0", "set apply 20000")
-        if generator.chance(1, in: 3) { lines.append("set strikes \(pick(1...9))") }
+        if generator.chance(1, in: 3) { lines.append("set targeted-faults \(pick(1...9))") }
         founders = [1, 2, 3, 3, 3, 4, 5][pick(0...6)]
         spares = founders < 4 ? 2 : 1
         lines.append("cluster \(founders) spare \(spares)")
@@ -92,7 +91,8 @@ private struct Author {
         return lines.joined(separator: "\n") + "\n"
     }
 
-    /// From one store to three. Whoever makes another a voter may be gone before that one knows.
+    /// Grows from one store to three. The leader may crash before a new voter learns of its
+    /// promotion.
     private mutating func grows() {
         for store in 2...3 {
             lines.append("add \(store) at 1")
@@ -106,18 +106,20 @@ private struct Author {
         spares = 0
     }
 
-    /// One is told to lead, and nobody hears that it asks for votes: its term is ahead.
+    /// The vote requests of a transfer target are lost, so its term is ahead.
     private mutating func claims() {
-        let heir = pick(2...founders)
-        lines.append("transfer \(heir) at 1")
-        for other in 1...founders where other != heir { lines.append("cut \(heir) > \(other)") }
+        let successor = pick(2...founders)
+        lines.append("transfer \(successor) at 1")
+        for other in 1...founders where other != successor {
+            lines.append("cut \(successor) > \(other)")
+        }
         run(1...600)
         lines.append("heal")
         run(300...900)
         change(at: 1)
     }
 
-    /// The leader is gone, all want to lead at once, and voters restart in the middle of it.
+    /// The leader crashes, and voters restart during the election.
     private mutating func falls() {
         lines.append("crash 1")
         run(230...400)
@@ -129,7 +131,8 @@ private struct Author {
         run(100...600)
     }
 
-    /// One is away until the log is cut, gets a snapshot, is asked, and may restart meanwhile.
+    /// A follower is partitioned until the log is compacted. It gets reads and restarts while it
+    /// receives a snapshot.
     private mutating func lags() {
         let away = pick(2...founders)
         let others = (1...founders).filter { $0 != away }
@@ -150,8 +153,8 @@ private struct Author {
         }
     }
 
-    /// The group gets other members while one is away, which then gets a snapshot, and is left
-    /// alone with another that was removed and does not know.
+    /// A follower learns of membership changes from a snapshot. It is then isolated with a store
+    /// that does not know of its own removal.
     private mutating func isRenewed() {
         let away = pick(2...3)
         let gone = 5 - away
@@ -170,7 +173,7 @@ private struct Author {
         ask(away)
     }
 
-    /// A leader that nobody hears has more in its log than its successor, whose snapshot it gets.
+    /// An isolated leader has a longer log than its successor, and then receives a snapshot.
     private mutating func isReplaced() {
         let others = Array(2...founders)
         lines.append("partition 1 | \(list(others))")
@@ -188,7 +191,7 @@ private struct Author {
         run(100...400)
     }
 
-    /// A follower stands still, and the last that it was told comes to it when it goes on.
+    /// A paused follower receives old messages when it resumes.
     private mutating func oversleeps() {
         let sleeper = pick(2...founders)
         let others = (1...founders).filter { $0 != sleeper }
@@ -202,14 +205,14 @@ private struct Author {
         run(1...100)
     }
 
-    /// The leader is put away, others elect one and write, and the old one is asked.
+    /// The leader is isolated, a new leader commits a write, and the old leader gets requests.
     private mutating func succeeds() {
         var others = Array(2...founders)
         others.shuffle(using: &generator)
-        let (heir, voter) = (others[0], others[1])
+        let (successor, voter) = (others[0], others[1])
         if generator.chance(1, in: 2) {
-            // Its heir has lost patience by the time that the others are asked.
-            lines.append("cut 1 \(heir)")
+            // The successor's election timeout expires before those of the other followers.
+            lines.append("cut 1 \(successor)")
             run(100...600)
         }
         let isPaused = generator.chance(1, in: 3)
@@ -219,26 +222,26 @@ private struct Author {
             lines += ["pause 1", "run \(pick(1...20))"]
         }
         let isHandedOver = !isPaused && generator.chance(1, in: 3)
-        if isHandedOver { lines.append("transfer \(heir) at 1") }
+        if isHandedOver { lines.append("transfer \(successor) at 1") }
         sometimes("crash \(voter)", "start \(voter)")
         if isHandedOver {
             for other in others { lines.append("cut \(other) > 1") }
         } else {
             lines.append("partition 1 | \(list(others))")
         }
-        // In no log but its own, and in the way of what the others write.
+        // These entries are only in the old leader's log and conflict with the new leader's.
         for _ in 0..<pick(0...2) { change(at: 1) }
         lines.append("await leader \(list(others))")
-        change(at: heir)
+        change(at: successor)
         run(5...60)
         ask(1)
         run(1...200)
         if isPaused { lines.append("resume 1") }
-        sometimes("flush \(heir)")
+        sometimes("flush \(successor)")
         run(10...600)
     }
 
-    /// The leader of two removes itself, and the other is alone before the leader knows.
+    /// The leader of two stores removes itself. The other store leads before it learns the result.
     private mutating func leaves() {
         sometimes("cut 2 > 1")
         lines.append("remove 1 at 1")
@@ -250,12 +253,12 @@ private struct Author {
         run(1...200)
     }
 
-    /// Others ask for votes already when some of them hear their leader once more. What the others
-    /// have said to those meanwhile comes after that, in any order.
+    /// During an election some followers hear from the old leader again. They then receive the
+    /// delayed vote requests, in any order.
     private mutating func comesBack() {
         var others = Array(2...founders)
         others.shuffle(using: &generator)
-        // With these the leader has its majority, and with one of them the others have theirs.
+        // The leader needs all of `faithful` for a majority, and `rest` needs one of them.
         let (faithful, rest) = (others[..<(founders / 2)], others[(founders / 2)...])
         lines += rest.map { "cut 1 > \($0)" }
         run(50...600)
@@ -274,7 +277,7 @@ private struct Author {
         run(10...300)
     }
 
-    /// Two come in at a time, and only some of the old voters hear of it.
+    /// Two stores join at once, and only some of the old voters learn of it.
     private mutating func joins() {
         let others = Array(2...founders)
         let new = [founders + 1, founders + 2]
@@ -292,7 +295,7 @@ private struct Author {
         run(50...300)
     }
 
-    /// Whoever leads is gone before it has committed much (Raft, Figure 8).
+    /// Each leader crashes before it has committed much (Raft, Figure 8).
     private mutating func reigns() {
         for _ in 0..<pick(3...7) {
             var all = Array(1...founders)

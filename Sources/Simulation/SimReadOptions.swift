@@ -1,14 +1,14 @@
-/// What a read says of whose data it wants and how fresh, and what its answer says that it got.
+/// The consistency options of a read, and the corresponding headers of its response.
 internal import API
 internal import Base
 package import Regions
 
-package struct ReadAsk: Hashable, Sendable {
-    /// nil: it says nothing.
+package struct SimReadOptions: Hashable, Sendable {
+    /// nil omits the parameter.
     package var replica: ReadRule.Replica?
-    /// nil: linearizable. Whole seconds.
+    /// The staleness bound, a multiple of 1,000; nil: linearizable.
     package var staleMilliseconds: UInt64?
-    /// A version that an answer to this call told, and that is to be seen.
+    /// The call whose response contained `minVersion`.
     package var seenCall: Int?
     package var minVersion: UInt64 = 0
 
@@ -22,7 +22,7 @@ package struct ReadAsk: Hashable, Sendable {
         self.minVersion = minVersion
     }
 
-    /// As it stands in a query.
+    /// The options as query parameters.
     var parameters: [Bytes] {
         var texts: [String] = []
         switch replica {
@@ -40,7 +40,7 @@ package struct ReadAsk: Hashable, Sendable {
     }
 }
 
-/// What an answer says beside the outcomes.
+/// The response headers that describe the replica and its state.
 package struct ReadStamp: Hashable, Sendable {
     package var role: String?
     package var version: UInt64?
@@ -63,15 +63,15 @@ package struct ReadStamp: Hashable, Sendable {
 }
 
 extension SimClients {
-    /// For half of the reads of a cluster. Stale ones are of one key, which is what the checkers
-    /// can hold against a past state.
-    mutating func drawAsk(for commands: [RawCommand], of client: Int) -> ReadAsk? {
+    /// Draws options for half of a cluster's reads. Only point reads are stale, because the
+    /// checkers can compare only those with a past state.
+    mutating func drawReadOptions(for commands: [RawCommand], of client: Int) -> SimReadOptions? {
         guard commands.count == 1, !commands[0].isWrite, asks.chance(1, in: 2) else { return nil }
         var isPoint = false
         if case .get = commands[0] { isPoint = true }
         if case .deleteRange = commands[0] { return nil }
         let replicas: [ReadRule.Replica?] = [nil, .leader, .follower, .any]
-        var ask = ReadAsk(replica: replicas[Int(asks.next() % 4)])
+        var ask = SimReadOptions(replica: replicas[Int(asks.next() % 4)])
         if isPoint, asks.chance(2, in: 3) {
             ask.staleMilliseconds = 1_000 * (1 + asks.next() % 3)
         }

@@ -1,11 +1,11 @@
-/// The words of stories: what a line asks of a client, and how a node stands.
+/// Parses the client commands of scenarios and formats the status of nodes.
 internal import Base
 internal import Node
 internal import Raft
 internal import Regions
 
-enum StoryWords {
-    /// `write a=1 at 2` and its like; nil: it is no client's line.
+enum ScenarioSyntax {
+    /// Parses a line such as `write a=1 at 2`. Returns nil if it is no client command.
     static func commands(
         _ verb: String, _ words: [String]
     ) -> (commands: [RawCommand], node: Int)? {
@@ -55,7 +55,7 @@ enum StoryWords {
             switch (status.role, status.leader) {
             case (.leader, _): "leads"
             case (_, let leader?): "follows \(leader)"
-            case (_, nil): "follows nobody"
+            case (_, nil): "has no leader"
             }
         let log =
             status.base == status.last

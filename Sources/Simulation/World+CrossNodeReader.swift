@@ -1,19 +1,17 @@
-/// A client that asks another node for what somebody was just told: what was acknowledged here must
-/// not be missing there.
+/// The cross-node reader reads a key on another node just after a client got a response for it.
 ///
-/// Bugs of leases show only to who reads at a leader that has a successor, within a few
-/// milliseconds, and just the key that was written at that successor. Clients that draw their
-/// requests hardly ever do; an application of two processes that talk to each other does it all
-/// day. The witness breaks no rule that other clients keep: it has one request at a time.
+/// A lease bug is visible for only milliseconds, on a deposed leader, and for the key that its
+/// successor wrote. Random clients rarely make that read, but two cooperating processes often do.
+/// Like every client, this one sends one request at a time.
 internal import Base
 internal import Node
 internal import Raft
 internal import Regions
 
 extension World {
-    func looksElsewhere(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer]) {
-        guard shape.hasWitness, client < clients.count, agenda.now < endsAt,
-            clients.isFree(clients.witness), waiting.commands.count == 1,
+    func readOnOtherNode(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer]) {
+        guard shape.hasCrossNodeReader, client < clients.count, events.now < endsAt,
+            clients.isFree(clients.crossNodeReader), waiting.commands.count == 1,
             let key = waiting.commands[0].key, answers[0].isOfEffect
         else { return }
         let deposed = nodes.first {
@@ -24,8 +22,8 @@ extension World {
         guard let node = deposed?.id ?? (clients.asks.chance(1, in: 4) ? other : nil) else {
             return
         }
-        clients.asks(clients.witness, [question(key)], at: node % nodes.count)
-        agenda.schedule(.clientActs(clients.witness), after: 0)
+        clients.submit(clients.crossNodeReader, [question(key)], at: node % nodes.count)
+        events.schedule(.clientActs(clients.crossNodeReader), after: 0)
     }
 
     /// A read, or a condition that is a read when it fails.
@@ -41,14 +39,14 @@ extension World {
 }
 
 extension RawCommand {
-    /// nil of a command that has many.
+    /// The key of a single-key command.
     fileprivate var key: Key? {
         if case .get(let key) = self { key } else { writtenKey }
     }
 }
 
 extension Answer {
-    /// Whether it tells of something that everybody has to see from now on.
+    /// Whether the response shows a state that all later reads must reflect.
     fileprivate var isOfEffect: Bool {
         switch self {
         case .read, .written, .deleted, .swapped, .notSwapped, .touched, .incremented: true

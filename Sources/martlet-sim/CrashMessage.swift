@@ -5,7 +5,7 @@
 /// handler, such as Swift's backtrace, runs afterwards.
 internal import Glibc
 
-enum LastWords {
+enum CrashMessage {
     private static let signals = [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS, SIGFPE]
     private static let capacity = 1_024
     // Safe, because this program has one thread, on which the handler runs too.
@@ -22,7 +22,7 @@ enum LastWords {
         earlier.initialize(repeating: sigaction(), count: signalsMax)
         for signal in signals {
             var action = sigaction()
-            action.__sigaction_handler.sa_handler = { LastWords.speak($0) }
+            action.__sigaction_handler.sa_handler = { CrashMessage.speak($0) }
             sigaction(signal, &action, earlier + Int(signal))
         }
     }

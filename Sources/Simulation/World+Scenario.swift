@@ -1,4 +1,4 @@
-/// What a story asks of a world: time passes, somebody is waited for, a client asks a node.
+/// The commands of scenarios: waits, faults and client requests.
 internal import API
 internal import Base
 internal import Node
@@ -7,28 +7,28 @@ internal import Regions
 internal import Storage
 
 extension World {
-    private static let patience = Duration.seconds(20)
+    private static let waitLimit = Duration.seconds(20)
 
-    func tell(_ text: @autoclosure () -> String) {
-        if isTold { told.append(text()) }
+    func record(_ text: @autoclosure () -> String) {
+        if isRecording { output.append(text()) }
     }
 
     // MARK: Time
 
-    func passes(_ nanoseconds: UInt64) {
-        let end = agenda.now + .nanoseconds(Int64(nanoseconds))
-        agenda.schedule(.goesOn, at: end)
-        while let next = agenda.nextInstant, next <= end { takesNext() }
+    func advance(_ nanoseconds: UInt64) {
+        let end = events.now + .nanoseconds(Int64(nanoseconds))
+        events.schedule(.goesOn, at: end)
+        while let next = events.nextInstant, next <= end { runNextEvent() }
     }
 
-    /// Until it is so; right after the event that made it so.
-    func awaits(_ what: String, _ isThere: () -> Bool) {
-        let end = agenda.now + Self.patience
-        while !isThere(), let next = agenda.nextInstant, next < end { takesNext() }
-        if !isThere() { tell("no \(what) within \(Self.patience)") }
+    /// Runs until the first event after which the condition holds.
+    func waitFor(_ what: String, _ isThere: () -> Bool) {
+        let end = events.now + Self.waitLimit
+        while !isThere(), let next = events.nextInstant, next < end { runNextEvent() }
+        if !isThere() { record("no \(what) within \(Self.waitLimit)") }
     }
 
-    func awaitsLeader(_ ids: [Int]) {
+    func waitForLeader(_ ids: [Int]) {
         let term = elections.lastTerm
         func leader() -> SimNode? {
             nodes.first { node in
@@ -37,20 +37,20 @@ extension World {
                     && (ids.isEmpty || node.status?.term ?? 0 >= term)
             }
         }
-        awaits("leader") { leader() != nil }
+        waitFor("leader") { leader() != nil }
     }
 
-    func awaitsCandidate() {
-        awaits("candidate") {
+    func waitForCandidate() {
+        waitFor("candidate") {
             nodes.contains { $0.isUp && $0.status?.role == .candidate }
         }
     }
 
-    func leads(_ node: SimNode) {
-        awaits("leader") { presentLeader?.status?.isServing == true }
+    func makeLeader(_ node: SimNode) {
+        waitFor("leader") { presentLeader?.status?.isServing == true }
         guard let leader = presentLeader, leader.id != node.id else { return }
         ask(.transfer(to: node.store), of: leader)
-        awaits("leader") { node.status?.isServing == true }
+        waitFor("leader") { node.status?.isServing == true }
     }
 
     // MARK: Faults
@@ -61,17 +61,17 @@ extension World {
     }
 
     /// `1 2 | 3`
-    func parts(_ words: [String]) {
+    func partition(_ words: [String]) {
         let sides = words.split(separator: "|").map { $0.compactMap { Int($0) } }
         func side(_ node: Int) -> Int? { sides.firstIndex { $0.contains(node + 1) } }
-        heals()
+        healAll()
         let all = nodes.indices.flatMap { a in nodes.indices.map { Link(from: a, to: $0) } }
         cutAgain(all.filter { side($0.from) != side($0.to) })
     }
 
-    func cuts(_ words: [String]) { cutAgain(links(words)) }
+    func cutLinks(_ words: [String]) { cutAgain(links(words)) }
 
-    func holdsUp(_ words: [String]) {
+    func stallLinks(_ words: [String]) {
         partitionCount += 1
         network.stall(Set(links(words)), as: partitionCount)
     }
@@ -83,26 +83,26 @@ extension World {
         return words.contains(">") ? [there] : [there, Link(from: ids[1], to: ids[0])]
     }
 
-    func starts(_ node: SimNode) {
+    func startIfDown(_ node: SimNode) {
         guard !node.isUp else { return }
         start(node)
-        tell("\(node.id + 1) starts")
+        record("\(node.id + 1) starts")
     }
 
     // MARK: Clients
 
-    func asks(_ commands: [RawCommand], at node: Int) {
+    func submit(_ commands: [RawCommand], at node: Int) {
         let free = (0..<clients.count).first { clients.isFree($0) }
         guard let free else {
-            tell("no client is free")
+            record("no client is free")
             return
         }
-        clients.asks(free, commands, at: node)
-        agenda.schedule(.clientActs(free), after: 0)
+        clients.submit(free, commands, at: node)
+        events.schedule(.clientActs(free), after: 0)
     }
 
     /// `txn OPERATIONS at 2`, `past V OPERATION at 2`, `ahead MILLISECONDS OPERATION at 2`
-    func asks(_ verb: String, _ words: [String]) -> Bool {
+    func submit(_ verb: String, _ words: [String]) -> Bool {
         let name = verb == "txn" ? nil : words.first
         let text = words.dropFirst(verb == "txn" ? 0 : 1).dropLast(2).joined(separator: " ")
         guard let node = words.last.flatMap({ Int($0) }), nodes.indices.contains(node - 1),
@@ -120,16 +120,16 @@ extension World {
             )
         else { return false }
         versioned.clients[free].given = (request, node - 1)
-        agenda.schedule(.versionedActs(free), after: 0)
+        events.schedule(.versionedActs(free), after: 0)
         return true
     }
 
     func fills(_ node: SimNode, _ isFull: Bool) {
         if isFull { node.disk.space.fillForDeletes() } else { node.disk.space.empty() }
-        tellsSpace(node)
+        reportSpace(node)
     }
 
-    /// Of each key, how many versions were written and not removed.
+    /// For each key, the number of versions that were written and not removed.
     var shownVersions: String {
         let left = versionsLeft.sorted { $0.key < $1.key }
         let shown = left.map { "\($0.key.shown) has \($0.value.count)" }
@@ -138,18 +138,18 @@ extension World {
 
     // MARK: The end
 
-    /// Everything is mended; then the members have to agree, and the checkers speak.
-    func endsWell() {
-        heals()
+    /// Heals all faults, waits for the members to converge, and runs the checkers.
+    func finishScenario() {
+        healAll()
         for node in nodes {
             if !node.isUp { start(node) }
             for core in node.cores where core.pausedUntil != nil {
                 resumes(node.place(core.index))
             }
         }
-        let end = agenda.now + Self.patience
-        while !hasSettled, let next = agenda.nextInstant, next < end { takesNext() }
-        if !hasSettled { violate(.liveness, "the members do not come to one state") }
+        let end = events.now + Self.waitLimit
+        while !hasSettled, let next = events.nextInstant, next < end { runNextEvent() }
+        if !hasSettled { violate(.liveness, "the members do not converge") }
         checkCleanup()
         let members = self.members
         do throws(StorageError) {
