@@ -104,7 +104,7 @@ let package = Package(
             dependencies: ["Base", "Storage", "Raft", "Transactions", collections],
             exclude: ["Records/records.proto"], swiftSettings: strict),
         // 5: the client side of reads, scans and batches, pure.
-        library("Coordination", ["Base", "Regions"]),
+        library("Coordination", ["Base", "Transactions", "Regions"]),
         // 4: requests to operations, outcomes to responses.
         library(
             "API",
@@ -238,12 +238,12 @@ let package = Package(
             of: "Regions",
             ["ProcessSupport", "Base", "Storage", "Transactions", "Raft", "LogSuite"]),
         tests(of: "Transactions", ["Base", "Storage"]),
-        tests(of: "Coordination", ["Base", "Regions"]),
+        tests(of: "Coordination", ["Base", "Regions", "Transactions"]),
         tests(
             of: "Node",
             [
                 "ProcessSupport", "API", "Base", "Failpoints", "Regions", "Storage", "Telemetry",
-                collections,
+                "Transactions", collections,
             ]),
         tests(
             of: "Runtime",

@@ -196,7 +196,7 @@ extension Transaction.Operation {
     fileprivate var leavesValue: Bool {
         switch self {
         case .put, .increment, .touch: true
-        case .get, .scan, .count, .delete, .deleteRange, .undo, .configure, .expire: false
+        case .get, .scan, .count, .delete, .deleteRange, .undo, .configure, .expire, .inspect: false
         }
     }
 }

@@ -53,4 +53,26 @@ extension Limits {
     package static let outcomeBytes = 64 << 10
     /// Time between two rounds that delete old outcomes. A round reads all outcomes of a day.
     package static let outcomeRoundPause = Duration.seconds(3_600)
+
+    /// Number of keys in one part of a two-phase commit. A larger log entry would delay other
+    /// requests by more than a few milliseconds.
+    package static let keysPerPart = 1_000
+    /// Bytes of keys and values in one part, for the same reason. One value may be larger.
+    package static let bytesPerPart = 1 << 20
+    /// Number of parts that a coordinator sends at a time: one is decided while one is written.
+    package static let partsInFlight = 2
+    /// How long the primary lock of a transaction lives without a heartbeat. With an election
+    /// before it, the keys of a dead coordinator are free within five seconds.
+    package static let lockTimeToLive = Duration.seconds(2)
+    /// Time between two heartbeats, so that three in a row may be late, and between two questions
+    /// about an overdue lock.
+    package static let lockHeartbeat = Duration.milliseconds(500)
+    /// Timeout of a step for which no client waits. It covers an election.
+    package static let commitStepTimeout = Duration.seconds(5)
+    /// Number of locked keys from which on a region refuses prewrites: 25 of the largest
+    /// transactions, and about 30 MiB of memory with short keys.
+    package static let lockedKeys = 250_000
+    /// Number of two-phase commits in progress on one core. The gateway searches their steps
+    /// linearly.
+    package static let coordinatorsPerCore = 1_024
 }

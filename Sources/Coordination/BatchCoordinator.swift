@@ -120,7 +120,7 @@ package struct BatchCoordinator: Sendable {
             case .refused(.notUnderstood): break
             case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped,
                 .page, .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented,
-                .expiryUnrecorded, .transacted, .ruled, .refused:
+                .expiryUnrecorded, .transacted, .ruled, .stepped, .refused:
                 if refused.contains(key) { return nil }
             }
         }

@@ -5,6 +5,7 @@
 /// connection breaks, the host reports `peerLost`, and no reply arrives afterwards.
 package import Base
 package import Regions
+package import Transactions
 
 package struct UnitAddress: Hashable, Sendable {
     package enum Unit: UInt8, Hashable, Sendable {
@@ -54,6 +55,8 @@ package struct Envelope: Sendable {
         case serving(Bool, number: UInt64, time: WallTime)
         /// Acknowledges `serving`: the shard no longer acts on an earlier one.
         case servingSeen(number: UInt64)
+        /// From a leader to the gateway of its core: the lock has outlived its time to live.
+        indirect case overdueLock(LockID, primary: LockID)
     }
 
     package var from: UnitAddress

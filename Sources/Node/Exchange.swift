@@ -56,6 +56,8 @@ struct RawExchange: Sendable {
     var served: Served?
     /// The client has left.
     var isCancelled = false
+    /// The coordinator that answers the request, if it commits in two phases.
+    var commit: HostedCommit.Handle?
 
     init(_ question: consuming RawQuestion) {
         batch = BatchCoordinator(commands: question.request.commands)

@@ -50,6 +50,9 @@ extension Gateway {
     private mutating func giveUp(
         _ handle: RawExchange.Handle, at now: Now, into effects: inout Effects
     ) {
+        if let commit = exchanges[handle]?.commit {
+            return stepCommit(commit, .abandoned, at: now, into: &effects)
+        }
         let isWaiting = exchanges[handle]?.deferredRun != nil || exchanges[handle]?.target == nil
         if isWaiting, var exchange = exchanges.remove(handle) {
             exchange.batch.abandon(.deadlineExceeded)

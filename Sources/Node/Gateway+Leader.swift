@@ -171,6 +171,7 @@ extension Gateway {
 
     /// Ends the runs that were in flight on a broken connection.
     mutating func lost(_ store: StoreID, at now: Now, into effects: inout Effects) {
+        loseSteps(at: store, at: now, into: &effects)
         for handle in exchanges.handles where exchanges[handle]?.target?.store == store {
             counters.forwarded[.lost, default: 0] += 1
             answerUnknown(handle, reads: .noLeader, at: now, into: &effects)

@@ -14,6 +14,7 @@ internal import Failpoints
 internal import Regions
 internal import Storage
 internal import Telemetry
+package import Transactions
 
 package struct Gateway {
     let address: UnitAddress
@@ -33,6 +34,7 @@ package struct Gateway {
 
     var exchanges = Slab<RawExchange>()
     var scrapes = Slab<ScrapeExchange>()
+    var commits: Commits
     /// Finds a request in progress when its client leaves.
     var places: [ExchangeID: Place] = [:]
     /// A lower bound on the deadlines of all requests in progress.
@@ -76,9 +78,12 @@ package struct Gateway {
     ///   - generator: gives this gateway's request ids their unique part.
     package init(
         address: UnitAddress, shard: UnitAddress, info: NodeInfo,
-        turnWeightLimit: Int = Limits.batchWeightPerTurn, generator: inout SeededGenerator
+        turnWeightLimit: Int = Limits.batchWeightPerTurn,
+        commitLimits: CommitLimits = CommitLimits(),
+        generator: inout SeededGenerator
     ) {
         self.turnWeightLimit = turnWeightLimit
+        commits = Commits(limits: commitLimits)
         self.address = address
         self.shard = shard
         self.info = info
@@ -88,14 +93,15 @@ package struct Gateway {
 
     /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.
     package var nextDeadline: Instant? {
-        if isIdle { return nil }
-        let earliestDeadline = min(earliestDeadline, parked.isEmpty ? .distantFuture : retryAt)
+        if requestCount == 0 { return commits.isIdle ? nil : commits.nextDeadline }
+        let earliestDeadline = min(
+            earliestDeadline, commits.nextDeadline, parked.isEmpty ? .distantFuture : retryAt)
         return deferred.isEmpty && unanswered.isEmpty
             ? earliestDeadline : min(earliestDeadline, deferredAt)
     }
 
     /// Whether every request has its answer.
-    package var isIdle: Bool { requestCount == 0 }
+    package var isIdle: Bool { requestCount == 0 && commits.isIdle }
 
     var requestCount: Int { exchanges.count + scrapes.count }
 
@@ -105,14 +111,18 @@ package struct Gateway {
         switch consume event {
         case .request(let exchange, let request):
             if let question = begin(request, exchange, at: now, into: &effects) {
-                ask(question, into: &effects)
+                ask(question, at: now, into: &effects)
             }
         case .received(let envelope):
             switch envelope.body {
+            case .reply(let reply) where reply.number & PendingStep.numberFlag != 0:
+                receiveStep(reply, from: envelope.from.store, at: now, into: &effects)
             case .reply(let reply):
                 if envelope.from.store != nil { count(reply) }
                 received(reply, from: envelope.from.store, at: now, into: &effects)
             case .leader(let place): follow(place, at: now, into: &effects)
+            case .overdueLock(let lock, let primary):
+                resolve(lock, primary: primary, at: now, into: &effects)
             case .caughtUp: hasCaughtUp = true
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow
@@ -124,6 +134,7 @@ package struct Gateway {
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
         case .deadlineReached:
             expireDue(at: now, into: &effects)
+            continueDueCommits(at: now, into: &effects)
             if retryAt <= now.instant { sendParked(at: now, into: &effects) }
             sendDeferred(into: &effects)
             answerDeferred(at: now, into: &effects)
@@ -199,15 +210,20 @@ package struct Gateway {
         return handle.number
     }
 
-    mutating func ask(_ question: consuming RawQuestion, into effects: inout Effects) {
+    mutating func ask(_ question: consuming RawQuestion, at now: Now, into effects: inout Effects) {
         let (rule, deadline) = (question.request.rule, question.deadline)
         let name = question.context.exchange
+        let plan = commitPlan(of: question.request)
         var exchange = RawExchange(question)
         let run = exchange.firstRun()
         let handle = exchanges.insert(exchange)
         places[name] = .raw(handle)
         noteDeadline(deadline)
-        send(run, by: rule, of: handle, until: deadline, into: &effects)
+        if let plan {
+            beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
+        } else {
+            send(run, by: rule, of: handle, until: deadline, into: &effects)
+        }
     }
 
     mutating func send(
@@ -229,7 +245,7 @@ package struct Gateway {
 
     /// Chooses the shard for a run. Writes and reads with a consistency option need the replica.
     /// Other reads stay on this core, because all cores share the engine.
-    private func owner(of run: [RawCommand], _ rule: ReadRule?) -> UnitAddress {
+    func owner(of run: [RawCommand], _ rule: ReadRule?) -> UnitAddress {
         if let rule, rule.replica != .leader { return shard }
         if case .store(let store) = leader {
             return UnitAddress(core: 0, unit: .shard, store: store)
@@ -243,6 +259,9 @@ package struct Gateway {
         into effects: inout Effects
     ) {
         let handle = RawExchange.Handle(number: reply.number)
+        if reply.outcomes.first?.isBlocked == true {
+            return repeatAsSnapshot(handle, from: store, at: now, into: &effects)
+        }
         if case .refused(let refusal)? = reply.outcomes.first,
             movesOn(refusal, reply, handle, from: store, at: now, into: &effects)
         {

@@ -49,6 +49,7 @@ package struct GatewayCounters: Sendable {
     var leaderWaits: UInt64 = 0
     /// Completed reads that were refused because too many large responses were queued.
     var answersRefused: UInt64 = 0
+    var commits = CommitCounters()
 
     init() {}
 
@@ -88,6 +89,7 @@ package struct GatewayCounters: Sendable {
         scrape.add(.httpResponseSize, responseSize)
         scrape.add(.requestsCancelled, cancelled)
         scrape.add(.leaderWaits, leaderWaits)
+        commits.measure(into: &scrape)
         for result in Forwarding.allCases {
             scrape.add(.forwarded, forwarded[result] ?? 0, [result.rawValue])
         }

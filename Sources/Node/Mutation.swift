@@ -113,6 +113,30 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case cleanupPassesSafePoint
     /// A full disk stops the cleanup.
     case cleanupNeedsSpace
+    /// A new leader does not load the stored locks.
+    case locksAreForgotten
+    /// A one-phase commit ignores locks.
+    case writesPassLocks
+    /// A snapshot read ignores locks.
+    case readsSkipLocks
+    /// A latest read returns the value below an intent.
+    case latestReadSkipsIntent
+    /// A prewrite does not lock the keys that it only reads.
+    case readKeysAreNotLocked
+    /// A prewrite does not lock ranges.
+    case rangesAreNotLocked
+    /// A prewrite does not lock the `Idempotency-Key` of its request.
+    case nameIsNotLocked
+    /// The leader does not resolve overdue locks.
+    case locksNeverExpire
+    /// A resolver takes the overdue part for the primary.
+    case resolverAsksWrongPart
+    /// A full disk refuses commits and rollbacks.
+    case finishNeedsSpace
+    /// A status check reports a rollback without recording it.
+    case statusWritesNoRollback
+    /// A commit succeeds although its primary was rolled back.
+    case commitIgnoresRollback
 
     /// Whether the bug needs several stores to show.
     package var isOfCluster: Bool {
@@ -144,7 +168,10 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .readKeysAreNotReserved, .rangesAreNotReserved, .expiryIsNoConflict,
             .timestampsWithoutLead, .boundIsNotRecorded, .boundIsForgotten, .snapshotsAreForgotten,
-            .futureIsRead, .snapshotsDoNotWait, .holdsAreForgotten, .cleanupStartsAtOnce,
+            .futureIsRead, .locksAreForgotten, .writesPassLocks, .readsSkipLocks,
+            .latestReadSkipsIntent, .readKeysAreNotLocked, .rangesAreNotLocked, .nameIsNotLocked,
+            .locksNeverExpire, .resolverAsksWrongPart, .finishNeedsSpace, .statusWritesNoRollback,
+            .commitIgnoresRollback, .snapshotsDoNotWait, .holdsAreForgotten, .cleanupStartsAtOnce,
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace:
             true
         default: false

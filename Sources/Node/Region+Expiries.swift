@@ -26,6 +26,14 @@ struct ExpiryRounds: Sendable {
     private var retryAt = Instant.origin
     /// No entry with an earlier expiry is left.
     private(set) var start = WallTime(milliseconds: 0)
+    /// The first expiry that two-phase commits have written since the last search began.
+    private var lateStart = Self.never
+
+    /// A part may be committed long after its timestamp, when searches have passed its expiries.
+    mutating func noteLate(_ expiry: WallTime, at now: Now) {
+        lateStart = min(lateStart, expiry)
+        note(expiry, at: now)
+    }
 
     /// A value that expires then was written, or is the next in the index.
     mutating func note(_ expiry: WallTime, at now: Now) {
@@ -49,6 +57,8 @@ struct ExpiryRounds: Sendable {
     /// Starts a search. It finds existing values; `note` reports those that are written later.
     mutating func beginSearch(at now: Now) {
         phase = .searching
+        start = min(start, lateStart)
+        lateStart = Self.never
         dueAt = Self.never
         retryAt = now.instant + Limits.expiryRoundPause
     }

@@ -136,6 +136,8 @@ extension Region {
             let wall = min(now.wall, time.record.start).milliseconds
             let kept = Limits.outcomeKeptSeconds * 1_000
             garbage.outcomesBelow = Timestamp(WallTime(milliseconds: wall - min(wall, kept)))
+            // A lock needs the verdict of its primary, however old that is.
+            garbage.outcomesBelow = min(garbage.outcomesBelow, locks.oldestStart ?? .newest)
             return search(from: OutcomeSpace.all.start, at: now, on: &shard)
         }
         garbage.nextAt = now.instant + settings.garbageRoundPause
@@ -146,7 +148,8 @@ extension Region {
         // No later snapshot is older than the last timestamp, and no later leader issues one that
         // is not above the record.
         let issued = min(timestamps.last, .last(of: time.record.start))
-        let safePoint = min(Timestamp(wall), issued, held)
+        // A locked transaction commits above its start, and so above the safe point.
+        let safePoint = min(Timestamp(wall), issued, held, locks.oldestStart ?? .newest)
         let isUnfinished = garbage.settledAt == nil && safePoint == garbage.safePoint
         guard safePoint > garbage.safePoint || isUnfinished else { return }
         garbage.phase = .recording(entry: entriesProposed + 1, before: garbage.safePoint)

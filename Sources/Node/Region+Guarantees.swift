@@ -59,7 +59,8 @@ extension Region {
 
     /// A snapshot is read when everything up to its version is applied.
     func isReadable(_ read: SnapshotRead) -> Bool {
-        isApplied(read.entry) || settings.mutations.has(.snapshotsDoNotWait)
+        guard !read.locks.contains(where: locks.contains) else { return false }
+        return isApplied(read.entry) || settings.mutations.has(.snapshotsDoNotWait)
     }
 
     // MARK: Cleanup
@@ -93,14 +94,14 @@ extension Region {
 }
 
 extension Transaction {
-    fileprivate var writtenKeys: [Key] {
+    var writtenKeys: [Key] {
         (then + otherwise).compactMap { operation in
             switch operation {
             case .put(let key, _, _, _), .delete(let key, _), .increment(let key, _, _),
                 .touch(let key, _):
                 key
             case .expire(let entry): entry.key
-            case .get, .scan, .count, .deleteRange, .undo, .configure: nil
+            case .get, .scan, .count, .deleteRange, .undo, .configure, .inspect: nil
             }
         }
     }

@@ -109,6 +109,7 @@ extension Region {
         shard.hasReportedShortage = false
         // The sum visits every entry, so it is computed only when space is short.
         let unapplied = seen.hasPlenty ? 0 : replica?.unappliedByteCount ?? 0
-        shard.disk?.charge(max(unapplied, unappliedBytes) + nextBatch.byteCount)
+        shard.disk?.charge(
+            max(unapplied, unappliedBytes) + nextBatch.byteCount + locks.reservedBytes)
     }
 }

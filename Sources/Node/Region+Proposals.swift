@@ -83,7 +83,7 @@ extension Region {
         for effect in made { execute(effect, at: now, on: &shard) }
         made.removeAll(keepingCapacity: true)
         swap(&made, &shard.replicaEffects)
-        learnTime(on: &shard)
+        learnTime(at: now, on: &shard)
         noteLeader(at: now, on: &shard)
         if !waitingForData.isEmpty { goOnWithData(at: now, on: &shard) }
     }
@@ -195,6 +195,9 @@ extension Region {
             guard let task = shard.writes[write], let decided = task.outcome else { continue }
             let outcome = refusal.map { .refused($0) } ?? decided
             shard.counters.count(task.command, outcome)
+            if refusal == nil, case .step(let step) = task.command {
+                noteApplied(step, task, at: now, on: &shard)
+            }
             // Entries are applied in log order, so the version only rises.
             if version > 0 { shard.requests[task.place.request]?.version = version }
             if rules.answersAfterApply {

@@ -45,7 +45,7 @@ extension Region {
         guard now.instant < leaseEnd, isCurrent,
             let outcome = readInline(
                 command, looksAgain: true, by: firstTime(at: groupTime(now)), on: &shard),
-            !outcome.isUnrecorded
+            !outcome.isUnrecorded, !outcome.isBlocked
         else { return nil }
         shard.counters.leaseReads += 1
         return ShardRead(outcome: outcome, role: servingRole)
@@ -129,7 +129,7 @@ extension Region {
     ) -> RawOutcome? {
         switch command {
         case .scan(let scan) where scan.limit > settings.entriesScannedInline: return nil
-        case .count, .deleteRange: return nil
+        case .count, .deleteRange, .step: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
         case .get, .scan, .put, .delete, .compareAndSwap, .touch, .increment, .transaction: break
         }
@@ -143,6 +143,7 @@ extension Region {
                 return nil
             }
             if outcome.isUnrecorded { return outcome }
+            if outcome.isBlocked { return try outcomeOfBlocked(command, in: shard.engine) }
             shard.readBytes += outcome.byteCount
             shard.counters.count(command, outcome)
             return settings.mutations.page(outcome)
@@ -232,7 +233,7 @@ extension RawCommand {
         case .count(let range), .deleteRange(let range, _): return .count(range)
         case .transaction(let transaction):
             if let key = transaction.pointRead { return .newest(key) }
-        case .put, .delete, .compareAndSwap, .touch, .increment: break
+        case .put, .delete, .compareAndSwap, .touch, .increment, .step: break
         }
         invariant(false, "\(self) is a write")
         return .count(KeyRange(start: .least, end: .least))

@@ -16,6 +16,8 @@ struct SnapshotRead: Sendable {
     var entry: UInt64
     /// The timestamp for commands that name no version.
     var version: Timestamp
+    /// The locks whose transactions may commit at or below the version of a command.
+    var locks: [LockTable.Handle]
 }
 
 extension RegionRequest {
@@ -65,9 +67,12 @@ extension Region {
         if !isRecorded(version) { raiseBound(for: version) }
         let read = SnapshotRead(
             handle: handle, request: request, entry: entriesProposed + (hasNext ? 1 : 0),
-            version: version)
+            version: version, locks: locksAwaited(by: request, at: version))
+        if !read.locks.isEmpty { shard.counters.lockWaits += 1 }
         if isReadable(read) {
             finishSnapshot(read, at: now, on: &shard)
+        } else if snapshotReads.count >= Limits.readsForIndex {
+            refuse(read, .overloaded(resource: .readerQueue), on: &shard)
         } else {
             snapshotReads.append(read)
         }
@@ -103,9 +108,9 @@ extension Region {
     /// and commits at a lower timestamp, so the snapshot changes.
     mutating func goOnWithSnapshots(at now: Now, on shard: inout ShardState) {
         guard !snapshotReads.isEmpty else { return }
-        let waiting = snapshotReads
-        let ready = waiting.filter { isApplied($0.entry) }
-        snapshotReads = waiting.filter { !isApplied($0.entry) }
+        let waiting = snapshotReads.filter { shard.requests.contains($0.handle) }
+        let ready = waiting.filter { isReadable($0) }
+        snapshotReads = waiting.filter { !isReadable($0) }
         for read in ready {
             if isRecorded(read.version) {
                 finishSnapshot(read, at: now, on: &shard)

@@ -36,8 +36,9 @@ extension Region {
     // MARK: The leader
 
     /// Loads the recorded time when this replica begins to serve, before it accepts a command.
-    mutating func learnTime(on shard: inout ShardState) {
+    mutating func learnTime(at now: Now, on shard: inout ShardState) {
         guard replica?.status.isServing == true else {
+            if knowsTime { forgetLocks(at: now, on: &shard) }
             knowsTime = false
             return
         }
@@ -52,6 +53,7 @@ extension Region {
             garbage.safePoint = try safePointRecorded(in: shard.engine)
             garbage.follow(try settingsRecorded(in: shard.engine))
             time = RecordedTime(record ?? TimeRecord())
+            try loadLocks(at: now, on: &shard)
             knowsTime = true
             let start = timeOfNewLeader
             timestamps = TimestampOracle(after: start)

@@ -16,12 +16,16 @@ struct TransactionHold: Sendable {
     var slots: [Int]
     /// Shared if the transaction reads nothing: then every order of such writes is right.
     var mode: Latches.Mode
+    /// `LockTable.generation` at the admission.
+    var lockGeneration: UInt64
     /// How many of the slots are held.
     var heldCount = 0
     /// Whether the transaction is queued for the next slot.
     var isQueued = false
     /// The time by which the rule has decided what has expired.
     var decidedAt = WallTime(milliseconds: 0)
+    /// The first and the last expiry that a step of two-phase commit writes.
+    var expiries: ClosedRange<WallTime>?
 }
 
 extension Region {
@@ -35,9 +39,11 @@ extension Region {
         // A versioned key uses another slot than the raw key with the same bytes. The outcome
         // record is latched too, so that a duplicate request waits for the first.
         let record = transaction.identity.map { [OutcomeSpace.prefix(of: $0)] } ?? []
+        guard !waitsForLock(write, footprint, name: record.first, on: &shard) else { return }
         let slots = Set((footprint.keys + record).map { shard.latches.slot(of: $0) ^ 1 }).sorted()
         let mode: Latches.Mode = transaction.isBlind ? .shared : .exclusive
-        shard.writes[write]?.hold = TransactionHold(slots: slots, mode: mode)
+        shard.writes[write]?.hold = TransactionHold(
+            slots: slots, mode: mode, lockGeneration: locks.generation)
         if !footprint.ranges.isEmpty { versionedRanges.close(footprint.ranges, for: write) }
         shard.writes[write]?.epoch = versionedRanges.enter()
         if footprint.ranges.isEmpty {
@@ -64,7 +70,7 @@ extension Region {
         takeLatches(write, at: now, on: &shard)
     }
 
-    private mutating func takeLatches(
+    mutating func takeLatches(
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
         while let hold = shard.writes[write]?.hold, hold.heldCount < hold.slots.count {
@@ -93,7 +99,11 @@ extension Region {
         }
         shard.goOn(admitted)
         for next in versionedRanges.open(write) { shard.runnable.append(.admit(next)) }
-        versionedRanges.leave(epoch: task.epoch)
+        if case .step(let step) = task.command {
+            if let id = step.lock { shard.admitAgain(locks.remove(id, claimant: write)) }
+        } else {
+            versionedRanges.leave(epoch: task.epoch)
+        }
         shard.runnable.append(.transactionsMayBegin)
     }
 
@@ -115,23 +125,22 @@ extension Region {
         _ write: WriteTask.Handle, by wall: WallTime? = nil, at now: Now,
         on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write], case .transaction(let transaction) = task.command
-        else {
-            return
-        }
+        guard let task = shard.writes[write] else { return }
         if let failure = shard.failure {
             abandon(write, Self.refusal(of: failure), at: now, on: &shard)
             return
         }
-        guard mayDecide else {
+        guard mayDecide, hasSeenAllLocks(task) else {
             abandon(write, .noLeader, at: now, on: &shard)
             return
         }
-        if let readSet = transaction.readSet, readSet.version > timestamps.last {
+        if let readSet = task.command.readSet, readSet.version > timestamps.last {
             abandon(write, .versionUnknown(at: timestamps.last.rawValue), at: now, on: &shard)
             return
         }
         shard.writes[write]?.state = .reading
+        if case .step(let step) = task.command { return decide(step, write, at: now, on: &shard) }
+        guard case .transaction(let transaction) = task.command else { return }
         let usual = transaction.isExpiry ? commitTime(at: now) : decisionTime(at: now)
         let wall = wall ?? usual
         shard.writes[write]?.hold?.decidedAt = wall
@@ -197,6 +206,7 @@ extension Region {
         }
         switch ruling {
         case .decided(let decision): commit(decision, of: write, task, at: now, on: &shard)
+        case .stepped(let decision): store(decision, of: write, task, at: now, on: &shard)
         case .recorded(let outcome):
             if outcome.isReplayed { shard.counters.replays += 1 }
             shard.writes[write]?.outcome = .transacted(outcome)
@@ -240,13 +250,7 @@ extension Region {
                 return
             }
             shard.writes[write]?.outcome = .transacted(decision.outcome(at: version))
-            if isRecorded(version) {
-                answerUnchanged(write, at: now, on: &shard)
-            } else {
-                raiseBound(for: version)
-                shard.writes[write]?.state = .atDisk
-                joinNext(write, at: now)
-            }
+            answerWhenRecorded(version, write, at: now, on: &shard)
             return
         }
         let version = timestamps.next(at: now.wall)
@@ -291,12 +295,28 @@ extension Region {
         // for the next entry anyway.
         time.recordExpired()
     }
+
+    /// Answers a write that changes nothing but reports a timestamp.
+    mutating func answerWhenRecorded(
+        _ version: Timestamp, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        guard !isRecorded(version) else { return answerUnchanged(write, at: now, on: &shard) }
+        raiseBound(for: version)
+        shard.writes[write]?.state = .atDisk
+        joinNext(write, at: now)
+    }
 }
 
 extension RawCommand {
     /// The identity of a request with an `Idempotency-Key`.
     fileprivate var identity: TransactionIdentity? {
         if case .transaction(let transaction) = self { transaction.identity } else { nil }
+    }
+
+    fileprivate var readSet: Transaction.ReadSet? {
+        if case .step(.prewrite(let prewrite)) = self { return prewrite.work.readSet }
+        if case .transaction(let transaction) = self { return transaction.readSet }
+        return nil
     }
 }
 

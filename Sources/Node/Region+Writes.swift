@@ -118,6 +118,7 @@ extension Region {
             admit(transaction, write, at: now, on: &shard)
             return
         }
+        if case .step(let step) = task.command { return admit(step, write, at: now, on: &shard) }
         guard let key = task.command.writtenKey else { return }
         if rules.writesWaitForRange, ranges.holdsBack(key, write) { return }
         let slot = shard.latches.slot(of: key)

@@ -71,6 +71,8 @@ struct Region {
     var ranges = RangeGate()
     /// Closed ranges of versioned keys, whose writes are all transactions.
     var versionedRanges = RangeGate()
+    /// Empty unless this replica leads and serves.
+    var locks = LockTable()
     /// The changes for the next entry; `nextWrites` are answered with it.
     var nextBatch = WriteBatch()
     var nextWrites: [WriteTask.Handle] = []
@@ -99,7 +101,7 @@ struct Region {
 
     /// The earliest deadline apart from that of the replica.
     var waitersDeadline: Instant {
-        min(readsDeadline, timeDeadline, garbageDeadline, expiryDeadline)
+        min(readsDeadline, timeDeadline, garbageDeadline, expiryDeadline, locksDeadline)
     }
 
     /// Whether reads and, where the replica is, writes are taken.
@@ -159,7 +161,7 @@ struct Region {
         case .servingSeen(let number):
             readers.saw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
-        case .reply, .leader, .caughtUp, .drained, .slowDisk:
+        case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock:
             invariant(false, "a shard receives no gateway messages")
         }
     }

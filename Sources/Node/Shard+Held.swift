@@ -23,6 +23,7 @@ extension Shard {
         if region.changeUnderWay != nil { return "a change of the group" }
         if !region.ranges.isIdle { return "a closed range" }
         if !state.latches.areFree { return "a latch" }
+        if !region.locks.isEmpty { return "\(region.locks.count) locks" }
         return nil
     }
 

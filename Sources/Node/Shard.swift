@@ -94,6 +94,7 @@ package struct Shard {
             region.recordTimeWhenDue(at: now)
             region.collectWhenDue(at: now, on: &state)
             region.expireWhenDue(at: now, on: &state)
+            region.resolveOverdueLocks(at: now, on: &state)
         case .peerLost(let store):
             forgetRequests(of: store)
             region.unreachable(store, at: now, on: &state)

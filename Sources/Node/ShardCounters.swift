@@ -32,6 +32,8 @@ package struct ShardCounters: Sendable {
     package var expiredReads: UInt64 = 0
     /// Writes that had to wait for another write of their key.
     package var latchWaits: UInt64 = 0
+    /// Requests that waited for the lock of a two-phase transaction.
+    package var lockWaits: UInt64 = 0
     /// Times that the replica here learnt of another leader, or of none.
     package var leaderChanges: UInt64 = 0
     /// Leadership transfers that were started because of a full or slow disk.
@@ -66,6 +68,8 @@ package struct ShardCounters: Sendable {
 
     package mutating func count(_ command: RawCommand, _ outcome: RawOutcome) {
         if case .transaction(let transaction) = command, transaction.isExpiry { return }
+        // The gateway counts a two-phase transaction once.
+        if case .step = command { return }
         counts[Self.index(command.operation, outcome.result)] += 1
     }
 
@@ -114,7 +118,7 @@ extension RawCommand {
         case .deleteRange: .deleteRange
         case .touch: .touch
         case .increment: .increment
-        case .transaction: .transaction
+        case .transaction, .step: .transaction
         }
     }
 }
@@ -124,7 +128,7 @@ extension RawOutcome {
         switch self {
         case .transacted(let outcome) where !outcome.conflicts.isEmpty: .mismatch
         case .found, .written, .deleted, .swapped, .page, .counted, .measured,
-            .rangeDeleted, .touched, .incremented, .transacted, .ruled:
+            .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped:
             .ok
         case .missing, .expiryUnrecorded: .missing
         case .conditionFailed, .notSwapped, .notIncremented: .mismatch

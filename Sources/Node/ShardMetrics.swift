@@ -19,6 +19,8 @@ extension Shard {
         scrape.add(.coldReads, state.counters.readsCold)
         scrape.add(.readsWaiting, UInt64(state.reads.count))
         scrape.add(.latchWaits, state.counters.latchWaits)
+        scrape.add(.lockWaits, state.counters.lockWaits)
+        scrape.add(.locks, UInt64(region.locks.count))
         scrape.add(.versionsCollected, state.counters.versionsCollected)
         scrape.add(.versionsExpired, state.counters.versionsExpired)
         scrape.add(.transactionConflicts, state.counters.conflicts)

@@ -61,7 +61,7 @@ package struct Units: ~Copyable {
                 let now = Now(instant: clock(), wall: now.wall)
                 gateway.answer(question, found, at: now, into: &effects)
             } else {
-                gateway.ask(question, into: &effects)
+                gateway.ask(question, at: now, into: &effects)
             }
         }
         while let effect = effects.popFirst() { execute(effect) }

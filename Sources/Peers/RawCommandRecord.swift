@@ -49,6 +49,7 @@ enum RawCommandRecord {
                 bytes.appendField(16, zigzag: increment.delta)
             case .transaction(let transaction):
                 TransactionRecord.append(transaction, 17, to: &bytes)
+            case .step(let step): CommitStepRecord.append(step, 18, to: &bytes)
             }
         }
     }
@@ -87,6 +88,7 @@ enum RawCommandRecord {
         var prefixCount: UInt64 = 0
         var dryRun = false
         var transaction: Transaction?
+        var step: CommitStep?
         var delta: Int64 = 0
     }
 
@@ -113,6 +115,7 @@ enum RawCommandRecord {
             case 15: fields.dryRun = try reader.bool(field)
             case 16: fields.delta = try reader.zigzag(field)
             case 17: fields.transaction = try TransactionRecord.read(reader.message(field))
+            case 18: fields.step = try CommitStepRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -166,6 +169,11 @@ enum RawCommandRecord {
                 throw DecodeError(expected: "a transaction", offset: offset)
             }
             return .transaction(transaction)
+        case .step:
+            guard let step = fields.step else {
+                throw DecodeError(expected: "a step of a commit", offset: offset)
+            }
+            return .step(step)
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }
     }

@@ -9,7 +9,7 @@ enum RawOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, written, deleted, conditionFailed, swapped, notSwapped, page, counted
         case measured, rangeDeleted, refused, touched, incremented, notIncremented
-        case transacted
+        case transacted, stepped
     }
 
     static func append(_ outcome: RawOutcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -51,6 +51,9 @@ enum RawOutcomeRecord {
             case .transacted(let outcome):
                 bytes.appendField(1, varint: Kind.transacted.rawValue)
                 TransactionOutcomeRecord.append(outcome, 21, to: &bytes)
+            case .stepped(let outcome):
+                bytes.appendField(1, varint: Kind.stepped.rawValue)
+                StepOutcomeRecord.append(outcome, 23, to: &bytes)
             case .refused(let refusal): append(refusal, to: &bytes)
             }
         }
@@ -142,6 +145,7 @@ enum RawOutcomeRecord {
         var number: Int64 = 0
         var expiresAt: WallTime?
         var transaction: TransactionOutcome?
+        var step = StepOutcome.undecided
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
     }
@@ -176,6 +180,7 @@ enum RawOutcomeRecord {
             case 21:
                 fields.transaction = try TransactionOutcomeRecord.read(reader.message(field))
             case 22: fields.regions.append(try RegionRecord.read(reader.message(field)))
+            case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -214,6 +219,7 @@ enum RawOutcomeRecord {
                 throw DecodeError(expected: "the outcome of a transaction", offset: offset)
             }
             return .transacted(outcome)
+        case .stepped: return .stepped(fields.step)
         case nil: throw DecodeError(expected: "an outcome of a known kind", offset: offset)
         }
     }

@@ -52,7 +52,7 @@ enum TransactionRecord {
 
     private enum Kind: UInt64 {
         case get, put, delete, scan, count, deleteRange, touch, increment, undo
-        case configure, expire
+        case configure, expire, inspect
     }
 
     private static func append(
@@ -108,6 +108,10 @@ enum TransactionRecord {
                 bytes.appendField(2, bytes: entry.key.bytes)
                 bytes.appendField(14, optionalVarint: entry.version.rawValue)
                 bytes.appendField(16, varint: entry.expiresAt.milliseconds)
+            case .inspect(let inspection):
+                bytes.appendField(1, varint: Kind.inspect.rawValue)
+                bytes.appendField(2, bytes: inspection.key?.bytes ?? [])
+                bytes.appendField(8, varint: UInt64(inspection.limit))
             }
         }
     }
@@ -245,6 +249,8 @@ enum TransactionRecord {
         case .undo:
             return .undo(Transaction.Undo(range: scan.range, until: until, dryRun: dryRun))
         case .configure: return .configure(settings)
+        case .inspect:
+            return .inspect(Inspection(key: key.isEmpty ? nil : Key(key), limit: scan.limit))
         case .expire:
             return .expire(
                 ExpiryIndex.Entry(key: Key(key), version: until ?? .zero, expiresAt: expiresAt))

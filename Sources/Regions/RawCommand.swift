@@ -142,6 +142,8 @@ package enum RawCommand: Hashable, Sendable {
     case increment(RawIncrement)
     /// Any operation on versioned keys.
     indirect case transaction(Transaction)
+    /// A step of two-phase commit, which only gateways create.
+    indirect case step(CommitStep)
 }
 
 /// A stored value.
@@ -163,6 +165,7 @@ package enum Refusal: Error, Hashable, Sendable {
         case readerQueue = "reader queue"
         case peerRequests = "requests of other stores"
         case largeAnswers = "large answers"
+        case largeTransactions = "large transactions"
 
         /// The label in metrics, which never changes, because dashboards and alerts use it.
         package var label: String {
@@ -171,6 +174,7 @@ package enum Refusal: Error, Hashable, Sendable {
             case .readerQueue: "reader_queue"
             case .peerRequests: "peer_requests"
             case .largeAnswers: "large_answers"
+            case .largeTransactions: "large_transactions"
             }
         }
     }
@@ -254,6 +258,8 @@ package enum RawOutcome: Hashable, Sendable {
     indirect case transacted(TransactionOutcome)
     /// The decision about a transaction that may write. Only the shard receives this outcome.
     indirect case ruled(TransactionRuling)
+    /// The outcome of a step, or `blocked` for a latest read. Clients never receive it.
+    indirect case stepped(StepOutcome)
     /// The fingerprint of the value, which has not changed.
     case touched(Fingerprint, expiresAt: WallTime?)
     /// The new number.
@@ -273,6 +279,7 @@ extension RawOutcome {
             .first
         case .touched, .incremented, .notIncremented: .counters
         case .transacted, .ruled, .expiryUnrecorded: .versions
+        case .stepped: .commits
         case .refused(let refusal): refusal.level
         }
     }
@@ -286,7 +293,7 @@ extension RawOutcome {
         case .refused, .notIncremented: return .refused(.noLeader)
         case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page,
             .counted, .measured, .rangeDeleted, .touched, .incremented, .transacted, .ruled,
-            .expiryUnrecorded:
+            .expiryUnrecorded, .stepped:
             return .refused(.outcomeUnknown("the answer needs a later version of Martlet"))
         }
     }
@@ -299,12 +306,16 @@ extension RawOutcome {
     /// Whether the group's time has to be recorded first.
     package var isUnrecorded: Bool { if case .expiryUnrecorded = self { true } else { false } }
 
+    /// Whether a latest read has found the intent of a transaction.
+    package var isBlocked: Bool { if case .stepped(.blocked) = self { true } else { false } }
+
     /// The size of the keys and values in the outcome.
     package var byteCount: Int {
         switch self {
         case .found(let value): value.value.count
         case .page(let page): page.byteCount
         case .transacted(let outcome): outcome.byteCount
+        case .stepped(let outcome): outcome.byteCount
         case .written(let previous), .deleted(let previous), .swapped(let previous),
             .notSwapped(let previous):
             previous?.value.count ?? 0
@@ -321,7 +332,8 @@ extension RawOutcome {
         guard byteCount > 0 else { return self }
         switch self {
         // A transaction may have written. The client has to read its keys.
-        case .written, .deleted, .swapped, .rangeDeleted, .touched, .incremented, .transacted:
+        case .written, .deleted, .swapped, .rangeDeleted, .touched, .incremented, .transacted,
+            .stepped:
             return .refused(.outcomeUnknown("the answer found no room on its way back"))
         case .found, .missing, .conditionFailed, .notSwapped, .page, .counted, .measured,
             .notIncremented, .expiryUnrecorded, .ruled, .refused:

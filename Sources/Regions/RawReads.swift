@@ -15,6 +15,8 @@ package enum RawRead: Hashable, Sendable {
     indirect case snapshot(Transaction, Timestamp)
     /// The decision about a transaction that may write; the outcome is `ruled`.
     indirect case decide(Transaction, WallTime)
+    /// The same for a step of two-phase commit. It always may read from the disk.
+    indirect case step(CommitStep, WallTime)
     /// Finds versions that no read at or above the safe point can see.
     case garbage(Timestamp, from: Key?)
     /// Versioned values that expire between the two times.
@@ -60,6 +62,8 @@ package enum RawRead: Hashable, Sendable {
                 try RawRead.ruling(
                     of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
                     isWanted))
+        case .step(let step, let wall):
+            return .ruled(try RawRead.ruling(of: step, engine.view(), wall: wall, isWanted))
         case .garbage(let safePoint, let start):
             let found = try RawRead.garbage(safePoint, from: start, engine.view(), isWanted)
             return .ruled(.garbage(found))
@@ -89,7 +93,7 @@ package enum RawRead: Hashable, Sendable {
             return try RawRead.count(range, of: view, by: expiry, tier: tier, isWanted)
         case .countForDelete(let range):
             return try RawRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
-        case .newest, .snapshot, .decide, .garbage, .expiries:
+        case .newest, .snapshot, .decide, .step, .garbage, .expiries:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }

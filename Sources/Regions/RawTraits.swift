@@ -10,7 +10,7 @@ internal import Transactions
 package struct RawTraits: Sendable {
     /// The number of the command between stores (`peers.proto`). It never changes.
     package enum Kind: UInt64, CaseIterable, Hashable, Sendable {
-        case get, put, delete, swap, scan, count, deleteRange, touch, increment, transaction
+        case get, put, delete, swap, scan, count, deleteRange, touch, increment, transaction, step
     }
 
     package var kind: Kind
@@ -52,6 +52,7 @@ extension RawCommand {
             RawTraits(
                 kind: .transaction, level: transaction.level, isWrite: transaction.isWrite,
                 needsCurrentValue: true, freesSpace: transaction.freesSpace)
+        case .step: RawTraits(kind: .step, level: .commits, isWrite: true, needsCurrentValue: true)
         }
     }
 
@@ -68,7 +69,7 @@ extension RawCommand {
         case .compareAndSwap(let swap): swap.key
         case .touch(let touch): touch.key
         case .increment(let increment): increment.key
-        case .get, .scan, .count, .deleteRange, .transaction: nil
+        case .get, .scan, .count, .deleteRange, .transaction, .step: nil
         }
     }
 
@@ -91,7 +92,7 @@ extension RawCommand {
         case .touch(let touch): touch.key.bytes.count + (current?.value.count ?? 0)
         case .increment(let increment): increment.key.bytes.count + Self.numberBytes
         // The size of a transaction is known only after it is decided.
-        case .get, .scan, .count, .transaction: 0
+        case .get, .scan, .count, .transaction, .step: 0
         }
     }
 

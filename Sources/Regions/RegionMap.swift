@@ -96,6 +96,9 @@ extension RawCommand {
         case .count(let range), .deleteRange(let range, _): RawSpace.key(range.start)
         case .transaction(let transaction):
             Key(VersionedSpace.prefix(of: transaction.footprint.least))
+        // The region that has the bound of timestamps issues them.
+        case .step(let step):
+            step.lock.map { Key(VersionedSpace.prefix(of: $0.anchor)) } ?? TimeRecord.key
         }
     }
 }

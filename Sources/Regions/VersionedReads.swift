@@ -15,6 +15,7 @@ extension RawRead {
             view ?? engine.latest, at: .newest, wall: WallTime(milliseconds: 0), tier: tier)
         switch try reader.get(key) {
         case .notCached: return nil
+        case .locked: return .stepped(.blocked)
         case .missing: return .transacted(TransactionOutcome(version: .zero, results: [.missing]))
         case .found(let value):
             if let expiresAt = value.expiresAt {
@@ -59,7 +60,7 @@ extension RawRead {
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
         case .notIncremented(let number): return .notIncremented(number)
-        case .garbage, .expiries, .conflicting, .recorded: return .ruled(ruling)
+        case .garbage, .expiries, .conflicting, .recorded, .stepped: return .ruled(ruling)
         }
     }
 
@@ -85,6 +86,36 @@ extension RawRead {
         let found = try view.get(.raw, SafePoint.key, tier: tier)
         guard let safePoint = try SafePoint.read(found) else { return .notCached }
         return readSet.version >= safePoint ? ruling : .versionExpired(oldest: safePoint)
+    }
+
+    /// What the rules say of a step of two-phase commit.
+    package static func ruling(
+        of step: CommitStep, _ view: any EngineView, wall: WallTime,
+        _ isWanted: () -> Bool = { true }
+    ) throws(StorageError) -> TransactionRuling {
+        switch step {
+        case .prewrite(let prewrite):
+            if let identity = prewrite.work.identity,
+                case .found(let outcome) = try RecordedOutcome.find(identity, view, tier: .disk)
+            {
+                return .stepped(StepDecision(.recorded(outcome)))
+            }
+            return try withoutActuallyEscaping(isWanted) { isWanted in
+                Result { () throws(StorageError) in
+                    try prewrite.decide(
+                        with: VersionReader(
+                            view, at: .newest, wall: wall, tier: .disk, isWanted: isWanted))
+                }
+            }.get()
+        case .status(let id):
+            // The leader has found that the lock is overdue or gone.
+            return .stepped(try FinishRule.decide(id, .rolledBack, outcome: [], in: view))
+        case .finish(let id, let verdict, let outcome):
+            return .stepped(try FinishRule.decide(id, verdict, outcome: outcome, in: view))
+        case .timestamp, .heartbeat:
+            invariant(false, "the leader answers these steps without a read")
+            return .unwanted
+        }
     }
 
     static func garbage(

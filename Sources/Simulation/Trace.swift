@@ -216,6 +216,7 @@ struct TraceHash {
         case .servingSeen(let number): mix(34, number)
         case .caughtUp: mix(38)
         case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
+        case .overdueLock(let id, _): mix(61, id.start.rawValue)
         case .slowDisk(let isSlow): mix(29, isSlow ? 1 : 0)
         case .leader(.here): mix(35)
         case .leader(.unknown): mix(36)
@@ -245,6 +246,7 @@ struct TraceHash {
             mix(51, outcome.version.rawValue)
             mix(52, UInt64(outcome.byteCount))
         case .ruled: mix(53)
+        case .stepped: mix(62)
         }
     }
 }

@@ -125,6 +125,7 @@ extension Envelope {
         case .servingSeen: return "\(route) serving seen"
         case .caughtUp: return "\(route) caught up"
         case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
+        case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"
         case .slowDisk(let isSlow): return "\(route) slow disk: \(isSlow)"
         case .leader(let place): return "\(route) leader: \(place)"
         case .raft(let message): return "\(route) \(message.message.shown)"
@@ -141,6 +142,7 @@ extension RawRead {
         case .newest(let key): "newest \(key.shown)"
         case .snapshot(_, let version): "snapshot at \(version.rawValue)"
         case .decide: "decide a transaction"
+        case .step: "decide a step of a commit"
         case .garbage(let safePoint, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end): "look for values that expire until \(end.milliseconds)"
         }
@@ -191,6 +193,7 @@ extension RawCommand {
             return "touch \(touch.key.shown) \(ttl)\(touch.condition.shown)"
         case .increment(let increment):
             return "increment \(increment.key.shown) by \(increment.delta)"
+        case .step(let step): return "\(step)"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
         }
@@ -217,6 +220,7 @@ extension RawOutcome {
         case .expiryUnrecorded: "an expiry is not recorded"
         case .transacted(let outcome): "transacted at \(outcome.version.rawValue)"
         case .ruled: "ruled"
+        case .stepped(let outcome): "\(outcome)"
         case .refused(let refusal): "refused: \(refusal)"
         }
     }

@@ -23,7 +23,7 @@ package struct RangeWeight: Hashable, Sendable {
     }
 }
 
-package struct WriteBatch: Sendable {
+package struct WriteBatch: Hashable, Sendable {
     /// The raw values are stored in Raft logs and are frozen.
     package enum Kind: UInt8, Hashable, Sendable {
         case put
@@ -33,7 +33,7 @@ package struct WriteBatch: Sendable {
         case deleteRange
     }
 
-    package struct Operation: Sendable {
+    package struct Operation: Hashable, Sendable {
         package var kind: Kind
         package var family: ColumnFamily
         package var key: Range<Int>

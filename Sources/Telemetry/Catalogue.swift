@@ -273,6 +273,19 @@ extension Metric {
     package static let transactionReplays = Metric(
         "martlet_txn_replays_total", .counter,
         help: "Repeated requests answered with the outcome of the first one.")
+    package static let twoPhaseCommits = Metric(
+        "martlet_txn_two_phase_total", .counter, labels: ["result"],
+        help: "Two-phase transactions that this node has coordinated, by result.")
+    package static let transactionRestarts = Metric(
+        "martlet_txn_restarts_total", .counter,
+        help: "Attempts of two-phase transactions that were rolled back and repeated.")
+    package static let locks = Metric(
+        "martlet_txn_locks", .gauge, help: "Locked parts of two-phase transactions, at the leader.")
+    package static let lockWaits = Metric(
+        "martlet_txn_lock_waits_total", .counter, help: "Times that a request waited for a lock.")
+    package static let locksResolved = Metric(
+        "martlet_txn_locks_resolved_total", .counter,
+        help: "Overdue locks that the leader has committed or rolled back.")
 
     package static let writesWaiting = Metric(
         "martlet_store_writes_waiting", .gauge,
@@ -296,6 +309,7 @@ extension Metric {
         syncDuration, syncedEntries, unsyncedBytes, diskCapacity, diskAvailable, diskFull,
         diskSlow, coldReads, readsWaiting, latchWaits, writesWaiting,
         versionsCollected, versionsExpired, transactionConflicts, transactionReplays,
+        twoPhaseCommits, transactionRestarts, locks, lockWaits, locksResolved,
     ]
 
     // MARK: The engine under the storage

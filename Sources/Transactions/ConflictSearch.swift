@@ -4,7 +4,7 @@
 /// that they depend on has changed in between. The region holds the whole footprint until the log
 /// entry is applied, so a footprint without changes now has none at the commit either.
 ///
-/// History that this prevents: (1) two clients read that nobody is on call, at 10; (2) the first
+/// History that this prevents: (1) two clients read that `on-call/` is empty, at 10; (2) the first
 /// one puts `on-call/ada` and the second one `on-call/bob`. No key is written twice, and an empty
 /// range contains no key that could be locked. The range itself has changed since 10, so the second
 /// commit is refused.
@@ -32,7 +32,7 @@ package struct Conflict: Hashable, Sendable {
 
     package var key: Key
     package var change: Change
-    /// Of the change. A value that has expired keeps the version at which it was written.
+    /// The version of the change. For an expired value, the version at which it was written.
     package var version: Timestamp
 
     package init(_ key: Key, _ change: Change, at version: Timestamp) {

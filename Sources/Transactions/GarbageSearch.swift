@@ -126,6 +126,7 @@ private struct GarbageWalk {
             }
             finding.visits += 1
             let content = try VersionRecord.decode(record)
+            guard !content.isIntent else { return .more }
             finding.latest = max(
                 finding.latest, parts.version.wall, content.expiresAt ?? finding.latest)
             guard parts.version <= search.safePoint else {

@@ -64,7 +64,7 @@ package struct PendingWrites: Hashable, Sendable {
         }
     }
 
-    /// Of a value that the transaction has written itself.
+    /// The expiry of a value that the transaction has written itself.
     func expiry(of key: Key) -> Expiry? {
         if case .put(_, let expiry)? = writes[key] { expiry } else { nil }
     }

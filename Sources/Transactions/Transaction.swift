@@ -1,7 +1,7 @@
 /// A transaction of one request: compare, then one of two lists of operations.
 ///
 /// Every request of the versioned space is one: a conditional PUT compares one version and puts one
-/// key. All of it is decided by one region in one step and becomes one entry of its log.
+/// key. It becomes one log entry, unless it is so large that it needs two phases (`CommitPlan`).
 package import Base
 
 package struct Transaction: Hashable, Sendable {
@@ -73,13 +73,14 @@ package struct Transaction: Hashable, Sendable {
         /// Replaces an expired value by an expiry record, unless the key was written since. Only
         /// leaders send it, to themselves.
         case expire(ExpiryIndex.Entry)
+        case inspect(Inspection)
 
         package var isWrite: Bool {
             switch self {
             case .put, .delete, .deleteRange(_, dryRun: false), .increment, .touch, .undo, .expire:
                 true
             case .configure(let change): change != ClusterSettings()
-            case .get, .scan, .count, .deleteRange(_, dryRun: true): false
+            case .get, .scan, .count, .deleteRange(_, dryRun: true), .inspect: false
             }
         }
     }
@@ -129,9 +130,9 @@ package struct Transaction: Hashable, Sendable {
     package var then: [Operation]
     package var otherwise: [Operation]
     package var snapshot: Snapshot
-    /// Of an optimistic transaction.
+    /// Set for an optimistic transaction.
     package var readSet: ReadSet?
-    /// Of a request with an `Idempotency-Key`.
+    /// Set for a request with an `Idempotency-Key`.
     package var identity: TransactionIdentity?
 
     package init(
@@ -157,7 +158,7 @@ package struct Transaction: Hashable, Sendable {
         func freesSpace(_ operation: Operation) -> Bool {
             switch operation {
             case .put, .increment, .touch, .undo: false
-            case .get, .scan, .count, .delete, .deleteRange, .configure, .expire: true
+            case .get, .scan, .count, .delete, .deleteRange, .configure, .expire, .inspect: true
             }
         }
         return then.allSatisfy(freesSpace) && otherwise.allSatisfy(freesSpace)
@@ -171,7 +172,7 @@ package struct Transaction: Hashable, Sendable {
                 case .put(_, _, _, let returnPrevious), .delete(_, let returnPrevious):
                     !returnPrevious
                 case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
-                    .expire:
+                    .expire, .inspect:
                     false
                 }
             }
@@ -214,6 +215,11 @@ package struct Transaction: Hashable, Sendable {
     package struct Footprint: Hashable, Sendable {
         package var keys: [Key] = []
         package var ranges: [KeyRange] = []
+
+        package init(keys: [Key] = [], ranges: [KeyRange] = []) {
+            self.keys = keys
+            self.ranges = ranges
+        }
     }
 
     package var footprint: Footprint {
@@ -229,6 +235,7 @@ package struct Transaction: Hashable, Sendable {
             // Changes wait for each other, so that none is lost.
             case .configure: footprint.keys.append(ClusterSettings.key)
             case .expire(let entry): footprint.keys.append(entry.key)
+            case .inspect: break
             }
         }
         if let readSet {

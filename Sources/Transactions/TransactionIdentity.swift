@@ -20,7 +20,7 @@ package struct TransactionIdentity: Hashable, Sendable {
     package var anchor: Key
     /// The client's `Idempotency-Key`.
     package var name: Bytes
-    /// Of the request, so that another request with the same name is refused. nil for a question
+    /// Identifies the request, so that another one with its name is refused. nil for a question
     /// about the outcome. If there is no record yet, the question writes one, after which the
     /// request is refused. History that this prevents: (1) a request is delayed; (2) its client
     /// asks for the outcome, hears that nothing was committed, and begins anew; (3) the delayed

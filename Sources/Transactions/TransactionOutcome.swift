@@ -90,6 +90,7 @@ package enum OperationResult: Hashable, Sendable {
     indirect case undone(UndoResult)
     case settings(SettingsReport)
     case expired
+    indirect case inspected(InspectionReport)
 
     package var byteCount: Int {
         switch self {
@@ -97,6 +98,8 @@ package enum OperationResult: Hashable, Sendable {
         case .page(let page): page.byteCount
         case .written(let previous), .deleted(let previous): previous?.value.count ?? 0
         case .undone(let result): result.changes.reduce(0) { $0 + $1.key.bytes.count }
+        case .inspected(let report):
+            report.locks.reduce(0) { $0 + $1.id.anchor.bytes.count + $1.primary.bytes.count }
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .settings, .expired: 0
         }
     }
@@ -115,7 +118,7 @@ package enum OperationResult: Hashable, Sendable {
             page.settleOwn(at: version)
             self = .page(page)
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .undone, .settings,
-            .expired:
+            .expired, .inspected:
             break
         }
     }

@@ -53,7 +53,7 @@ package enum TransactionRuling: Hashable, Sendable {
     case decided(TransactionDecision)
     /// Only with `ReadTier.cached`.
     case notCached
-    /// Nobody waits for the answer any more.
+    /// No client waits for the answer any more.
     case unwanted
     /// More keys are in a range than one request may delete.
     case rangeTooLarge
@@ -68,10 +68,12 @@ package enum TransactionRuling: Hashable, Sendable {
     case conflicting([Conflict])
     /// The request has an outcome already.
     case recorded(TransactionOutcome)
-    /// Of a search for old versions, which belongs to no transaction.
+    /// The result of a search for old versions, which belongs to no transaction.
     case garbage(GarbageSearch.Finding)
     /// The same for expired values.
     case expiries(ExpiryIndex.Finding)
+    /// The decision about a step of two-phase commit.
+    case stepped(StepDecision)
 }
 
 extension Transaction {
@@ -193,6 +195,12 @@ private struct Evaluation {
         case .configure(let change): return .settings(try configure(change))
         case .expire(let entry):
             return try expire(entry) ? .expired : .missing
+        case .inspect(let inspection):
+            do throws(StorageError) {
+                return .inspected(try inspection.report(of: reader.view))
+            } catch {
+                throw .storage(error)
+            }
         }
     }
 
@@ -287,6 +295,8 @@ private struct Evaluation {
             note(value.expiresAt)
             return value
         case .missing: return nil
+        // A leader decides only about keys without locks, so this one has been replaced.
+        case .locked: throw .ruling(.unwanted)
         case .notCached: throw .ruling(.notCached)
         }
     }

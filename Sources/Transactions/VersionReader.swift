@@ -10,6 +10,8 @@ package enum VersionLookup: Hashable, Sendable {
     case found(VersionedValue)
     /// Nothing, a deletion, or a value that has expired.
     case missing
+    /// The newest record is an intent. Only a read at `newest` finds one.
+    case locked
     case notCached
 }
 
@@ -74,6 +76,7 @@ package struct VersionReader {
     ) -> Result<VersionLookup, DecodeError> {
         Result { () throws(DecodeError) in
             let content = try VersionRecord.decode(record)
+            if content.isIntent { return .locked }
             guard content.isVisible(at: wall), let count = content.valueCount else {
                 return .missing
             }
@@ -113,7 +116,7 @@ package struct VersionReader {
         case complete
         case stopped
         case notCached
-        /// Nobody waits for the answer any more.
+        /// No client waits for the answer any more.
         case unwanted
     }
 
@@ -148,6 +151,7 @@ package struct VersionReader {
             case .notCached: return .notCached
             case .complete:
                 walk.finish(visit)
+                if let error = walk.error { throw .corrupt("a version: \(error)") }
                 return walk.isStopped ? .stopped : .complete
             case .stopped:
                 guard let next = walk.next, !walk.isStopped else { return .stopped }
@@ -158,7 +162,7 @@ package struct VersionReader {
                 stored.end = next
                 switch try get(walk.key) {
                 case .notCached: return .notCached
-                case .missing: break
+                case .missing, .locked: break
                 case .found(let value):
                     if show(value, of: walk.key, visit) == .stop { return .stopped }
                 }

@@ -4,6 +4,7 @@
 ///     value … | expiry, 8 bytes big-endian | 0x01 | 0x00     expires then, in milliseconds
 ///     0x02 | 0x00                                            the key was deleted
 ///     0x03 | 0x00                                            the value before has expired
+///     … | 0x04 | 0x00                                        not committed yet (`Intent`)
 ///
 /// The trailer comes last, so that a read hands out its own buffer, cut short. The last byte is the
 /// trailer of a raw record without expiry: compactions never drop a version by themselves, because
@@ -24,11 +25,12 @@ package struct VersionedValue: Hashable, Sendable {
 }
 
 package enum VersionRecord {
-    private enum Kind {
+    enum Kind {
         static let plain: UInt8 = 0
         static let expiring: UInt8 = 1
         static let deletion: UInt8 = 2
         static let expiry: UInt8 = 3
+        static let intent: UInt8 = 4
     }
 
     private static let expiryCount = 8
@@ -53,6 +55,7 @@ package enum VersionRecord {
         var expiresAt: WallTime?
         /// The leader wrote the record, and not a client.
         var isExpiry = false
+        var isIntent = false
 
         /// Whether a read at that time finds a value.
         func isVisible(at wall: WallTime) -> Bool {
@@ -75,7 +78,8 @@ package enum VersionRecord {
                 expiresAt: WallTime(milliseconds: UInt64(bigEndian: word)))
         case Kind.deletion where end == 0: return Content()
         case Kind.expiry where end == 0: return Content(isExpiry: true)
-        default: throw DecodeError(expected: "a version of kind 0 to 3", offset: end)
+        case Kind.intent: return Content(isIntent: true)
+        default: throw DecodeError(expected: "a version of kind 0 to 4", offset: end)
         }
     }
 }

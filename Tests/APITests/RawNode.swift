@@ -94,6 +94,7 @@ struct RawNode {
         case .touch(let touch): return try write(command, touch.key)
         case .increment(let increment): return try write(command, increment.key)
         case .transaction(let transaction): return try carryOut(transaction)
+        case .step: fatalError("only gateways create steps")
         }
     }
 
@@ -136,7 +137,8 @@ struct RawNode {
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
-        case .notCached, .unwanted, .garbage, .expiries: return .refused(.deadlineExceeded)
+        case .notCached, .unwanted, .garbage, .expiries, .stepped:
+            return .refused(.deadlineExceeded)
         }
     }
 

@@ -9,12 +9,13 @@ import ProcessSupport
 import Regions
 import Storage
 import Telemetry
+import Transactions
 
 struct NodeHost: ~Copyable {
     static let gatewayAddress = UnitAddress(core: 0, unit: .gateway)
     static let shardAddress = UnitAddress(core: 0, unit: .shard)
 
-    var store = TestStore()
+    var store: TestStore
     var engine: MemoryEngine { store.engine }
     var units: Units
     /// Whether a request comes as an event, as it does while a failpoint stands before the shard.
@@ -29,14 +30,18 @@ struct NodeHost: ~Copyable {
     private var stream: Int32 = 0
     private var failpoints = FailpointTable(generator: SeededGenerator(seed: 1))
 
-    init(hasFailpoints: Bool = false) {
+    init(
+        hasFailpoints: Bool = false, store: TestStore = TestStore(),
+        commitLimits: CommitLimits = CommitLimits()
+    ) {
+        self.store = store
         var generator = SeededGenerator(seed: 1)
         let info = NodeInfo(
             version: "1.2.3", revision: "abc", nodeID: "node", store: StoreID(1),
             engine: "memory", memoryBoundBytes: nil, startedAt: now, hasFailpoints: hasFailpoints)
         let gateway = Gateway(
             address: Self.gatewayAddress, shard: Self.shardAddress, info: info,
-            generator: &generator)
+            commitLimits: commitLimits, generator: &generator)
         do {
             let shard = Shard(
                 address: Self.shardAddress, engine: store.engine,
@@ -116,12 +121,24 @@ struct NodeHost: ~Copyable {
         }
     }
 
+    /// Ends a turn, and lets the disk and the readers do their work.
+    mutating func turn() {
+        endTurn()
+        for event in store.syncLog() { handle(.shard, event) }
+        for event in store.apply() { handle(.shard, event) }
+        finishReads()
+    }
+
+    mutating func pass(_ duration: Duration) {
+        now.instant = now.instant + duration
+        now.wall.milliseconds += duration.wholeNanoseconds / 1_000_000
+        handle(.shard, .deadlineReached)
+        settle()
+    }
+
     mutating func settle() {
         for _ in 0..<1_000 {
-            endTurn()
-            for event in store.syncLog() { handle(.shard, event) }
-            for event in store.apply() { handle(.shard, event) }
-            finishReads()
+            turn()
             if units.gateway.isIdle, units.shard.isIdle, units.shard.takesRequests, store.isIdle {
                 return
             }

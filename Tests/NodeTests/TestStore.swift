@@ -24,6 +24,13 @@ struct TestStore {
             RaftSettings(), generator: SeededGenerator(seed: 1), at: now)
     }
 
+    /// The same log and data, without the writes in progress.
+    var restarted: TestStore {
+        var store = self
+        (store.appends, store.applies) = ([], [])
+        return store
+    }
+
     var isIdle: Bool { appends.isEmpty && applies.isEmpty }
 
     /// What the entries at the log will write, one batch each.

@@ -23,7 +23,7 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let counters = ProgramLevel(1)
     /// Added transactions over the versioned space, and requests that name their region.
     package static let versions = ProgramLevel(2)
-    /// Added optimistic transactions and recorded outcomes.
+    /// Added optimistic transactions, recorded outcomes and two-phase commit.
     package static let commits = ProgramLevel(3)
     /// The level of this program: the highest of those above.
     package static let current = commits

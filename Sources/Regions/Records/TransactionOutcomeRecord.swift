@@ -6,7 +6,7 @@ package import Transactions
 package enum TransactionOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, page, counted, written, deleted, rangeDeleted, incremented, touched
-        case undone, settings, expired
+        case undone, settings, expired, inspected
     }
 
     package static func append(
@@ -57,6 +57,10 @@ package enum TransactionOutcomeRecord {
         }
         func append(_ kind: Kind, _ expiry: PendingWrites.Expiry) {
             append(kind)
+            // A prewrite does not know the commit timestamp, from which the time counts.
+            if version == .newest, case .after(let seconds) = expiry {
+                return bytes.appendField(14, optionalVarint: seconds)
+            }
             guard let time = expiry.time(from: version.wall) else { return }
             bytes.appendMessage(2) { bytes in
                 bytes.appendField(4, optionalVarint: time.milliseconds)
@@ -69,6 +73,9 @@ package enum TransactionOutcomeRecord {
         case .deleted(let previous): append(.deleted, previous)
         case .touched(let expiry): append(.touched, expiry)
         case .expired: append(.expired)
+        case .inspected(let report):
+            append(.inspected)
+            InspectionRecord.append(report, 15, to: &bytes)
         case .settings(let report):
             append(.settings)
             bytes.appendField(11, varint: report.oldest.rawValue)
@@ -98,17 +105,21 @@ package enum TransactionOutcomeRecord {
             }
         case .page(let page):
             append(.page)
-            for entry in page.entries {
-                bytes.appendMessage(3) { bytes in
-                    bytes.appendField(1, bytes: Bytes(page.arena[entry.key]))
-                    bytes.appendField(2, bytes: Bytes(page.arena[entry.value]))
-                    bytes.appendField(3, varint: entry.version.rawValue)
-                    bytes.appendField(4, optionalVarint: entry.expiresAt?.milliseconds)
-                }
-            }
-            for prefix in page.commonPrefixes { bytes.appendField(4, optionalBytes: prefix.bytes) }
-            if let rest = page.rest { bytes.appendField(5, range: rest) }
+            Self.append(page, to: &bytes)
         }
+    }
+
+    private static func append(_ page: VersionedPage, to bytes: inout Bytes) {
+        for entry in page.entries {
+            bytes.appendMessage(3) { bytes in
+                bytes.appendField(1, bytes: Bytes(page.arena[entry.key]))
+                bytes.appendField(2, bytes: Bytes(page.arena[entry.value]))
+                bytes.appendField(3, varint: entry.version.rawValue)
+                bytes.appendField(4, optionalVarint: entry.expiresAt?.milliseconds)
+            }
+        }
+        for prefix in page.commonPrefixes { bytes.appendField(4, optionalBytes: prefix.bytes) }
+        if let rest = page.rest { bytes.appendField(5, range: rest) }
     }
 
     // MARK: Reading
@@ -179,6 +190,8 @@ package enum TransactionOutcomeRecord {
         var number: Int64 = 0
         var undone = UndoResult(target: .zero)
         var settings = ClusterSettings()
+        var lifetime = PendingWrites.Expiry.never
+        var report = InspectionReport()
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -187,14 +200,7 @@ package enum TransactionOutcomeRecord {
                 value = VersionedValue(
                     value: Bytes(reader.bytes[fields.value]), version: fields.version,
                     expiresAt: fields.expiresAt)
-            case 3:
-                let fields = try EntryFields(reader.message(field))
-                reader.bytes.withUnsafeBytes { bytes in
-                    page.append(
-                        key: UnsafeRawBufferPointer(rebasing: bytes[fields.key]),
-                        value: UnsafeRawBufferPointer(rebasing: bytes[fields.value]),
-                        version: fields.version, expiresAt: fields.expiresAt)
-                }
+            case 3: try readEntry(reader.message(field), into: &page)
             case 4: page.append(commonPrefix: Key(try reader.copied(field)))
             case 5: page.rest = try reader.range(field)
             case 6: count = try reader.count(field)
@@ -205,10 +211,12 @@ package enum TransactionOutcomeRecord {
             case 11: undone.target = Timestamp(rawValue: try reader.varint(field))
             case 12: undone.changes.append(try change(reader.message(field)))
             case 13: settings.historySeconds = try reader.varint(field)
+            case 14: lifetime = .after(try reader.varint(field))
+            case 15: report = try InspectionRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
-        let expiry = value?.expiresAt.map { PendingWrites.Expiry.at($0) } ?? .never
+        let expiry = value?.expiresAt.map { PendingWrites.Expiry.at($0) } ?? lifetime
         switch Kind(rawValue: kind) {
         case .missing: return .missing
         case .found:
@@ -224,12 +232,25 @@ package enum TransactionOutcomeRecord {
         case .incremented: return .incremented(number, expiry)
         case .touched: return .touched(expiry)
         case .expired: return .expired
+        case .inspected: return .inspected(report)
         case .settings: return .settings(SettingsReport(settings: settings, oldest: undone.target))
         case .undone:
             undone.restored = count
             undone.rest = page.rest
             return .undone(undone)
         case nil: throw DecodeError(expected: "a result of a known kind", offset: start)
+        }
+    }
+
+    private static func readEntry(_ reader: WireReader, into page: inout VersionedPage)
+        throws(DecodeError)
+    {
+        let fields = try EntryFields(reader)
+        reader.bytes.withUnsafeBytes { bytes in
+            page.append(
+                key: UnsafeRawBufferPointer(rebasing: bytes[fields.key]),
+                value: UnsafeRawBufferPointer(rebasing: bytes[fields.value]),
+                version: fields.version, expiresAt: fields.expiresAt)
         }
     }
 

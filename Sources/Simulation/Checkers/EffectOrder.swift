@@ -114,7 +114,7 @@ struct EffectOrder {
             let whole = RawSpace.range(range)
             deletion = Deletion(start: whole.start, end: whole.end, isRange: true)
         case .get, .put, .delete, .compareAndSwap, .scan, .count, .touch, .increment,
-            .transaction:
+            .transaction, .step:
             guard let key = call.command.writtenKey else { return Self.unknown }
             deletion = Deletion(start: RawSpace.key(key), isRange: false)
         }

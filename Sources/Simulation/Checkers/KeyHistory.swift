@@ -153,7 +153,7 @@ struct KeyHistories {
             let before = Int(sum) - delta
             append(call, increment.key, [before == 0 ? .absent : .value(before)], .add(delta))
         // The bank checks the versioned space.
-        case .count, .deleteRange, .transaction: break
+        case .count, .deleteRange, .transaction, .step: break
         }
     }
 
@@ -331,7 +331,7 @@ extension RawCommand {
         case .compareAndSwap(let swap):
             guard case .put(let value, let ttl) = swap.replacement else { return nil }
             return (swap.key, value, ttl)
-        case .get, .delete, .scan, .count, .deleteRange, .touch, .increment, .transaction:
+        case .get, .delete, .scan, .count, .deleteRange, .touch, .increment, .transaction, .step:
             return nil
         }
     }
@@ -350,7 +350,7 @@ extension Call {
                 entry.value.map { (entry.key, .value($0, expiresAt: entry.expiresAt)) }
             }
         case (.get, _), (.put, _), (.delete, _), (.compareAndSwap, _), (.scan, _), (.count, _),
-            (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _):
+            (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _), (.step, _):
             []
         }
     }

@@ -66,7 +66,8 @@ struct CountChecker {
             let range: KeyRange
             switch call.command {
             case .count(let asked), .deleteRange(let asked, _): range = asked
-            case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment, .transaction:
+            case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment, .transaction,
+                .step:
                 return nil
             }
             guard let end = call.endedAt, let count = call.answer?.count else { return nil }

@@ -1,0 +1,282 @@
+/// The coordinator of one transaction that commits in two phases (Percolator §2.2).
+///
+///     start timestamp → prewrite the primary part → prewrite the others → commit timestamp
+///         → finish the primary, which decides → answer the client → finish the others
+///
+/// It stores nothing. If it stops, the leaders finish its parts as the primary decides.
+///
+/// Transactions cannot deadlock, because a prewrite waits for a lock only while its transaction has
+/// no lock on higher keys. The first attempt sends several prewrites at once, which therefore do
+/// not wait. If one is blocked, the next attempt locks the parts one by one in the order of keys.
+///
+/// Each attempt reads and decides anew, so the coordinator may begin again after any rollback. It
+/// never begins again while the verdict of the primary is unknown (docs/bugs.md row 95).
+package import Base
+package import Regions
+package import Transactions
+
+package struct TwoPhaseCommit: Sendable {
+    package enum Event: Sendable {
+        case started
+        /// Each step gets one outcome, unless it was withdrawn.
+        case answered(CommitStep, RawOutcome)
+        case deadlineReached
+        /// The request's time is over, or its client has left.
+        case abandoned
+    }
+
+    package enum Effect: Hashable, Sendable {
+        case send(CommitStep)
+        /// The outcomes of all steps so far are no longer needed.
+        case withdrawSteps
+        /// The one answer to the client.
+        case answer(RawOutcome)
+    }
+
+    private enum Phase: Sendable {
+        case takingStartTimestamp
+        case prewriting
+        case takingCommitTimestamp
+        /// The primary part was asked for this verdict, which has this answer.
+        case deciding(Verdict, RawOutcome)
+        case finishing(Verdict)
+        case done
+    }
+
+    /// The progress under one start timestamp.
+    private struct Attempt: Sendable {
+        var start = Timestamp.zero
+        var nextPart = 0
+        /// The parts that may have a lock and were sent no verdict.
+        var locked: [Int] = []
+        var prepared: [PreparedPart?] = []
+        var answerBytes = 0
+        var stepsInFlight = 0
+        /// The outcome of a transaction that cannot commit.
+        var failure: TransactionOutcome?
+    }
+
+    /// nil after the answer, which frees the values.
+    private var plan: CommitPlan?
+    private let anchors: [Key]
+    private var phase = Phase.done
+    private var attempt = Attempt()
+    private var branch = CommitPlan.Branch.then
+    private var isInKeyOrder = false
+    /// When the next heartbeat is due.
+    package private(set) var nextDeadline: Instant?
+    package private(set) var restartCount = 0
+
+    package init(_ plan: CommitPlan) {
+        self.plan = plan
+        anchors = plan.anchors
+    }
+
+    package var isDone: Bool { if case .done = phase { true } else { false } }
+
+    package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
+        switch event {
+        case .started: beginAttempt(&effects)
+        case .answered(.heartbeat, _): break
+        case .answered(let step, let outcome): take(outcome, of: step, at: now, &effects)
+        case .deadlineReached:
+            guard let due = nextDeadline, due <= now else { return }
+            nextDeadline = now + Limits.lockHeartbeat
+            effects.append(.send(.heartbeat(lock(0))))
+        case .abandoned:
+            switch phase {
+            case .takingStartTimestamp, .prewriting, .takingCommitTimestamp:
+                giveUp(.deadlineExceeded, &effects)
+            case .deciding: answer(Self.unknown, &effects)
+            case .finishing, .done: answer(.refused(.deadlineExceeded), &effects)
+            }
+        }
+    }
+
+    private mutating func take(
+        _ outcome: RawOutcome, of step: CommitStep, at now: Instant, _ effects: inout [Effect]
+    ) {
+        switch (phase, outcome) {
+        case (.takingStartTimestamp, .stepped(.timestamp(let start))):
+            attempt.start = start
+            phase = .prewriting
+            nextDeadline = now + Limits.lockHeartbeat
+            sendPrewrites(&effects)
+        case (.prewriting, _): takePrewrite(outcome, ofPart: step.lock?.part ?? 0, &effects)
+        case (.takingCommitTimestamp, .stepped(.timestamp(let version))):
+            decide(at: version, &effects)
+        case (.takingStartTimestamp, _), (.takingCommitTimestamp, _):
+            giveUp(outcome.definiteRefusal ?? .noLeader, &effects)
+        case (.deciding(let wanted, let result), .stepped(.finished(let verdict))):
+            if verdict == wanted { answer(result, &effects) }
+            finishParts(verdict, &effects)
+        case (.deciding, _):
+            answer(Self.unknown, &effects)
+            end(&effects)
+        case (.finishing(let verdict), _):
+            // A part that could not be finished is resolved by its leader.
+            attempt.stepsInFlight -= 1
+            sendVerdicts(verdict, &effects)
+        case (.done, _): break
+        }
+    }
+
+    // MARK: The first phase
+
+    private mutating func beginAttempt(_ effects: inout [Effect]) {
+        attempt = Attempt(prepared: anchors.map { _ in nil })
+        phase = .takingStartTimestamp
+        effects.append(.send(.timestamp))
+    }
+
+    /// The primary is locked before any other part, so that a resolver never misses it.
+    private mutating func sendPrewrites(_ effects: inout [Effect]) {
+        let isLast = attempt.stepsInFlight == 0 && attempt.nextPart == anchors.count - 1
+        let isAlone = isInKeyOrder || attempt.nextPart == 0 || isLast
+        let window = isAlone ? 1 : Limits.partsInFlight
+        while let plan, attempt.stepsInFlight < window, attempt.nextPart < anchors.count {
+            let part = attempt.nextPart
+            attempt.nextPart += 1
+            attempt.stepsInFlight += 1
+            attempt.locked.append(part)
+            let prewrite = Prewrite(
+                id: lock(part), primary: lock(0), work: plan.work(ofPart: part, branch),
+                canWait: isAlone)
+            effects.append(.send(.prewrite(prewrite)))
+        }
+    }
+
+    private mutating func takePrewrite(
+        _ outcome: RawOutcome, ofPart part: Int, _ effects: inout [Effect]
+    ) {
+        attempt.stepsInFlight -= 1
+        if case .stepped(.prepared(let prepared)) = outcome {
+            return take(prepared, ofPart: part, &effects)
+        }
+        if case .refused(.outcomeUnknown) = outcome { return finishParts(.rolledBack, &effects) }
+        attempt.locked.removeAll { $0 == part }
+        if case .stepped(.recorded(let recorded)) = outcome {
+            answer(.transacted(recorded), &effects)
+        } else if let refusal = outcome.definiteRefusal {
+            answer(.refused(refusal), &effects)
+        }
+        isInKeyOrder = true
+        finishParts(.rolledBack, &effects)
+    }
+
+    private mutating func take(
+        _ prepared: PreparedPart, ofPart part: Int, _ effects: inout [Effect]
+    ) {
+        attempt.prepared[part] = prepared
+        attempt.answerBytes += prepared.outcome.byteCount
+        if attempt.answerBytes > Limits.batchAnswerBytes {
+            attempt.prepared[part]?.excess = .answer
+            attempt.prepared[part]?.outcome.results = []
+        }
+        if !prepared.outcome.conflicts.isEmpty {
+            attempt.failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
+            effects.append(.withdrawSteps)
+            return takeCommitTimestamp(&effects)
+        }
+        if branch == .then, prepared.outcome.mismatch != nil {
+            branch = .otherwise
+            return finishParts(.rolledBack, &effects)
+        }
+        sendPrewrites(&effects)
+        if attempt.stepsInFlight == 0 { judgeParts(&effects) }
+    }
+
+    /// All parts are locked. A failed operation counts only if its branch was the right one.
+    private mutating func judgeParts(_ effects: inout [Effect]) {
+        let parts = attempt.prepared.compactMap(\.self)
+        if branch == .otherwise, plan?.mismatch(in: parts) == nil {
+            branch = .then
+            return finishParts(.rolledBack, &effects)
+        }
+        if let excess = parts.lazy.compactMap(\.excess).first {
+            return giveUp(excess == .range ? .rangeTooLarge : .answerTooLarge, &effects)
+        }
+        if let failure = parts.lazy.compactMap(\.outcome.failure).first {
+            attempt.failure = TransactionDecision(failure: failure).outcome(at: .zero)
+        }
+        takeCommitTimestamp(&effects)
+    }
+
+    /// It is taken after all prewrites, so every reader with a later timestamp finds all locks.
+    private mutating func takeCommitTimestamp(_ effects: inout [Effect]) {
+        phase = .takingCommitTimestamp
+        effects.append(.send(.timestamp))
+    }
+
+    // MARK: The second phase
+
+    private mutating func decide(at version: Timestamp, _ effects: inout [Effect]) {
+        let parts = attempt.prepared.compactMap(\.self)
+        // A lock does not keep a value from expiring.
+        guard let plan, parts.compactMap(\.validUntil).allSatisfy({ $0 > version.wall }) else {
+            return finishParts(.rolledBack, &effects)
+        }
+        var outcome = attempt.failure ?? plan.outcome(of: parts, branch, at: version)
+        outcome.version = version
+        let record = plan.identity.map { RecordedOutcome.encode(outcome, of: $0) } ?? []
+        guard record.count <= Limits.outcomeBytes else { return giveUp(.answerTooLarge, &effects) }
+        let verdict: Verdict = attempt.failure == nil ? .committed(version) : .failed(version)
+        phase = .deciding(verdict, .transacted(outcome))
+        attempt.locked.removeAll { $0 == 0 }
+        effects.append(.send(.finish(lock(0), verdict, outcome: record)))
+    }
+
+    /// Only before the primary was asked to commit: no other store can commit the transaction.
+    private mutating func giveUp(_ refusal: Refusal, _ effects: inout [Effect]) {
+        answer(.refused(refusal), &effects)
+        finishParts(.rolledBack, &effects)
+    }
+
+    /// Unlocks all parts. If the client has no answer by then, the next attempt follows.
+    private mutating func finishParts(_ verdict: Verdict, _ effects: inout [Effect]) {
+        effects.append(.withdrawSteps)
+        phase = .finishing(verdict)
+        nextDeadline = nil
+        attempt.prepared = []
+        attempt.stepsInFlight = 0
+        sendVerdicts(verdict, &effects)
+    }
+
+    private mutating func sendVerdicts(_ verdict: Verdict, _ effects: inout [Effect]) {
+        while attempt.stepsInFlight < Limits.partsInFlight, !attempt.locked.isEmpty {
+            attempt.stepsInFlight += 1
+            let part = attempt.locked.removeFirst()
+            effects.append(.send(.finish(lock(part), verdict, outcome: [])))
+        }
+        guard attempt.stepsInFlight == 0 else { return }
+        guard plan != nil else { return end(&effects) }
+        restartCount += 1
+        beginAttempt(&effects)
+    }
+
+    private mutating func answer(_ outcome: RawOutcome, _ effects: inout [Effect]) {
+        if plan.take() != nil { effects.append(.answer(outcome)) }
+    }
+
+    private mutating func end(_ effects: inout [Effect]) {
+        effects.append(.withdrawSteps)
+        phase = .done
+        nextDeadline = nil
+    }
+
+    private func lock(_ part: Int) -> LockID {
+        LockID(start: attempt.start, part: part, anchor: anchors[part])
+    }
+
+    private static let unknown = RawOutcome.refused(
+        .outcomeUnknown("the commit was sent, and no leader has confirmed it in time"))
+}
+
+extension RawOutcome {
+    /// The reason why a step has certainly had no effect.
+    fileprivate var definiteRefusal: Refusal? {
+        guard case .refused(let refusal) = self else { return nil }
+        if case .outcomeUnknown = refusal { return nil }
+        return refusal
+    }
+}

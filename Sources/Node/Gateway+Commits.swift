@@ -1,0 +1,150 @@
+/// The gateway as the host of coordinators (`TwoPhaseCommit`), and as the resolver of locks whose
+/// coordinator is gone. `Gateway+Steps` delivers the steps of both.
+internal import API
+internal import Base
+internal import Coordination
+internal import Regions
+internal import Transactions
+
+/// A coordinator, which outlives its request while it unlocks the other parts.
+struct HostedCommit: Sendable {
+    typealias Handle = Slab<HostedCommit>.Handle
+
+    var coordinator: TwoPhaseCommit
+    var exchange: RawExchange.Handle
+    var deadline: Instant
+}
+
+struct Commits: Sendable {
+    let limits: CommitLimits
+    var hosted = Slab<HostedCommit>()
+    var steps = Slab<PendingStep>()
+    /// The locks for which a step of the resolver is pending.
+    var resolving: Set<LockID> = []
+    /// No heartbeat and no step is due before this time.
+    var nextDeadline = Instant.distantFuture
+
+    var isIdle: Bool { hosted.isEmpty && steps.isEmpty }
+}
+
+extension Gateway {
+    /// The plan of a request that needs two phases.
+    func commitPlan(of request: borrowing RawRequest) -> CommitPlan? {
+        guard request.commands.count == 1, case .transaction(let transaction) = request.commands[0]
+        else { return nil }
+        return CommitPlan(transaction, limits: commits.limits)
+    }
+
+    mutating func beginCommit(
+        _ plan: CommitPlan, of exchange: RawExchange.Handle, until deadline: Instant, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard commits.hosted.count < Limits.coordinatorsPerCore else {
+            counters.commits.overloads += 1
+            let refusal = Refusal.overloaded(resource: .largeTransactions)
+            return answerCommit(exchange, .refused(refusal), at: now, into: &effects)
+        }
+        let handle = commits.hosted.insert(
+            HostedCommit(coordinator: TwoPhaseCommit(plan), exchange: exchange, deadline: deadline))
+        exchanges[exchange]?.commit = handle
+        stepCommit(handle, .started, at: now, into: &effects)
+    }
+
+    mutating func stepCommit(
+        _ handle: HostedCommit.Handle, _ event: TwoPhaseCommit.Event, at now: Now,
+        into effects: inout Effects
+    ) {
+        var wanted: [TwoPhaseCommit.Effect] = []
+        commits.hosted[handle]?.coordinator.step(event, at: now.instant, into: &wanted)
+        guard let commit = commits.hosted[handle] else { return }
+        for effect in wanted {
+            switch effect {
+            case .send(let step):
+                var deadline = now.instant + Limits.commitStepTimeout
+                if step.isAwaitedByClient { deadline = max(deadline, commit.deadline) }
+                beginStep(step, for: .coordinator(handle), until: deadline, into: &effects)
+            case .withdrawSteps: withdrawSteps(of: .coordinator(handle), into: &effects)
+            case .answer(let outcome):
+                answerCommit(commit.exchange, outcome, at: now, into: &effects)
+            }
+        }
+        if commit.coordinator.isDone {
+            counters.commits.restarts += UInt64(commit.coordinator.restartCount)
+            commits.hosted.remove(handle)
+        } else if let due = commit.coordinator.nextDeadline {
+            commits.nextDeadline = min(commits.nextDeadline, due)
+        }
+    }
+
+    private mutating func answerCommit(
+        _ handle: RawExchange.Handle, _ outcome: RawOutcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard var exchange = exchanges.remove(handle) else { return }
+        counters.commits.count(outcome)
+        if case .refused = outcome { exchange.served = nil }
+        exchange.batch.received([outcome])
+        finish(exchange, at: now, into: &effects)
+    }
+
+    mutating func continueDueCommits(at now: Now, into effects: inout Effects) {
+        guard commits.nextDeadline <= now.instant else { return }
+        commits.nextDeadline = .distantFuture
+        continueDueSteps(at: now, into: &effects)
+        for handle in commits.hosted.handles {
+            stepCommit(handle, .deadlineReached, at: now, into: &effects)
+        }
+    }
+
+    /// A latest read has found an intent. As a snapshot read it waits at the leader for the
+    /// verdict. History that this prevents: (1) a transaction is acknowledged, and `b` is still
+    /// locked, (2) a read of `b` skips the intent and returns the old value.
+    mutating func repeatAsSnapshot(
+        _ handle: RawExchange.Handle, from store: StoreID?, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard let exchange = exchanges[handle], exchange.target?.store == store else { return }
+        guard !exchange.isExpired, case .transaction(var read)? = exchange.run.first else {
+            let reply = RegionReply(number: handle.number, outcomes: [.refused(.deadlineExceeded)])
+            return received(reply, from: store, at: now, into: &effects)
+        }
+        read.requireTimestamp()
+        send([.transaction(read)], by: nil, of: handle, until: exchange.deadline, into: &effects)
+    }
+
+    // MARK: Lock resolution
+
+    mutating func resolve(
+        _ lock: LockID, primary: LockID, at now: Now, into effects: inout Effects
+    ) {
+        guard commits.resolving.insert(lock).inserted else { return }
+        let deadline = now.instant + Limits.commitStepTimeout
+        beginStep(.status(primary), for: .resolver(lock), until: deadline, into: &effects)
+    }
+
+    /// Without a verdict the resolution ends, and the region reports the lock again.
+    mutating func continueResolution(
+        of lock: LockID, after step: CommitStep, _ outcome: RawOutcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        if case .stepped(.finished(let verdict)) = outcome {
+            guard step.lock == lock else {
+                return beginStep(
+                    .finish(lock, verdict, outcome: []), for: .resolver(lock),
+                    until: now.instant + Limits.commitStepTimeout, into: &effects)
+            }
+            counters.commits.locksResolved += 1
+        }
+        commits.resolving.remove(lock)
+    }
+}
+
+extension CommitStep {
+    fileprivate var isAwaitedByClient: Bool {
+        switch self {
+        case .timestamp, .prewrite: true
+        case .finish(let id, let verdict, _): id.part == 0 && verdict != .rolledBack
+        case .heartbeat, .status: false
+        }
+    }
+}

@@ -1,0 +1,145 @@
+/// Delivers each step of two-phase commit to the leader of its region, and one outcome back.
+///
+/// A step that no leader has taken is sent again, and so is a repeatable step whose response was
+/// lost. Each sending has its own number, so that a late response is never taken for a newer one.
+internal import Base
+internal import Coordination
+internal import Regions
+internal import Transactions
+
+struct PendingStep: Sendable {
+    typealias Handle = Slab<PendingStep>.Handle
+
+    enum Owner: Hashable, Sendable {
+        case coordinator(HostedCommit.Handle)
+        case resolver(LockID)
+    }
+
+    /// Distinguishes the request numbers of steps from those of exchanges.
+    static let numberFlag: RegionRequest.Number = 1 << 31
+
+    var step: CommitStep
+    var owner: Owner
+    var deadline: Instant
+    /// nil while the step waits to be sent again.
+    var target: UnitAddress?
+    var retryAt = Instant.distantFuture
+    /// When the step was refused for the first time.
+    var refusedAt: Instant?
+}
+
+extension Gateway {
+    mutating func beginStep(
+        _ step: CommitStep, for owner: PendingStep.Owner, until deadline: Instant,
+        into effects: inout Effects
+    ) {
+        sendStep(PendingStep(step: step, owner: owner, deadline: deadline), into: &effects)
+    }
+
+    private mutating func sendStep(_ pending: PendingStep, into effects: inout Effects) {
+        let command = RawCommand.step(pending.step)
+        let target = owner(of: [command], nil)
+        var pending = pending
+        pending.target = target
+        pending.retryAt = .distantFuture
+        let number = commits.steps.insert(pending).number | PendingStep.numberFlag
+        commits.nextDeadline = min(commits.nextDeadline, pending.deadline)
+        if let store = target.store, let level = levels[store], level < command.level {
+            let reply = RegionReply(
+                number: number, outcomes: [.refused(.notUnderstood(.outdated(store)))])
+            return effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
+        }
+        let request = RegionRequest(
+            number: number, deadline: pending.deadline, commands: [command],
+            route: regions.route(of: command))
+        effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
+    }
+
+    mutating func receiveStep(
+        _ reply: RegionReply, from store: StoreID?, at now: Now, into effects: inout Effects
+    ) {
+        let handle = PendingStep.Handle(number: reply.number & ~PendingStep.numberFlag)
+        guard let pending = commits.steps[handle], let target = pending.target,
+            target.store == store, let outcome = reply.outcomes.first
+        else { return }
+        if let stamp = reply.stamp, case .coordinator(let commit) = pending.owner,
+            let exchange = commits.hosted[commit]?.exchange
+        {
+            exchanges[exchange]?.note(stamp, of: store ?? info.store)
+        }
+        retryOrEndStep(handle, outcome, at: now, into: &effects)
+    }
+
+    /// The connection to that store is gone.
+    mutating func loseSteps(at store: StoreID, at now: Now, into effects: inout Effects) {
+        for handle in commits.steps.handles where commits.steps[handle]?.target?.store == store {
+            retryOrEndStep(handle, Self.unanswered, at: now, into: &effects)
+        }
+    }
+
+    mutating func continueDueSteps(at now: Now, into effects: inout Effects) {
+        for handle in commits.steps.handles {
+            guard let pending = commits.steps[handle] else { continue }
+            if pending.deadline <= now.instant {
+                withdrawStep(handle, into: &effects)
+                endStep(pending, Self.unanswered, at: now, into: &effects)
+            } else if pending.retryAt <= now.instant {
+                commits.steps.remove(handle)
+                sendStep(pending, into: &effects)
+            } else {
+                commits.nextDeadline = min(commits.nextDeadline, pending.deadline, pending.retryAt)
+            }
+        }
+    }
+
+    mutating func withdrawSteps(of owner: PendingStep.Owner, into effects: inout Effects) {
+        for handle in commits.steps.handles where commits.steps[handle]?.owner == owner {
+            withdrawStep(handle, into: &effects)
+        }
+    }
+
+    private mutating func withdrawStep(_ handle: PendingStep.Handle, into effects: inout Effects) {
+        guard let target = commits.steps.remove(handle)?.target else { return }
+        let body = Envelope.Body.expire(handle.number | PendingStep.numberFlag)
+        effects.append(.send(Envelope(from: address, to: target, body: body)))
+    }
+
+    private mutating func retryOrEndStep(
+        _ handle: PendingStep.Handle, _ outcome: RawOutcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard var pending = commits.steps.remove(handle) else { return }
+        let since = pending.refusedAt ?? now.instant
+        guard case .refused(let refusal) = outcome, pending.step.isSentAgain(after: refusal),
+            now.instant < since + Limits.leaderWait
+        else { return endStep(pending, outcome, at: now, into: &effects) }
+        if case .staleRoute(let known) = refusal { regions.learn(known) }
+        pending.refusedAt = since
+        pending.target = nil
+        pending.retryAt = now.instant + Limits.leaderRetry
+        commits.nextDeadline = min(commits.nextDeadline, pending.retryAt)
+        _ = commits.steps.insert(pending)
+    }
+
+    private mutating func endStep(
+        _ pending: PendingStep, _ outcome: RawOutcome, at now: Now, into effects: inout Effects
+    ) {
+        switch pending.owner {
+        case .coordinator(let commit):
+            stepCommit(commit, .answered(pending.step, outcome), at: now, into: &effects)
+        case .resolver(let lock):
+            continueResolution(of: lock, after: pending.step, outcome, at: now, into: &effects)
+        }
+    }
+
+    private static let unanswered = RawOutcome.refused(.outcomeUnknown("the leader did not answer"))
+}
+
+extension CommitStep {
+    fileprivate func isSentAgain(after refusal: Refusal) -> Bool {
+        // A transaction that waits for room in the lock table would keep its own locks there.
+        if case .overloaded(let resource) = refusal { return resource != .largeTransactions }
+        if case .outcomeUnknown = refusal { return isRepeatable }
+        return refusal.letsSendAgain
+    }
+}

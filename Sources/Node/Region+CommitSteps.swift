@@ -1,0 +1,139 @@
+/// How the leader of a region carries out the steps of two-phase commit.
+///
+/// A prewrite claims its lock, so that later writes wait, and then waits until all transactions
+/// that were admitted earlier are applied. From then on the lock protects its keys, which need no
+/// latches. The steps of one part exclude each other by one latch. Their rules run on a reader
+/// thread.
+internal import Base
+internal import Regions
+internal import Storage
+internal import Transactions
+
+extension Region {
+    mutating func admit(
+        _ step: CommitStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        switch step {
+        case .heartbeat(let id):
+            locks.extend(id, at: now.instant)
+            answerAtOnce(write, .stepped(.undecided), on: &shard)
+        case .status(let id) where locks.isAlive(id, at: now.instant):
+            answerAtOnce(write, .stepped(.undecided), on: &shard)
+        case .prewrite(let prewrite): admit(prewrite, write, at: now, on: &shard)
+        case .timestamp, .status, .finish:
+            assignLatch(of: step.lock, to: write, on: &shard)
+            takeLatches(write, at: now, on: &shard)
+        }
+    }
+
+    private mutating func admit(
+        _ prewrite: Prewrite, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        let claim = claim(of: prewrite)
+        let holder = locks.holders(of: claim.footprint, name: claim.name).first
+        if locks.contains(prewrite.id) || holder != nil && !prewrite.canWait {
+            answerAtOnce(write, .stepped(.blocked), on: &shard)
+        } else if let holder {
+            shard.counters.lockWaits += 1
+            locks.enqueue(write, at: holder, shard.writes)
+        } else if locks.isFull {
+            let refusal = Refusal.overloaded(resource: .largeTransactions)
+            answerAtOnce(write, shard.refuse(.step(.prewrite(prewrite)), refusal), on: &shard)
+        } else {
+            locks.claim(claim, for: write)
+            assignLatch(of: prewrite.id, to: write, on: &shard)
+            versionedRanges.close([], for: write)
+            startReadyTransactions(at: now, on: &shard)
+        }
+    }
+
+    private func assignLatch(
+        of id: LockID?, to write: WriteTask.Handle, on shard: inout ShardState
+    ) {
+        let slots = id.map { [shard.latches.slot(of: $0.lockKey)] } ?? []
+        shard.writes[write]?.hold = TransactionHold(
+            slots: slots, mode: .exclusive, lockGeneration: locks.generation)
+    }
+
+    /// For answers that do no harm if this replica no longer leads: the coordinator asks again.
+    private mutating func answerAtOnce(
+        _ write: WriteTask.Handle, _ outcome: RawOutcome, on shard: inout ShardState
+    ) {
+        guard let task = shard.writes.remove(write) else { return }
+        complete(task.place, outcome, on: &shard)
+    }
+
+    /// The step holds its latch, and this replica may decide.
+    mutating func decide(
+        _ step: CommitStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        guard case .timestamp = step else {
+            return readElsewhere(
+                .step(step, commitTime(at: now)), .decide(write), at: now, on: &shard)
+        }
+        let version = timestamps.next(at: now.wall)
+        shard.writes[write]?.outcome = .stepped(.timestamp(version))
+        answerWhenRecorded(version, write, at: now, on: &shard)
+    }
+
+    /// Adds what the rule of a step has decided to the next entry.
+    mutating func store(
+        _ decision: StepDecision, of write: WriteTask.Handle, _ task: WriteTask, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard case .step(let step) = task.command, let id = step.lock else { return }
+        shard.writes[write]?.outcome = .stepped(reportedOutcome(of: step, decision))
+        guard isLogged(step, decision) else { return answerUnchanged(write, at: now, on: &shard) }
+        if needsSpace(step),
+            let refusal = takeSpace(
+                for: task.command, decision.batch.byteCount + decision.reservedBytes,
+                freesSpace: decision.freesSpace, on: &shard)
+        {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        if case .prewrite = step {
+            locks.reserve(decision.reservedBytes, for: id)
+            // What has expired for the prewrite must have expired at the commit timestamp, even if
+            // another leader issues that.
+            let version = timestamps.snapshot(at: now.wall)
+            if !isRecorded(version) { raiseBound(for: version) }
+        }
+        nextBatch.append(decision.batch)
+        shard.writes[write]?.hold?.expiries = decision.expiries
+        shard.writes[write]?.state = .atDisk
+        joinNext(write, at: now)
+    }
+
+    /// The entry of a step is applied.
+    mutating func noteApplied(
+        _ step: CommitStep, _ task: WriteTask, at now: Now, on shard: inout ShardState
+    ) {
+        guard let id = step.lock, hasSeenAllLocks(task) else { return }
+        if case .prewrite = step { return locks.noteStored(id, at: now.instant) }
+        shard.admitAgain(locks.remove(id, claimant: nil))
+        garbage.note(max(now.wall, task.hold?.expiries?.upperBound ?? now.wall))
+        garbage.noteOutcome(at: now.instant)
+        if let first = task.hold?.expiries?.lowerBound { expiries.noteLate(first, at: now) }
+    }
+
+    // MARK: Rules that a known bug can switch off
+
+    /// A prewrite takes the space for both phases. History that this prevents: (1) a prewrite uses
+    /// the last free bytes, (2) commit and rollback are refused, (3) readers wait forever.
+    private func needsSpace(_ step: CommitStep) -> Bool {
+        if case .prewrite = step { true } else { settings.mutations.has(.finishNeedsSpace) }
+    }
+
+    /// A rollback is in the log before a resolver hears of it.
+    private func isLogged(_ step: CommitStep, _ decision: StepDecision) -> Bool {
+        if case .status = step, settings.mutations.has(.statusWritesNoRollback) { return false }
+        return !decision.batch.isEmpty
+    }
+
+    /// A coordinator learns the recorded verdict, whichever it has asked for.
+    private func reportedOutcome(of step: CommitStep, _ decision: StepDecision) -> StepOutcome {
+        guard settings.mutations.has(.commitIgnoresRollback), case .finish(_, let wanted, _) = step
+        else { return decision.outcome }
+        return .finished(wanted)
+    }
+}

@@ -1,0 +1,125 @@
+/// The steps of two-phase commit and their outcomes between stores; see `peers.proto`.
+internal import Base
+internal import Regions
+internal import Transactions
+
+enum CommitStepRecord {
+    private enum Kind: UInt64 {
+        case timestamp, prewrite, heartbeat, status, finish
+    }
+
+    static func append(_ step: CommitStep, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            if let id = step.lock { bytes.appendField(1, lock: id) }
+            switch step {
+            case .timestamp: break
+            case .prewrite(let prewrite):
+                bytes.appendField(2, varint: Kind.prewrite.rawValue)
+                bytes.appendField(3, lock: prewrite.primary)
+                TransactionRecord.append(prewrite.work, 4, to: &bytes)
+                bytes.appendField(5, bool: prewrite.canWait)
+            case .heartbeat: bytes.appendField(2, varint: Kind.heartbeat.rawValue)
+            case .status: bytes.appendField(2, varint: Kind.status.rawValue)
+            case .finish(_, let verdict, let outcome):
+                bytes.appendField(2, varint: Kind.finish.rawValue)
+                bytes.appendField(6, varint: verdict.kind)
+                bytes.appendField(7, varint: verdict.version?.rawValue ?? 0)
+                bytes.appendField(8, bytes: outcome)
+            }
+        }
+    }
+
+    static func read(_ reader: WireReader) throws(DecodeError) -> CommitStep {
+        var reader = reader
+        let start = reader.offset
+        var (id, primary): (LockID?, LockID?) = (nil, nil)
+        var (kind, verdict): (UInt64, UInt64) = (0, 0)
+        var work = Transaction(then: [])
+        var canWait = false
+        var version = Timestamp.zero
+        var outcome = Bytes()
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: id = try reader.lock(field)
+            case 2: kind = try reader.varint(field)
+            case 3: primary = try reader.lock(field)
+            case 4: work = try TransactionRecord.read(reader.message(field))
+            case 5: canWait = try reader.bool(field)
+            case 6: verdict = try reader.varint(field)
+            case 7: version = Timestamp(rawValue: try reader.varint(field))
+            case 8: outcome = try reader.copied(field)
+            default: try reader.skip(field)
+            }
+        }
+        switch (Kind(rawValue: kind), id, primary) {
+        case (.timestamp, _, _): return .timestamp
+        case (.prewrite, let id?, let primary?) where !work.isUndo:
+            return .prewrite(Prewrite(id: id, primary: primary, work: work, canWait: canWait))
+        case (.heartbeat, let id?, _): return .heartbeat(id)
+        case (.status, let id?, _): return .status(id)
+        case (.finish, let id?, _):
+            return .finish(id, try Verdict(kind: verdict, version: version), outcome: outcome)
+        default: throw DecodeError(expected: "a complete step of a known kind", offset: start)
+        }
+    }
+}
+
+enum StepOutcomeRecord {
+    private enum Kind: UInt64 {
+        case undecided, timestamp, prepared, recorded, blocked, finished
+    }
+
+    static func append(_ outcome: StepOutcome, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            switch outcome {
+            case .undecided: break
+            case .timestamp(let version):
+                bytes.appendField(1, varint: Kind.timestamp.rawValue)
+                bytes.appendField(2, varint: version.rawValue)
+            case .prepared(let part):
+                bytes.appendField(1, varint: Kind.prepared.rawValue)
+                TransactionOutcomeRecord.append(part.outcome, 4, to: &bytes)
+                bytes.appendField(5, optionalVarint: part.validUntil?.milliseconds)
+                bytes.appendField(6, varint: part.excess?.rawValue ?? 0)
+            case .recorded(let outcome):
+                bytes.appendField(1, varint: Kind.recorded.rawValue)
+                TransactionOutcomeRecord.append(outcome, 4, to: &bytes)
+            case .blocked: bytes.appendField(1, varint: Kind.blocked.rawValue)
+            case .finished(let verdict):
+                bytes.appendField(1, varint: Kind.finished.rawValue)
+                bytes.appendField(2, varint: verdict.version?.rawValue ?? 0)
+                bytes.appendField(3, varint: verdict.kind)
+            }
+        }
+    }
+
+    static func read(_ reader: WireReader) throws(DecodeError) -> StepOutcome {
+        var reader = reader
+        let start = reader.offset
+        var (kind, verdict, excess): (UInt64, UInt64, UInt64) = (0, 0, 0)
+        var version = Timestamp.zero
+        var part = PreparedPart()
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: kind = try reader.varint(field)
+            case 2: version = Timestamp(rawValue: try reader.varint(field))
+            case 3: verdict = try reader.varint(field)
+            case 4: part.outcome = try TransactionOutcomeRecord.read(reader.message(field))
+            case 5: part.validUntil = WallTime(milliseconds: try reader.varint(field))
+            case 6: excess = try reader.varint(field)
+            default: try reader.skip(field)
+            }
+        }
+        part.excess = PreparedPart.Excess(rawValue: excess)
+        switch Kind(rawValue: kind) {
+        case .undecided: return .undecided
+        case .timestamp: return .timestamp(version)
+        case .prepared where excess == 0 || part.excess != nil: return .prepared(part)
+        case .recorded: return .recorded(part.outcome)
+        case .blocked: return .blocked
+        case .finished: return .finished(try Verdict(kind: verdict, version: version))
+        case .prepared, nil:
+            throw DecodeError(expected: "a step's outcome of a known kind", offset: start)
+        }
+    }
+}

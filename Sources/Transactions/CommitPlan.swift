@@ -1,0 +1,173 @@
+/// Cuts a large transaction into parts, and combines their results.
+///
+/// A part is an interval of keys with all comparisons and operations in it, in their order.
+/// Operations on different keys do not affect each other, so the parts can run independently. A
+/// range is never cut: it belongs to one part, with every operation inside it.
+///
+/// A request with an `Idempotency-Key` has a first part that locks only its name. History that this
+/// prevents: (1) a payment commits at its primary part, and the coordinator dies, (2) the client
+/// repeats it, and no outcome is recorded yet, (3) both payments take effect.
+package import Base
+
+/// The size of a part, and so of the largest transaction that commits in one phase.
+package struct CommitLimits: Hashable, Sendable {
+    package var keys: Int
+    package var bytes: Int
+
+    package init(keys: Int = Limits.keysPerPart, bytes: Int = Limits.bytesPerPart) {
+        self.keys = keys
+        self.bytes = bytes
+    }
+}
+
+package struct CommitPlan: Sendable {
+    package enum Branch: Hashable, Sendable {
+        case then, otherwise
+    }
+
+    /// The lists of a transaction.
+    private enum List: Sendable {
+        case comparisons, then, otherwise, readKeys, readRanges
+    }
+
+    /// An element of one of those lists.
+    private struct Item: Sendable {
+        var list: List
+        var index: Int
+        var range: KeyRange
+        var valueBytes = 0
+    }
+
+    private let transaction: Transaction
+    private let parts: [[Item]]
+    /// The least key of each part. The keys of the parts ascend; the name comes before all keys.
+    package let anchors: [Key]
+
+    package var identity: TransactionIdentity? { transaction.identity }
+
+    /// Returns nil for a transaction that commits in one phase.
+    // Hot path: every transaction, as far as the first guard.
+    package init?(_ transaction: Transaction, limits: CommitLimits) {
+        guard Self.mayExceed(limits, transaction), transaction.isWrite,
+            let items = Self.items(of: transaction)
+        else { return nil }
+        let parts = Self.cut(items, limits)
+        guard parts.count > 1 else { return nil }
+        self.transaction = transaction
+        let named = transaction.identity.map { [$0.anchor] } ?? []
+        self.parts = named.map { _ in [] } + parts
+        anchors = named + parts.map { $0[0].range.start }
+    }
+
+    /// What the prewrite of a part carries out.
+    package func work(ofPart part: Int, _ branch: Branch) -> Transaction {
+        guard !parts[part].isEmpty else { return Transaction(then: [], identity: identity) }
+        let operations = branch == .then ? transaction.then : transaction.otherwise
+        return Transaction(
+            comparisons: indices(.comparisons, part).map { transaction.comparisons[$0] },
+            then: indices(branch == .then ? .then : .otherwise, part).map { operations[$0] },
+            readSet: transaction.readSet.map { all in
+                Transaction.ReadSet(
+                    version: all.version, keys: indices(.readKeys, part).map { all.keys[$0] },
+                    ranges: indices(.readRanges, part).map { all.ranges[$0] })
+            })
+    }
+
+    /// The first comparison of the transaction that does not hold.
+    package func mismatch(in prepared: [PreparedPart]) -> TransactionOutcome.Mismatch? {
+        prepared.enumerated().compactMap { part, found in
+            found.outcome.mismatch.map {
+                TransactionOutcome.Mismatch(
+                    index: indices(.comparisons, part)[$0.index], actual: $0.actual)
+            }
+        }.min { $0.index < $1.index }
+    }
+
+    /// The outcome of a transaction whose parts have all carried out their operations.
+    package func outcome(
+        of prepared: [PreparedPart], _ branch: Branch, at version: Timestamp
+    ) -> TransactionOutcome {
+        let count = branch == .then ? transaction.then.count : transaction.otherwise.count
+        var results = [OperationResult](repeating: .missing, count: count)
+        for (part, found) in prepared.enumerated() {
+            let places = indices(branch == .then ? .then : .otherwise, part)
+            for (place, result) in zip(places, found.outcome.results) {
+                results[place] = result
+                results[place].settleOwn(at: version)
+            }
+        }
+        return TransactionOutcome(
+            version: version, mismatch: mismatch(in: prepared), results: results)
+    }
+
+    private func indices(_ list: List, _ part: Int) -> [Int] {
+        parts[part].compactMap { $0.list == list ? $0.index : nil }.sorted()
+    }
+
+    // MARK: Cutting
+
+    private static func mayExceed(_ limits: CommitLimits, _ transaction: Transaction) -> Bool {
+        let count =
+            transaction.comparisons.count + transaction.then.count + transaction.otherwise.count
+            + (transaction.readSet.map { $0.keys.count + $0.ranges.count } ?? 0)
+        guard count > 1, count <= limits.keys else { return count > 1 }
+        var bytes = count * Limits.keyBytes
+        for case .put(_, let value, _, _) in transaction.then { bytes += value.count }
+        for case .put(_, let value, _, _) in transaction.otherwise { bytes += value.count }
+        return bytes > limits.bytes
+    }
+
+    /// Returns nil if an operation needs a transaction of its own.
+    private static func items(of transaction: Transaction) -> [Item]? {
+        var items: [Item] = []
+        func add(_ list: List, _ index: Int, _ key: Key, valueBytes: Int = 0) {
+            let range = KeyRange(start: key, end: key.successor)
+            items.append(Item(list: list, index: index, range: range, valueBytes: valueBytes))
+        }
+        func add(_ list: List, _ index: Int, _ range: KeyRange) {
+            items.append(Item(list: list, index: index, range: range))
+        }
+        for (index, one) in transaction.comparisons.enumerated() {
+            add(.comparisons, index, one.key)
+        }
+        for (list, branch) in [(List.then, transaction.then), (.otherwise, transaction.otherwise)] {
+            for (index, operation) in branch.enumerated() {
+                switch operation {
+                case .put(let key, let value, _, _): add(list, index, key, valueBytes: value.count)
+                case .get(let key), .delete(let key, _), .increment(let key, _, _),
+                    .touch(let key, _):
+                    add(list, index, key)
+                case .scan(let scan): add(list, index, scan.range)
+                case .count(let range), .deleteRange(let range, _): add(list, index, range)
+                case .undo, .configure, .expire, .inspect: return nil
+                }
+            }
+        }
+        if let readSet = transaction.readSet {
+            for (index, key) in readSet.keys.enumerated() { add(.readKeys, index, key) }
+            for (index, range) in readSet.ranges.enumerated() { add(.readRanges, index, range) }
+        }
+        return items
+    }
+
+    private static func cut(_ items: [Item], _ limits: CommitLimits) -> [[Item]] {
+        var parts: [[Item]] = [[]]
+        var (keys, bytes) = (0, 0)
+        // The end of all items so far; nil is the end of the key space.
+        var end: Key? = .least
+        for item in items.sorted(by: { $0.range.start < $1.range.start }) {
+            let size = item.range.start.bytes.count + item.valueBytes
+            if let end, item.range.start >= end {
+                if keys > 0, keys >= limits.keys || bytes + size > limits.bytes {
+                    parts.append([])
+                    (keys, bytes) = (0, 0)
+                }
+                keys += 1
+            }
+            bytes += size
+            parts[parts.count - 1].append(item)
+            end = end.flatMap { known in item.range.end.map { max(known, $0) } }
+        }
+        return parts
+    }
+}

@@ -1,0 +1,108 @@
+/// The messages of two-phase commit (Percolator §2.2): what a coordinator asks of a region, and
+/// what the region answers.
+///
+/// A transaction is cut into parts (`CommitPlan`). Each part is locked by one prewrite, and
+/// unlocked by one `finish`. The first verdict that is recorded for the primary part decides the
+/// whole transaction. Every step concerns one region only.
+package import Base
+
+package enum CommitStep: Hashable, Sendable {
+    /// Issues a unique timestamp, later than all earlier ones.
+    case timestamp
+    case prewrite(Prewrite)
+    /// Extends the life of the primary lock.
+    case heartbeat(LockID)
+    /// Asks the primary part for the verdict. Rolls it back if its time to live has passed.
+    case status(LockID)
+    /// Records the verdict of a part that has none, and removes its lock. `outcome` is the record
+    /// of a request with an `Idempotency-Key`, and empty otherwise.
+    case finish(LockID, Verdict, outcome: Bytes)
+
+    /// The lock that the step concerns; nil for a timestamp.
+    package var lock: LockID? {
+        switch self {
+        case .timestamp: nil
+        case .prewrite(let prewrite): prewrite.id
+        case .heartbeat(let id), .status(let id), .finish(let id, _, _): id
+        }
+    }
+
+    /// Whether the step may be sent again after its response was lost. A prewrite may not, because
+    /// its results are not stored. Its coordinator rolls back and begins again.
+    package var isRepeatable: Bool { if case .prewrite = self { false } else { true } }
+}
+
+/// How a transaction has ended. It never changes once the primary part has recorded it.
+package enum Verdict: Hashable, Sendable {
+    case committed(Timestamp)
+    /// The coordinator has found a conflict, or an operation has failed. Nothing is written, and
+    /// this is the final outcome of the request.
+    case failed(Timestamp)
+    /// The attempt was given up, by its coordinator or after its time to live.
+    case rolledBack
+
+    package var version: Timestamp? {
+        switch self {
+        case .committed(let version), .failed(let version): version
+        case .rolledBack: nil
+        }
+    }
+
+    /// The number on disk and between stores. Frozen.
+    package var kind: UInt64 {
+        switch self {
+        case .rolledBack: 0
+        case .committed: 1
+        case .failed: 2
+        }
+    }
+
+    package init(kind: UInt64, version: Timestamp) throws(DecodeError) {
+        switch kind {
+        case 0: self = .rolledBack
+        case 1: self = .committed(version)
+        case 2: self = .failed(version)
+        default: throw DecodeError(expected: "a verdict of a known kind", offset: 0)
+        }
+    }
+}
+
+package enum StepOutcome: Hashable, Sendable {
+    case timestamp(Timestamp)
+    /// The part is locked.
+    case prepared(PreparedPart)
+    /// The request has an outcome already. Nothing was locked.
+    case recorded(TransactionOutcome)
+    /// Another transaction has a lock, for which the prewrite or the latest read does not wait.
+    case blocked
+    /// The transaction has no verdict yet.
+    case undecided
+    /// The recorded verdict, which may differ from the requested one.
+    case finished(Verdict)
+
+    /// The size of the keys and values in the outcome.
+    package var byteCount: Int {
+        switch self {
+        case .prepared(let part): part.outcome.byteCount
+        case .recorded(let outcome): outcome.byteCount
+        case .timestamp, .blocked, .undecided, .finished: 0
+        }
+    }
+}
+
+/// What a prewrite has found. It remains true while the part is locked, except for expiries.
+package struct PreparedPart: Hashable, Sendable {
+    /// A limit that the operations of the part exceed. The numbers are frozen.
+    package enum Excess: UInt64, Hashable, Sendable {
+        case range = 1
+        case answer = 2
+    }
+
+    /// The version is `newest`, which stands for the commit timestamp.
+    package var outcome = TransactionOutcome(version: .newest, results: [])
+    /// When the first value expires that the part has read.
+    package var validUntil: WallTime?
+    package var excess: Excess?
+
+    package init() {}
+}

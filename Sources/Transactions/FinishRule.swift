@@ -1,0 +1,52 @@
+/// The second phase of a commit for one part, and its rollback (Percolator §2.2, `Commit`).
+///
+/// The first verdict of a part is final, so the rule may run any number of times. History that
+/// this prevents: (1) a coordinator is paused, (2) its primary lock expires, and one part is rolled
+/// back, (3) the coordinator resumes and commits the other parts.
+package import Base
+package import Storage
+
+package enum FinishRule {
+    /// - Parameter outcome: The record for the request's `Idempotency-Key`; empty if it has none.
+    package static func decide(
+        _ id: LockID, _ verdict: Verdict, outcome: Bytes, in view: any EngineView
+    ) throws(StorageError) -> StepDecision {
+        if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
+        guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
+            // The prewrite may still arrive, and must find the verdict (docs/bugs.md row 85).
+            var decision = StepDecision(.finished(.rolledBack))
+            decision.batch.put(.raw, id.verdictKey, Verdict.rolledBack.encoded)
+            return decision
+        }
+        let lock = try PartLock.stored(record)
+        var decision = StepDecision(.finished(verdict))
+        if case .committed(let version) = verdict {
+            let writes = try intents(of: lock, in: view)
+            writes.store(at: version, into: &decision.batch)
+            decision.expiries = writes.expiries(from: version.wall)
+        }
+        for key in lock.written { decision.batch.delete(.raw, Intent.key(of: key)) }
+        if let name = lock.name, let version = verdict.version, !outcome.isEmpty {
+            decision.batch.put(.raw, VersionedSpace.key(name.bytes, at: version), outcome)
+        }
+        decision.batch.delete(.raw, id.lockKey)
+        decision.batch.put(.raw, id.verdictKey, verdict.encoded)
+        return decision
+    }
+
+    private static func intents(
+        of lock: PartLock, in view: any EngineView
+    ) throws(StorageError) -> PendingWrites {
+        var writes = PendingWrites()
+        for key in lock.written {
+            guard case .found(let record) = try view.get(.raw, Intent.key(of: key), tier: .disk)
+            else { throw .corrupt("the locked key \(Fingerprint(of: key.bytes)) has no intent") }
+            do throws(DecodeError) {
+                writes.write(key, try Intent.decode(record))
+            } catch {
+                throw .corrupt("the intent of key \(Fingerprint(of: key.bytes)): \(error)")
+            }
+        }
+        return writes
+    }
+}

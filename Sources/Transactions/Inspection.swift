@@ -1,0 +1,112 @@
+/// Shows operators the stored locks and versions. It waits for no lock.
+package import Base
+internal import Storage
+
+package struct Inspection: Hashable, Sendable {
+    /// Lists the versions of this key and the lock on it; nil lists all locks.
+    package var key: Key?
+    /// The maximum number of locks, and of versions.
+    package var limit: Int
+
+    package init(key: Key? = nil, limit: Int) {
+        self.key = key
+        self.limit = limit
+    }
+
+    func report(of view: any EngineView) throws(StorageError) -> InspectionReport {
+        var report = InspectionReport()
+        var locks = try PartLock.all(in: view, tier: .disk) ?? []
+        if let key {
+            locks = locks.filter { lock in
+                lock.footprint.keys.contains(key)
+                    || lock.footprint.ranges.contains { $0.contains(key) }
+            }
+            try addVersions(of: key, in: view, to: &report)
+        }
+        locks.sort { ($0.id.start, $0.id.part) < ($1.id.start, $1.id.part) }
+        report.locks = locks.prefix(limit).map { lock in
+            InspectionReport.Lock(
+                id: lock.id, primary: lock.primary.anchor, keyCount: Set(lock.footprint.keys).count,
+                rangeCount: lock.footprint.ranges.count, writeCount: lock.written.count)
+        }
+        if locks.count > limit { report.isTruncated = true }
+        return report
+    }
+
+    private func addVersions(
+        of key: Key, in view: any EngineView, to report: inout InspectionReport
+    ) throws(StorageError) {
+        var damage: DecodeError?
+        let range = VersionedSpace.versions(of: key)
+        _ = try view.scan(.raw, range, reverse: false, tier: .disk) { stored, record in
+            do throws(DecodeError) {
+                let content = try VersionRecord.decode(record)
+                guard !content.isIntent else {
+                    report.hasIntent = true
+                    return .more
+                }
+                report.isTruncated = report.versions.count >= limit
+                guard !report.isTruncated else { return .stop }
+                report.versions.append(
+                    InspectionReport.Version(
+                        version: try VersionedSpace.parts(of: stored).version,
+                        change: content.valueCount != nil
+                            ? .put : content.isExpiry ? .expire : .delete,
+                        valueBytes: content.valueCount ?? 0, expiresAt: content.expiresAt))
+                return .more
+            } catch {
+                damage = error
+                return .stop
+            }
+        }
+        if let damage { throw .corrupt("a version: \(damage)") }
+    }
+}
+
+package struct InspectionReport: Hashable, Sendable {
+    /// The lock of one part of a transaction.
+    package struct Lock: Hashable, Sendable {
+        package var id: LockID
+        /// The anchor of the primary part.
+        package var primary: Key
+        package var keyCount: Int
+        package var rangeCount: Int
+        /// The number of keys that the part writes if it commits.
+        package var writeCount: Int
+
+        package init(id: LockID, primary: Key, keyCount: Int, rangeCount: Int, writeCount: Int) {
+            self.id = id
+            self.primary = primary
+            self.keyCount = keyCount
+            self.rangeCount = rangeCount
+            self.writeCount = writeCount
+        }
+    }
+
+    package struct Version: Hashable, Sendable {
+        package var version: Timestamp
+        package var change: Conflict.Change
+        package var valueBytes: Int
+        package var expiresAt: WallTime?
+
+        package init(
+            version: Timestamp, change: Conflict.Change, valueBytes: Int, expiresAt: WallTime?
+        ) {
+            self.version = version
+            self.change = change
+            self.valueBytes = valueBytes
+            self.expiresAt = expiresAt
+        }
+    }
+
+    /// The oldest first.
+    package var locks: [Lock] = []
+    /// The newest first.
+    package var versions: [Version] = []
+    /// Whether the transaction that has locked the key also writes it.
+    package var hasIntent = false
+    /// Whether there are more locks or versions than the limit.
+    package var isTruncated = false
+
+    package init() {}
+}

@@ -1,0 +1,144 @@
+/// The records of two-phase commit: one lock for each part, replaced by its verdict in the end.
+///
+///     l | anchor in groups | 0x00 and the part's number, in groups | inverted start timestamp
+///     o | the same, for the verdict
+///
+/// No `Idempotency-Key` begins with 0x00, so verdicts share the space of recorded outcomes and are
+/// deleted with them after a day. They are no versions: a rollback cannot collide with a commit of
+/// the same timestamp (docs/bugs.md row 84). Keys and contents are frozen.
+package import Base
+package import Storage
+
+package struct LockID: Hashable, Sendable {
+    /// Identifies one attempt of a transaction.
+    package var start: Timestamp
+    /// The number of the part; 0 for the primary.
+    package var part: Int
+    /// The region of this key has the lock.
+    package var anchor: Key
+
+    package init(start: Timestamp, part: Int, anchor: Key) {
+        self.start = start
+        self.part = part
+        self.anchor = anchor
+    }
+
+    package var verdictKey: Key {
+        var name: Bytes = [0]
+        name.appendVarint(UInt64(part))
+        return OutcomeSpace.key(TransactionIdentity(anchor: anchor, name: name), at: start)
+    }
+
+    package var lockKey: Key { Key([PartLock.prefix] + verdictKey.bytes.dropFirst()) }
+
+    /// The recorded verdict of the part; nil if it has none.
+    package func verdict(in view: any EngineView) throws(StorageError) -> Verdict? {
+        guard case .found(let record) = try view.get(.raw, verdictKey, tier: .disk) else {
+            return nil
+        }
+        do throws(DecodeError) {
+            return try Verdict(decoding: record)
+        } catch {
+            throw .corrupt("the verdict of a transaction: \(error)")
+        }
+    }
+}
+
+extension Verdict {
+    package init(decoding record: Bytes) throws(DecodeError) {
+        var cursor = ByteCursor(try SystemSpace.content(of: record))
+        let kind = try cursor.readVarint()
+        try self.init(kind: kind, version: Timestamp(rawValue: cursor.readUInt64()))
+    }
+
+    package var encoded: Bytes {
+        var bytes = Bytes()
+        bytes.appendVarint(kind)
+        bytes.appendUInt64(version?.rawValue ?? 0)
+        return SystemSpace.record(bytes)
+    }
+}
+
+package struct PartLock: Hashable, Sendable {
+    package static let prefix: UInt8 = 0x6C
+
+    package var id: LockID
+    package var primary: LockID
+    /// Everything that the part reads or writes. No other transaction may write it.
+    package var footprint: Transaction.Footprint
+    /// The `OutcomeSpace.prefix` of the request, in the primary part of a named request.
+    package var name: Key?
+    /// The keys that have an intent.
+    package var written: [Key] = []
+    /// The size of the log entry that will commit the part, approximately.
+    package var commitBytes = 0
+
+    package init(
+        id: LockID, primary: LockID, footprint: Transaction.Footprint, name: Key? = nil
+    ) {
+        self.id = id
+        self.primary = primary
+        self.footprint = footprint
+        self.name = name
+    }
+
+    package var encoded: Bytes {
+        var bytes = Bytes()
+        bytes.appendUInt64(id.start.rawValue)
+        bytes.appendVarint(UInt64(id.part))
+        bytes.appendPrefixed(id.anchor.bytes)
+        bytes.appendPrefixed(primary.anchor.bytes)
+        bytes.appendPrefixed(name?.bytes ?? [])
+        bytes.appendVarint(UInt64(commitBytes))
+        // No range is empty, so the least key can stand for a missing end.
+        let ends = footprint.ranges.map { $0.end ?? .least }
+        for keys in [footprint.keys, footprint.ranges.map(\.start), ends, written] {
+            bytes.appendVarint(UInt64(keys.count))
+            for key in keys { bytes.appendPrefixed(key.bytes) }
+        }
+        return SystemSpace.record(bytes)
+    }
+
+    package init(decoding record: Bytes) throws(DecodeError) {
+        var cursor = ByteCursor(try SystemSpace.content(of: record))
+        func readKeys() throws(DecodeError) -> [Key] {
+            var keys: [Key] = []
+            for _ in 0..<(try cursor.readVarint()) { keys.append(Key(try cursor.readPrefixed())) }
+            return keys
+        }
+        let start = Timestamp(rawValue: try cursor.readUInt64())
+        let part = Int(clamping: try cursor.readVarint())
+        id = LockID(start: start, part: part, anchor: Key(try cursor.readPrefixed()))
+        primary = LockID(start: start, part: 0, anchor: Key(try cursor.readPrefixed()))
+        let prefix = try cursor.readPrefixed()
+        name = prefix.isEmpty ? nil : Key(prefix)
+        commitBytes = Int(clamping: try cursor.readVarint())
+        let (keys, starts, ends) = (try readKeys(), try readKeys(), try readKeys())
+        let ranges = zip(starts, ends).map { KeyRange(start: $0, end: $1 == .least ? nil : $1) }
+        footprint = Transaction.Footprint(keys: keys, ranges: ranges)
+        written = try readKeys()
+        try cursor.expectEnd()
+    }
+
+    /// All stored locks, in the order of their anchors; nil if memory does not contain them.
+    package static func all(
+        in view: any EngineView, tier: ReadTier
+    ) throws(StorageError) -> [PartLock]? {
+        var records: [Bytes] = []
+        let range = KeyRange(prefix: Key([prefix]))
+        let outcome = try view.scan(.raw, range, reverse: false, tier: tier) { _, record in
+            records.append(Bytes(record))
+            return .more
+        }
+        guard outcome != .notCached else { return nil }
+        return try records.map(stored)
+    }
+
+    static func stored(_ record: Bytes) throws(StorageError) -> PartLock {
+        do throws(DecodeError) {
+            return try PartLock(decoding: record)
+        } catch {
+            throw .corrupt("the lock of a transaction: \(error)")
+        }
+    }
+}

@@ -1,0 +1,104 @@
+/// The first phase of a commit for one part (Percolator §2.2, `Prewrite`).
+///
+/// Unlike in Percolator, the lock also covers what the part only reads, ranges included, and the
+/// operations run on the newest state under that lock. Nothing that they have read can change
+/// before the commit timestamp, so no second read is needed, and a large transaction is not aborted
+/// again and again by small ones. History that the locked ranges prevent: (1) T1 finds no keys
+/// under `on-call/` and puts `plan/x`, (2) T2 finds no keys under `plan/` and puts `on-call/y`, (3)
+/// an empty range contains no key to lock, so both commit.
+package import Base
+package import Storage
+
+package struct Prewrite: Hashable, Sendable {
+    package var id: LockID
+    package var primary: LockID
+    /// The comparisons and the read set of the part, and its operations of one branch in `then`.
+    /// They are carried out whatever the comparisons find: only the coordinator sees all of those.
+    package var work: Transaction
+    /// Whether it waits for the locks of other transactions, or is answered with `blocked`.
+    package var canWait: Bool
+
+    package init(id: LockID, primary: LockID, work: Transaction, canWait: Bool) {
+        self.id = id
+        self.primary = primary
+        self.work = work
+        self.canWait = canWait
+    }
+
+    /// The lock before the operations have run.
+    package var claim: PartLock {
+        PartLock(
+            id: id, primary: primary, footprint: work.footprint,
+            name: work.identity.map(OutcomeSpace.prefix))
+    }
+
+    /// - Parameter reader: Reads the newest versions from one consistent view, also from the disk.
+    package func decide(with reader: VersionReader) throws(StorageError) -> TransactionRuling {
+        // History: (1) a prewrite is delayed, (2) its transaction is rolled back, (3) the prewrite
+        // arrives and locks the keys again.
+        if let verdict = try id.verdict(in: reader.view) {
+            return .stepped(StepDecision(.finished(verdict)))
+        }
+        let oldest = try SafePoint.read(reader.view.get(.raw, SafePoint.key, tier: .disk)) ?? .zero
+        guard work.readSet?.version ?? .newest >= oldest else {
+            return .versionExpired(oldest: oldest)
+        }
+        guard id.start >= oldest else { return .stepped(StepDecision(.finished(.rolledBack))) }
+
+        let comparison = try Transaction(comparisons: work.comparisons, then: [])
+            .decide(with: reader)
+        guard case .decided(let compared) = comparison else { return comparison }
+        var part = PreparedPart()
+        part.outcome.mismatch = compared.mismatch
+        part.validUntil = compared.validUntil
+        var writes = PendingWrites()
+        var operations = Transaction(then: work.then, readSet: work.readSet)
+        operations.readSet?.keys += work.comparisons.map(\.key)
+        let ruling = try operations.decide(with: reader)
+        switch ruling {
+        case .decided(let decision):
+            part.outcome.results = decision.results
+            part.validUntil = [part.validUntil, decision.validUntil].compactMap(\.self).min()
+            writes = decision.writes
+        case .conflicting(let conflicts): part.outcome.conflicts = conflicts
+        case .notIncremented(let number): part.outcome.failure = .notIncremented(number)
+        case .rangeTooLarge: part.excess = .range
+        case .answerTooLarge: part.excess = .answer
+        case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .stepped:
+            return ruling
+        }
+        return .stepped(lock(part, writes))
+    }
+
+    private func lock(_ part: PreparedPart, _ writes: PendingWrites) -> StepDecision {
+        var decision = StepDecision(.prepared(part))
+        var lock = claim
+        lock.written = writes.order
+        lock.commitBytes = writes.storedBytes + 2 * id.lockKey.bytes.count
+        if lock.name != nil { lock.commitBytes += Limits.outcomeBytes }
+        for key in writes.order {
+            guard let write = writes[key] else { continue }
+            let stored = Intent.key(of: key)
+            lock.commitBytes += stored.bytes.count
+            decision.batch.put(.raw, stored, Intent.encode(write))
+        }
+        decision.batch.put(.raw, id.lockKey, lock.encoded)
+        decision.reservedBytes = lock.commitBytes
+        decision.freesSpace = writes.areDeletions
+        return decision
+    }
+}
+
+/// What a step of two-phase commit writes, and its outcome once that is applied.
+package struct StepDecision: Hashable, Sendable {
+    package var outcome: StepOutcome
+    package var batch = WriteBatch()
+    /// The space that a prewrite reserves for its commit.
+    package var reservedBytes = 0
+    /// Whether a prewrite only deletes, so that a full disk accepts it.
+    package var freesSpace = false
+    /// When the first and the last of the committed values expire.
+    package var expiries: ClosedRange<WallTime>?
+
+    package init(_ outcome: StepOutcome) { self.outcome = outcome }
+}

@@ -1,0 +1,60 @@
+// The steps of two-phase commit and their outcomes arrive as they were sent.
+import Base
+import Node
+import Peers
+import Regions
+import Testing
+import Transactions
+
+@Suite struct CommitStepRecordTests {
+    private static let version = Timestamp(rawValue: 99)
+    private static let primary = LockID(start: Timestamp(rawValue: 7), part: 0, anchor: .least)
+    private static let lock = LockID(start: primary.start, part: 300, anchor: Key([0, 255]))
+
+    private static func transmit(_ body: PeerEnvelope.Body) throws -> PeerEnvelope.Body {
+        var bytes = Bytes()
+        PeerEnvelope(core: 0, body: body).encode(into: &bytes, at: .origin)
+        return try PeerEnvelope(decoding: WireReader(bytes), at: .origin).body
+    }
+
+    @Test func steps() throws {
+        let work = Transaction(then: [.touch(Key([1]), timeToLive: 5), .inspect(.init(limit: 3))])
+        let steps: [CommitStep] = [
+            .timestamp, .heartbeat(Self.primary), .status(Self.primary),
+            .prewrite(Prewrite(id: Self.lock, primary: Self.primary, work: work, canWait: true)),
+            .finish(Self.lock, .committed(Self.version), outcome: [1, 2]),
+            .finish(Self.lock, .failed(Self.version), outcome: []),
+            .finish(Self.lock, .rolledBack, outcome: []),
+        ]
+        let sent = RegionRequest(number: 1, deadline: .origin, commands: steps.map { .step($0) })
+        var received: [RawCommand] = []
+        if case .request(let request) = try Self.transmit(.request(sent)) {
+            received = request.commands
+        }
+        #expect(received == sent.commands)
+    }
+
+    @Test func outcomes() throws {
+        var report = InspectionReport()
+        report.locks = [
+            .init(id: Self.lock, primary: Key([1]), keyCount: 3, rangeCount: 2, writeCount: 1)
+        ]
+        report.versions = [
+            .init(version: Self.version, change: .expire, valueBytes: 4, expiresAt: nil)
+        ]
+        (report.hasIntent, report.isTruncated) = (true, true)
+        var part = PreparedPart()
+        part.outcome.results = [.touched(.after(5)), .incremented(1, .never), .inspected(report)]
+        part.validUntil = WallTime(milliseconds: 12)
+        part.excess = .answer
+        let outcomes: [StepOutcome] = [
+            .undecided, .blocked, .timestamp(Self.version), .prepared(part),
+            .recorded(TransactionOutcome(version: Self.version, results: [.missing])),
+            .finished(.committed(Self.version)), .finished(.rolledBack),
+        ]
+        let sent = RegionReply(number: 1, outcomes: outcomes.map { .stepped($0) })
+        var received: [RawOutcome] = []
+        if case .reply(let reply) = try Self.transmit(.reply(sent)) { received = reply.outcomes }
+        #expect(received == sent.outcomes)
+    }
+}
