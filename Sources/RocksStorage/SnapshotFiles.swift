@@ -1,13 +1,14 @@
 /// The tables of an incoming snapshot, written beside the database until they are complete.
 ///
-///     snapshots/NAME/000001.sst    sorted, none overlaps another
-///     snapshots/NAME/SNAPSHOT      written last: the metadata that is stored with the data
+///     snapshots/NAME/000001.sst    sorted, none overlaps another or leaves its span
+///     snapshots/NAME/SNAPSHOT      written last: the `SnapshotRecord`
 ///
 /// A folder without the last file results from a crash or an aborted transfer, and is deleted at
-/// the next start. `SnapshotInstall` replaces the data by the tables.
-package import Base
+/// the next start. `SnapshotInstall` replaces the data of the region by the tables.
+internal import Base
 private import CRocksDB
 private import Glibc
+package import Regions
 package import Storage
 
 // @unchecked Sendable: the owner ensures that one thread at a time uses it.
@@ -19,7 +20,10 @@ package final class SnapshotFiles: @unchecked Sendable {
     private let writer: OpaquePointer
     private var tableCount = 0
     private var tableIsOpen = false
-    private var isWhole = false
+    /// The span of the last key, as an index into the region's `dataRanges`.
+    private var span = 0
+    /// Nil until the snapshot is complete.
+    package private(set) var record: SnapshotRecord?
 
     static let recordName = "SNAPSHOT"
 
@@ -43,13 +47,21 @@ package final class SnapshotFiles: @unchecked Sendable {
         rocksdb_envoptions_destroy(environment)
     }
 
-    /// Appends raw keys in ascending order.
-    package func append(_ batch: WriteBatch) throws(StorageError) {
-        invariant(!isWhole, "nothing comes behind the end")
+    /// Appends keys of the region's spans in ascending order. Each span has its own tables: a table
+    /// that surrounds the keys of other regions could not be ingested below them.
+    package func append(_ batch: WriteBatch, of region: RegionDescriptor) throws(StorageError) {
+        invariant(record == nil, "a complete snapshot gets no more keys")
         guard engine.hasRoom(for: UInt64(2 * batch.byteCount)) else {
             throw .full("the disk has no space for an incoming snapshot; free some space")
         }
+        let starts = region.dataRanges.map(\.start.bytes)
         for operation in batch.operations {
+            while span + 1 < starts.count,
+                !batch.arena[operation.key].lexicographicallyPrecedes(starts[span + 1])
+            {
+                span += 1
+                if tableIsOpen { try closeTable() }
+            }
             if !tableIsOpen { try openTable() }
             try calling { error in
                 batch.arena.withUnsafeBytes { put($0, operation, error) }
@@ -85,14 +97,13 @@ package final class SnapshotFiles: @unchecked Sendable {
     }
 
     /// Completes the tables. They are on disk when this returns.
-    /// - Parameter record: the metadata that `SnapshotInstall` returns after a crash.
-    package func finish(record: Bytes) throws(StorageError) {
+    package func finish(_ record: SnapshotRecord) throws(StorageError) {
         if tableIsOpen { try closeTable() }
         try naming { () throws(SystemFailure) in
-            try SystemFiles.replace(Self.recordName, in: folder, with: record)
+            try SystemFiles.replace(Self.recordName, in: folder, with: record.encoded)
             try SystemFiles.sync(folder: SystemFiles.parent(of: folder))
         }
-        isWhole = true
+        self.record = record
     }
 
     /// Deletes the tables.

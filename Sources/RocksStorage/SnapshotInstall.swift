@@ -1,4 +1,4 @@
-/// Replaces all raw data by the tables of a snapshot.
+/// Replaces the spans of one region by the tables of a snapshot. Other regions keep their data.
 ///
 /// RocksDB ingests tables in one step and deletes data in others, so after a crash the installation
 /// is repeated. (1) A mark with the folder's name is written to disk. (2) The mark is changed to
@@ -8,12 +8,16 @@
 /// metadata is written and the mark is deleted, in one batch that is flushed. (6) The folder is
 /// deleted. A start that finds the mark continues with (2). If the folder is then missing, the data
 /// is still valid unless the mark states otherwise.
-package import Base
+///
+/// The writing thread installs one snapshot at a time, so all regions share one mark. The record in
+/// the folder names the region.
+internal import Base
 private import CRocksDB
 private import CRocksExtras
 internal import Failpoints
 private import Glibc
 internal import Injection
+internal import Regions
 package import Storage
 
 extension RocksEngine {
@@ -22,12 +26,15 @@ extension RocksEngine {
 
     /// Installs a snapshot, on the writing thread. After an error the store has to restart, because
     /// the data may be partly deleted.
-    package func install(_ files: SnapshotFiles, facts: WriteBatch) throws(StorageError) {
+    package func install(_ files: SnapshotFiles) throws(StorageError) {
+        guard let record = files.record else {
+            return invariant(false, "only a complete snapshot is installed")
+        }
         do throws(StorageError) {
             try set(InstallMark(name: files.name))
             try flushTogether()
             try options.failpoints.check(.snapshotMarked)
-            try replaceRaw(files.name, files.folder, facts)
+            try replaceSpans(files.name, files.folder, record)
         } catch {
             end(error)
             throw error
@@ -51,38 +58,39 @@ extension RocksEngine {
         try flushTogether()
     }
 
-    func replaceRaw(
-        _ name: String, _ folder: String, _ facts: WriteBatch
+    func replaceSpans(
+        _ name: String, _ folder: String, _ record: SnapshotRecord
     ) throws(StorageError) {
         // The tables have to exist before any data is deleted.
         let tables = try naming { () throws(SystemFailure) in
             try SystemFiles.names(in: folder).filter { $0.hasSuffix(".sst") }
         }
         try set(InstallMark(name: name, hasBegun: true))
-        try clearRaw()
+        try clear(record.region.dataRanges)
         try options.failpoints.check(.snapshotCleared)
         try takeIn(tables, in: folder)
         try options.failpoints.check(.snapshotTakenIn)
-        try settle(facts)
+        try settle(record.metadata)
         try flushTogether()
         try naming { () throws(SystemFailure) in try SystemFiles.removeFolder(folder) }
     }
 
-    private func clearRaw() throws(StorageError) {
-        let hadKeys = try deleteRaw()
+    private func clear(_ ranges: [KeyRange]) throws(StorageError) {
+        var deleted: [KeyRange] = []
+        for range in ranges where try deleteKeys(in: range) { deleted.append(range) }
         // The mark is flushed too if there is no data, because RocksDB ingests tables without a
         // flush.
         try flushTogether()
-        if hadKeys { compact(.raw, .all) }
+        for range in deleted { compact(.raw, range) }
     }
 
-    /// Deletes all raw keys and returns false if there were none. The view has to be released
+    /// Deletes the raw keys and returns false if there were none. The view has to be released
     /// before the compaction, which would otherwise keep the data that it shows.
-    private func deleteRaw() throws(StorageError) -> Bool {
+    private func deleteKeys(in range: KeyRange) throws(StorageError) -> Bool {
         var batch = WriteBatch()
         var isEmpty = true
         var failure: StorageError?
-        _ = try view().scan(.raw, .all, reverse: false, tier: .disk) { key, _ in
+        _ = try view().scan(.raw, range, reverse: false, tier: .disk) { key, _ in
             isEmpty = false
             batch.delete(.raw, Key(Bytes(key)))
             guard batch.count == Limits.keysClearedAtOnce else { return .more }
@@ -149,9 +157,9 @@ extension RocksEngine {
     }
 
     /// Writes the metadata and deletes the mark.
-    private func settle(_ facts: WriteBatch) throws(StorageError) {
+    private func settle(_ metadata: WriteBatch) throws(StorageError) {
         try writeMarks { batch throws(StorageError) in
-            try fill(batch, from: facts)
+            try fill(batch, from: metadata)
             withCChars(Self.installKey) { key, count in
                 rocksdb_writebatch_delete_cf(batch, database.marks, key, count)
             }
@@ -208,13 +216,19 @@ extension DataDirectory {
         try SnapshotFiles(name, in: snapshotsFolder, engine: engine)
     }
 
-    /// The metadata of a complete snapshot; nil if the snapshot is incomplete.
-    private func record(in folder: String) throws(StorageError) -> Bytes? {
+    /// The record of a complete snapshot; nil if the snapshot is incomplete.
+    private func record(in folder: String) throws(StorageError) -> SnapshotRecord? {
+        let bytes: Bytes
         do throws(SystemFailure) {
-            return try SystemFiles.read(folder + "/" + SnapshotFiles.recordName)
+            bytes = try SystemFiles.read(folder + "/" + SnapshotFiles.recordName)
         } catch {
             if error.isAbsence { return nil }
             throw StorageError(error)
+        }
+        do throws(DecodeError) {
+            return try SnapshotRecord(decoding: bytes)
+        } catch {
+            throw .corrupt("the record of the snapshot in \(folder): \(error)")
         }
     }
 
@@ -226,14 +240,11 @@ extension DataDirectory {
     }
 
     /// Completes an interrupted installation and deletes remaining files.
-    /// - Parameter facts: converts the metadata of the snapshot to a batch.
-    package func finishInstall(
-        _ engine: RocksEngine, facts: (Bytes) throws(StorageError) -> WriteBatch
-    ) throws(StorageError) {
+    package func finishInstall(_ engine: RocksEngine) throws(StorageError) {
         if let mark = try engine.interruptedInstall() {
             let folder = snapshotsFolder + "/" + mark.name
             if let record = try record(in: folder) {
-                try engine.replaceRaw(mark.name, folder, facts(record))
+                try engine.replaceSpans(mark.name, folder, record)
             } else if !mark.hasBegun {
                 try engine.forgetInstall()
             } else {

@@ -95,8 +95,7 @@ final class Core: Serving, @unchecked Sendable {
         var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void
         var peers: PeerHub
         var stores: StoreDirectory
-        var logReader: LogReader
-        var openView: @Sendable () -> any EngineView
+        var outbox: PeerOutbox
     }
 
     init(
@@ -214,19 +213,18 @@ final class Core: Serving, @unchecked Sendable {
     private func execute(_ effect: consuming Effect) {
         switch consume effect {
         case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
-        case .sendFromLog(let group, let message): services.logReader.send(group, message)
+        case .sendFromLog(let group, let message): services.outbox.send(group, message)
         case .changed(let id, let result): services.stores.changed(id, result)
         case .commandStores(let token, let command):
             services.stores.perform(command, core: index, token)
         case .sendSnapshot(let group, let replica, let term, let beat, let index):
-            let wanted = SnapshotWanted(
+            let wanted = SnapshotRequest(
                 group: group, to: replica, term: term, beat: beat, atLeast: index)
-            // The view has to show the current data, before other events change it.
-            let view = services.openView()
-            loop.execute { self.services.peers.sendSnapshot(wanted, view) }
-        case .stopSnapshots:
-            loop.execute { self.services.peers.stopSnapshots() }
-        case .discardSnapshot(_, let position): services.peers.settings.depot.discard(position)
+            loop.execute { self.services.peers.sendSnapshot(wanted) }
+        case .stopSnapshots(let group):
+            loop.execute { self.services.peers.stopSnapshots(of: group) }
+        case .discardSnapshot(let group, let position):
+            services.peers.settings.receiver.discard(position, of: group)
         case .send(let envelope):
             if let reply = services.failpoints.reply(to: envelope) {
                 queue.append(Delivery(to: .gateway, .received(reply)))
@@ -332,7 +330,7 @@ final class Core: Serving, @unchecked Sendable {
         }
         if !leaving.isEmpty {
             if index == 0 {
-                services.logReader.send(leaving)
+                services.outbox.send(leaving)
             } else {
                 services.peers.send(leaving)
             }

@@ -43,14 +43,15 @@ struct NodeParts {
         let threads = NodeThreads(cores: coreCount)
         self.threads = threads
         group = MultiThreadedEventLoopGroup(numberOfThreads: coreCount)
-        let depot = SnapshotDepot(
-            directory, engine, group: Store.group, thread: threads.snapshots,
+        let receiver = SnapshotReceiver(
+            directory, engine, thread: threads.snapshots,
             failpoints: failpoints, logger: logger)
         let switchboard = switchboard
         let applied = AppliedStores(engine)
         let workers = StoreWorkers(
             log: store.log, engine: engine, stores: applied, reserve: store.reserve,
-            replica: recovered.id, logBytes: recovered.logBytes, depot: depot, threads: threads,
+            replica: recovered.id, logBytes: recovered.logBytes, receiver: receiver,
+            threads: threads,
             failpoints: failpoints,
             report: { core, events in
                 switchboard.post(core, events.map { Delivery(to: .shard, $0) })
@@ -67,7 +68,8 @@ struct NodeParts {
             logLinesDropped: settings.logLinesDropped, tls: tls, failpoints: failpoints)
         var generator = SeededGenerator(seed: .random(in: 0 ... .max))
         peers = Self.peers(
-            settings, directory, applied, group, switchboard, logger, depot, threads, failpoints,
+            settings, directory, engine, applied, group, switchboard, logger, receiver, threads,
+            failpoints,
             tls, using: &generator)
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard)
@@ -80,8 +82,7 @@ struct NodeParts {
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
             scrape: scraper.scrape, peers: peers,
             stores: stores,
-            logReader: LogReader(log: store.log, thread: threads.catchUp, peers: peers),
-            openView: engine.view)
+            outbox: PeerOutbox(log: store.log, thread: threads.catchUp, peers: peers))
         let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)
         let replica = recovered.start(
@@ -119,9 +120,10 @@ struct NodeParts {
 
     /// Creates the hub on the event loop of the core with the replica.
     private static func peers(
-        _ settings: NodeSettings, _ directory: DataDirectory, _ applied: AppliedStores,
+        _ settings: NodeSettings, _ directory: DataDirectory, _ engine: RocksEngine,
+        _ applied: AppliedStores,
         _ group: MultiThreadedEventLoopGroup, _ switchboard: Switchboard, _ logger: Logger,
-        _ depot: SnapshotDepot, _ threads: NodeThreads, _ failpoints: FailpointRegistry,
+        _ receiver: SnapshotReceiver, _ threads: NodeThreads, _ failpoints: FailpointRegistry,
         _ tls: TLSAcceptor?, using generator: inout SeededGenerator
     ) -> PeerHub {
         let identity = directory.identity
@@ -132,9 +134,8 @@ struct NodeParts {
                 cluster: identity.cluster, store: StoreID(UInt32(clamping: identity.store)),
                 incarnation: generator.next(), former: identity.former),
             created: identity.created,
-            trust: trust(tls), makeContext: { tls?.peerContext }, depot: depot,
-            snapshotThread: threads.snapshots,
-            failpoints: failpoints)
+            trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
+            openView: engine.view, snapshotThread: threads.snapshots, failpoints: failpoints)
         var loops = group.makeIterator()
         guard let loop = loops.next() else { fatalError("a node has a loop") }
         return PeerHub(

@@ -63,7 +63,7 @@ struct PeerCounters: Sendable {
     }
 }
 
-extension SnapshotShelf.Counts {
+extension IncomingSnapshots.Counts {
     func measure(into scrape: inout Scrape) {
         scrape.add(.snapshots, received, ["received"])
         scrape.add(.snapshots, installed, ["installed"])

@@ -139,7 +139,8 @@ extension PeerHub {
             // The replica must not be told of a snapshot that is not complete here. The leader
             // repeats the message.
             if case .snapshot(let identity, _) = message.message.body,
-                !isForReplica(message) || !settings.depot.offer(identity)
+                !isForReplica(message)
+                    || settings.receiver.offer(identity, of: message.group) == nil
             {
                 return nil
             }

@@ -16,31 +16,42 @@ internal import Telemetry
 extension PeerHub {
     // MARK: Outgoing
 
-    /// Sends a snapshot. Called on the core whose replica leads, while the data matches the state
-    /// of that replica.
-    func sendSnapshot(_ wanted: SnapshotWanted, _ view: any EngineView) {
+    /// Queues a snapshot. It replaces an earlier one of the same region for the same store.
+    func sendSnapshot(_ wanted: SnapshotRequest) {
         loop.assertInEventLoop()
         guard settings.failpoints.reached(.snapshotWanted) == nil else {
             return report(wanted, nil)
         }
         let store = wanted.to.store
-        senders[store]?.stop()
-        let sender = SnapshotSender(wanted, view, origin: drawOrigin(), hub: self)
+        if let sender = senders[store], sender.wanted.group == wanted.group {
+            sender.stop()
+            senders[store] = nil
+        }
+        snapshotQueue.add(wanted)
+        startNextSnapshot(to: store)
+    }
+
+    /// Takes the view only now, because RocksDB keeps all overwritten data while a view exists.
+    private func startNextSnapshot(to store: StoreID) {
+        guard senders[store] == nil, let wanted = snapshotQueue.takeNext(for: store) else { return }
+        let sender = SnapshotSender(wanted, settings.openView(), origin: drawOrigin(), hub: self)
         senders[store] = sender
         sender.start()
     }
 
-    /// Stops all transfers because this store no longer leads; the new leader sends its own
-    /// snapshots.
-    func stopSnapshots() {
+    /// Stops the transfers of a region that this store no longer leads; the new leader sends its
+    /// own snapshots.
+    func stopSnapshots(of group: GroupID) {
         loop.assertInEventLoop()
-        for sender in senders.values {
+        snapshotQueue.removeAll(of: group)
+        for (store, sender) in senders where sender.wanted.group == group {
             sender.stop()
+            senders[store] = nil
             logger.notice(
                 "a snapshot is no longer needed",
-                metadata: ["event": "snapshot_stopped", "store": "\(sender.store)"])
+                metadata: ["event": "snapshot_stopped", "store": "\(store)", "region": "\(group)"])
+            startNextSnapshot(to: store)
         }
-        senders = [:]
     }
 
     func ended(_ sender: SnapshotSender, _ identity: SnapshotIdentity?, began: Instant) {
@@ -59,12 +70,13 @@ extension PeerHub {
             "a snapshot \(identity == nil ? "could not be sent" : "was sent")",
             metadata: [
                 "event": identity == nil ? "snapshot_failed" : "snapshot_sent",
-                "store": "\(wanted.to.store)",
+                "store": "\(wanted.to.store)", "region": "\(wanted.group)",
             ])
+        startNextSnapshot(to: wanted.to.store)
     }
 
     /// Announces the snapshot, which is on the disk of the other store, to its replica.
-    private func tell(_ wanted: SnapshotWanted, of identity: SnapshotIdentity) {
+    private func tell(_ wanted: SnapshotRequest, of identity: SnapshotIdentity) {
         let message = RaftMessage(
             from: ReplicaID(on: settings.identity.store), to: wanted.to,
             term: wanted.term, body: .snapshot(identity, wanted.beat))
@@ -74,7 +86,7 @@ extension PeerHub {
         send([Envelope(from: from, to: to, body: body)])
     }
 
-    private func report(_ wanted: SnapshotWanted, _ index: LogIndex?) {
+    private func report(_ wanted: SnapshotRequest, _ index: LogIndex?) {
         let event = Event.snapshotEnded(wanted.group, to: wanted.to, at: index)
         // An immediate retry would fail again.
         let rest = index == nil ? Limits.snapshotPause : .zero
@@ -118,14 +130,14 @@ extension PeerHub {
         }
         stream.hasChunkUnderWay = true
         let hub = NIOLoopBound(self, eventLoop: loop)
-        let depot = settings.depot
-        settings.snapshotThread.runIfActive(eventLoop: loop) { depot.take(record) }
+        let receiver = settings.receiver
+        settings.snapshotThread.runIfActive(eventLoop: loop) { receiver.take(record) }
             .whenSuccess { hub.value.taken(name, $0) }
         return nil
     }
 
     private func taken(_ name: PeerTable.StreamID, _ said: SnapshotAnswer?) {
-        awaitDepot()
+        scheduleSnapshotExpiry()
         guard let place = inbound[name]?.place else { return }
         inbound[name]?.hasChunkUnderWay = false
         guard let said else {
@@ -135,16 +147,16 @@ extension PeerHub {
     }
 
     /// Schedules the deletion of snapshots whose leader has stopped sending.
-    private func awaitDepot() {
-        guard depotTimer == nil, let next = settings.depot.nextDeadline else { return }
+    private func scheduleSnapshotExpiry() {
+        guard snapshotExpiry == nil, let next = settings.receiver.nextDeadline else { return }
         let hub = NIOLoopBound(self, eventLoop: loop)
-        depotTimer = loop.schedule(at: next, restMin: Self.depotRestMin) {
-            hub.value.depotTimer = nil
-            hub.value.settings.depot.expire()
-            hub.value.awaitDepot()
+        snapshotExpiry = loop.schedule(at: next, restMin: Self.snapshotExpiryDelayMin) {
+            hub.value.snapshotExpiry = nil
+            hub.value.settings.receiver.expire()
+            hub.value.scheduleSnapshotExpiry()
         }
     }
 
     /// Minimum delay. A snapshot that is being written is checked again afterwards.
-    private static let depotRestMin: TimeAmount = .seconds(1)
+    private static let snapshotExpiryDelayMin: TimeAmount = .seconds(1)
 }

@@ -32,7 +32,9 @@ final class PeerHub: @unchecked Sendable {
         /// The TLS context for outgoing connections with the current certificate; nil without TLS.
         var makeContext: @Sendable () -> TLSContext?
         /// The incoming snapshots.
-        var depot: SnapshotDepot
+        var receiver: SnapshotReceiver
+        /// Opens the view of the data for an outgoing snapshot.
+        var openView: @Sendable () -> any EngineView
         /// Reads outgoing and writes incoming snapshots.
         var snapshotThread: NIOThreadPool
         var failpoints: FailpointRegistry
@@ -54,11 +56,12 @@ final class PeerHub: @unchecked Sendable {
     /// The program levels of the stores with an open connection.
     private var levels = ClusterLevel()
     var senders: [StoreID: SnapshotSender] = [:]
+    var snapshotQueue = SnapshotQueue()
     private var snapshotPace = SnapshotPace()
     /// Logs a warning if no leader is known for some time.
     private var leaderless: Scheduled<Void>?
     /// Deletes unused incoming snapshots.
-    var depotTimer: Scheduled<Void>?
+    var snapshotExpiry: Scheduled<Void>?
     var table: PeerTable
     var notices = RefusalNotices()
     var inbound: [PeerTable.StreamID: InboundStream] = [:]
@@ -113,7 +116,8 @@ final class PeerHub: @unchecked Sendable {
             hub.isStarted = false
             for sender in hub.senders.values { sender.stop() }
             hub.senders = [:]
-            hub.depotTimer?.cancel()
+            hub.snapshotQueue = SnapshotQueue()
+            hub.snapshotExpiry?.cancel()
             hub.leaderless?.cancel()
             hub.outside?.cancel()
             for client in hub.clients.values { client.stop() }
@@ -187,6 +191,7 @@ final class PeerHub: @unchecked Sendable {
     func forget(_ store: StoreID) {
         loop.assertInEventLoop()
         addresses.forget(store)
+        snapshotQueue.removeAll(for: store)
         senders.removeValue(forKey: store)?.stop()
         if let client = clients.removeValue(forKey: store) {
             let wasOpen = client.isOpen
@@ -324,7 +329,7 @@ final class PeerHub: @unchecked Sendable {
         loop.assertInEventLoop()
         let open = clients.values.count { $0.isOpen }
         counters.measure(into: &scrape, open: open, streams: table.streamCount)
-        settings.depot.counts.measure(into: &scrape)
+        settings.receiver.counts.measure(into: &scrape)
     }
 
     /// Whether there is a connection to the store. Otherwise one is requested, so that the next

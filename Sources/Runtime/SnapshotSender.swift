@@ -16,17 +16,8 @@ internal import Regions
 internal import RocksStorage
 internal import Storage
 
-/// A request of the leader to send a snapshot.
-struct SnapshotWanted: Sendable {
-    var group: GroupID
-    var to: ReplicaID
-    var term: Term
-    var beat: Beat
-    var atLeast: LogIndex
-}
-
 final class SnapshotSender {
-    let wanted: SnapshotWanted
+    let wanted: SnapshotRequest
     private let hub: PeerHub
     private let reader: SnapshotReader
     /// nil until the position of the view was read.
@@ -37,7 +28,7 @@ final class SnapshotSender {
     private let began: Instant
     private var isStopped = false
 
-    init(_ wanted: SnapshotWanted, _ view: any EngineView, origin: UInt64, hub: PeerHub) {
+    init(_ wanted: SnapshotRequest, _ view: any EngineView, origin: UInt64, hub: PeerHub) {
         self.wanted = wanted
         self.hub = hub
         reader = SnapshotReader(
@@ -126,7 +117,7 @@ final class SnapshotSender {
 ///
 /// `@unchecked Sendable`: `source` is used only on that thread.
 final class SnapshotReader: @unchecked Sendable {
-    private let wanted: SnapshotWanted
+    private let wanted: SnapshotRequest
     private let view: any EngineView
     private let origin: UInt64
     private var source: SnapshotSource?
@@ -134,7 +125,7 @@ final class SnapshotReader: @unchecked Sendable {
     private let failpoints: FailpointRegistry
 
     init(
-        _ wanted: SnapshotWanted, _ view: any EngineView, origin: UInt64,
+        _ wanted: SnapshotRequest, _ view: any EngineView, origin: UInt64,
         _ thread: NIOThreadPool, _ failpoints: FailpointRegistry
     ) {
         self.wanted = wanted

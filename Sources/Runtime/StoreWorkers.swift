@@ -24,8 +24,8 @@ final class StoreWorkers: Sendable {
 
     enum DataItem: Sendable {
         case apply(core: Int, LogApply)
-        /// Replaces the data by a snapshot, and then writes its part of the log.
-        case install(SnapshotIdentity, LogItem)
+        /// Replaces the data of a region by a snapshot, and then writes its part of the log.
+        case install(InstallOrder<LogItem>.Install)
     }
 
     struct Statistics: Sendable {
@@ -54,7 +54,7 @@ final class StoreWorkers: Sendable {
     private let failed: @Sendable (StorageError) -> Void
     private let state: Mutex<State>
     private let failpoints: FailpointRegistry
-    private let depot: SnapshotDepot
+    private let receiver: SnapshotReceiver
     private let logWorker: BatchWorker<LogItem>
     private let dataWorker: BatchWorker<DataItem>
 
@@ -63,7 +63,7 @@ final class StoreWorkers: Sendable {
     /// - failed: called on a worker's thread, once.
     init(
         log: any RaftLogStore, engine: RocksEngine, stores: AppliedStores, reserve: DiskReserve,
-        replica: ReplicaID, logBytes: Int, depot: SnapshotDepot, threads: NodeThreads,
+        replica: ReplicaID, logBytes: Int, receiver: SnapshotReceiver, threads: NodeThreads,
         failpoints: FailpointRegistry,
         report: @escaping @Sendable (_ core: Int, _ events: [Event]) -> Void,
         failed: @escaping @Sendable (StorageError) -> Void
@@ -74,7 +74,7 @@ final class StoreWorkers: Sendable {
         state = Mutex(State(statistics: Statistics(logBytes: logBytes)))
         self.reserve = reserve
         self.replica = replica
-        self.depot = depot
+        self.receiver = receiver
         logWorker = BatchWorker(thread: threads.log)
         dataWorker = BatchWorker(thread: threads.data)
         self.failpoints = failpoints
@@ -99,11 +99,14 @@ final class StoreWorkers: Sendable {
     }
 
     private func sort(_ items: [LogItem], _ state: inout State) {
-        let (log, install) = state.order.sort(items) { item in
-            if case .append(_, let append) = item { append.write.snapshot } else { nil }
+        let (log, installs) = state.order.sort(items) { item in
+            switch item {
+            case .append(_, let append): (append.group, append.write.snapshot)
+            case .compact(let group, _): (group, nil)
+            }
         }
         if !log.isEmpty { logWorker.submit(log) { [self] in write($0) } }
-        if let install { apply([.install(install.snapshot, install.item)]) }
+        if !installs.isEmpty { apply(installs.map { .install($0) }) }
     }
 
     // MARK: The log
@@ -159,7 +162,7 @@ final class StoreWorkers: Sendable {
         var rest = items[...]
         while let first = rest.popFirst() {
             switch first {
-            case .install(let snapshot, let item): guard install(snapshot, item) else { return }
+            case .install(let next): guard install(next) else { return }
             case .apply(let core, let apply):
                 var batch = apply.batch
                 var events = [core: [event(of: apply)]]
@@ -190,19 +193,20 @@ final class StoreWorkers: Sendable {
     }
 
     /// Installs a snapshot. The log may start behind it only after this has succeeded.
-    private func install(_ snapshot: SnapshotIdentity, _ item: LogItem) -> Bool {
+    private func install(_ next: InstallOrder<LogItem>.Install) -> Bool {
+        let (group, snapshot) = (next.group, next.snapshot)
         let isDone = attempt { () throws(StorageError) in
-            guard let staged = depot.staged(snapshot) else {
+            guard let files = receiver.staged(snapshot, of: group) else {
                 throw .failed("the snapshot of \(snapshot.position) is not here any more")
             }
-            try engine.install(staged.files, facts: staged.arrival.facts)
+            try engine.install(files)
             stores.reload()
-            depot.installed(snapshot)
+            receiver.installed(snapshot, of: group)
         }
         guard isDone else { return false }
         state.withLock { state in
-            let behind = state.order.finish(snapshot)
-            sort([item] + behind, &state)
+            let behind = state.order.finish(snapshot, of: group)
+            sort([next.item] + behind, &state)
         }
         return true
     }

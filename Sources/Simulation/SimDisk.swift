@@ -49,7 +49,7 @@ struct SimDisk {
     private(set) var logQueue = SimQueue<LogItem>()
     private(set) var dataQueue = SimQueue<DataItem>()
     private var order = InstallOrder<LogItem>()
-    private var shelf = SnapshotShelf(of: SimNode.group)
+    private var incoming = IncomingSnapshots(of: SimNode.group)
     /// The content of each incoming snapshot.
     private(set) var stages: [UInt64: SnapshotStage] = [:]
     /// Set by the first write that failed; none is tried after it.
@@ -131,13 +131,16 @@ struct SimDisk {
     mutating func split(
         _ items: [LogItem], at now: Instant
     ) -> (log: [LogItem], data: [DataItem]) {
-        let (log, install) = order.sort(items) { item in
-            if case .append(_, let append) = item { append.write.snapshot } else { nil }
+        let (log, installs) = order.sort(items) { item in
+            switch item {
+            case .append(_, let append): (append.group, append.write.snapshot)
+            case .compact(let group, _): (group, nil)
+            }
         }
-        guard let install, case .append(let core, let append) = install.item else {
+        guard let install = installs.first, case .append(let core, let append) = install.item else {
             return (log, [])
         }
-        for case .install(let number, _) in shelve(.taken(install.snapshot), at: now) {
+        for case .install(let number, _) in stepIncoming(.taken(install.snapshot), at: now) {
             guard let stage = stages[number] else { break }
             return (log, [.install(stage, core: core, append)])
         }
@@ -147,25 +150,25 @@ struct SimDisk {
 
     /// Passes an event to the incoming snapshots and executes the removals.
     @discardableResult
-    mutating func shelve(
-        _ event: SnapshotShelf.Event, at now: Instant
-    ) -> [SnapshotShelf.Effect] {
-        var effects: [SnapshotShelf.Effect] = []
-        shelf.step(event, at: now, into: &effects)
+    mutating func stepIncoming(
+        _ event: IncomingSnapshots.Event, at now: Instant
+    ) -> [IncomingSnapshots.Effect] {
+        var effects: [IncomingSnapshots.Effect] = []
+        incoming.step(event, at: now, into: &effects)
         for case .remove(let number) in effects { stages[number] = nil }
         return effects
     }
 
     mutating func discard(_ position: LogPosition, at now: Instant) {
-        shelve(.discarded(position), at: now)
+        stepIncoming(.discarded(position), at: now)
     }
 
     /// Stores a chunk. Returns nil if it is refused.
     mutating func take(
         _ chunk: SnapshotChunk, at now: Instant
     ) throws(DecodeError) -> SnapshotAnswer? {
-        shelve(.deadlineReached, at: now)
-        var effects = shelve(.came(chunk), at: now)
+        stepIncoming(.deadlineReached, at: now)
+        var effects = stepIncoming(.came(chunk), at: now)
         for case .write(let number, let arrival) in effects {
             var stage =
                 stages[number]
@@ -173,9 +176,9 @@ struct SimDisk {
             let isNext = try stage.add(chunk)
             invariant(isNext && stage.arrival.wanted == arrival.wanted + 1, "none is missing")
             stages[number] = stage
-            let written = SnapshotShelf.Event.written(
+            let written = IncomingSnapshots.Event.written(
                 number, stage.arrival, byteCount: chunk.content.count)
-            effects = shelve(written, at: now)
+            effects = stepIncoming(written, at: now)
         }
         for case .answer(let answer) in effects { return answer }
         return nil
@@ -210,8 +213,9 @@ struct SimDisk {
             case .apply(let core, let apply):
                 told.append((core, .applied(apply.group, through: apply.through)))
             case .install(let stage, let core, let append):
-                shelve(.installed(stage.snapshot), at: now)
-                log += [.append(core: core, append)] + order.finish(stage.snapshot)
+                stepIncoming(.installed(stage.snapshot), at: now)
+                log +=
+                    [.append(core: core, append)] + order.finish(stage.snapshot, of: append.group)
             }
         }
         return (told, log)
@@ -304,7 +308,7 @@ struct SimDisk {
         logQueue = SimQueue()
         dataQueue = SimQueue()
         order = InstallOrder()
-        shelf = SnapshotShelf(of: SimNode.group)
+        incoming = IncomingSnapshots(of: SimNode.group)
         stages = [:]
         failure = nil
         isBroken = false

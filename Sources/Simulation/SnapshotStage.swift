@@ -28,9 +28,9 @@ package struct SnapshotStage: Sendable {
     /// The batch that installs the snapshot.
     package var batch: WriteBatch {
         var batch = WriteBatch()
-        batch.deleteRange(.raw, .all)
+        for range in arrival.region.dataRanges { batch.deleteRange(.raw, range) }
         batch.append(content)
-        batch.append(arrival.facts)
+        batch.append(arrival.record.metadata)
         return batch
     }
 }

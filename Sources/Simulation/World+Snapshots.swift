@@ -183,7 +183,8 @@ extension World {
     private func announce(_ transfer: SnapshotTransfer, of identity: SnapshotIdentity) {
         let (sender, receiver) = (nodes[transfer.link.from], nodes[transfer.link.to])
         guard reaches(transfer),
-            receiver.disk.shelve(.told(identity), at: events.now).contains(.tell)
+            receiver.disk.stepIncoming(.told(identity), at: events.now).contains(
+                .tell(transfer.source.region))
         else { return }
         let message = RaftMessage(
             from: sender.replica, to: receiver.replica, term: transfer.wanted.term,

@@ -18,9 +18,11 @@ import Testing
         let identity: (LogIndex) -> SnapshotIdentity
 
         mutating func submit(_ items: [LogIndex]) {
-            let (log, install) = order.sort(items) { taking.contains($0) ? identity($0) : nil }
+            let (log, installs) = order.sort(items) {
+                (.first, taking.contains($0) ? identity($0) : nil)
+            }
             self.log += log
-            guard let install else { return }
+            guard let install = installs.first else { return }
             installing = install.item
             begun.append(install.item)
         }
@@ -28,7 +30,7 @@ import Testing
         mutating func finish() {
             guard let item = installing else { return }
             installing = nil
-            submit([item] + order.finish(identity(item)))
+            submit([item] + order.finish(identity(item), of: .first))
         }
     }
 
@@ -68,5 +70,22 @@ import Testing
         host.submit([1, 2])
         #expect(host.log == [1, 1, 2])
         #expect(host.begun == [1])
+    }
+
+    /// The tens of a write are its group. Groups 1 and 2 get snapshots with the same identity, as
+    /// the two halves of a split can.
+    @Test func groupsDoNotWaitForEachOther() {
+        var order = InstallOrder<UInt64>()
+        func describe(_ write: UInt64) -> (GroupID, SnapshotIdentity?) {
+            (GroupID(write / 10), [11, 22].contains(write) ? identity(5) : nil)
+        }
+        let first = order.sort([10, 11, 20, 12, 21], describe: describe)
+        #expect(first.log == [10, 20, 21] && first.installs.map(\.item) == [11])
+        #expect(order.finish(identity(5), of: .first) == [12])
+        let second = order.sort([22, 11, 12, 23], describe: describe)
+        #expect(second.log == [11, 12] && second.installs.map(\.group) == [GroupID(2)])
+        #expect(!order.isIdle)
+        #expect(order.finish(identity(5), of: GroupID(2)) == [23])
+        #expect(order.isIdle)
     }
 }

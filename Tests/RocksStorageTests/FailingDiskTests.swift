@@ -5,6 +5,7 @@ import EngineSuite
 import Failpoints
 import Foundation
 import Injection
+import Regions
 import RocksStorage
 import Storage
 import Testing
@@ -113,9 +114,10 @@ private final class SmallDisk: Sendable {
             batch.put(.raw, Key([number]), Bytes(repeating: number, count: 60_000))
             return batch
         }
-        for batch in batches[..<10] { try files.append(batch) }
+        for batch in batches[..<10] { try files.append(batch, of: .whole) }
         try disk.fill(leaving: 0)
-        guard case .full(let reason)? = try failure({ try files.append(batches[10]) }) else {
+        guard case .full(let reason)? = try failure({ try files.append(batches[10], of: .whole) })
+        else {
             Issue.record("it had no room")
             return
         }
@@ -124,8 +126,8 @@ private final class SmallDisk: Sendable {
         try disk.empty()
         try files.remove()
         let again = try directory.makeSnapshot("9-2-a-2", engine)
-        for batch in batches { try again.append(batch) }
-        try again.finish(record: [1])
+        for batch in batches { try again.append(batch, of: .whole) }
+        try again.finish(SnapshotRecord(decoding: CommandRecord.encode(WriteBatch())))
         #expect(try history.verify(engine) == 1)
     }
 

@@ -5,6 +5,7 @@ import Failpoints
 import Foundation
 import Injection
 import ProcessSupport
+import Regions
 import RocksStorage
 import Storage
 import Testing
@@ -59,10 +60,10 @@ import Testing
         try engine.write(batch(0..<300, old), sync: false)
         try engine.flush()
         let files = try first.makeSnapshot("9-2-a-1", engine)
-        try files.append(batch(100..<400, new))
-        try files.finish(record: [7])
+        try files.append(batch(100..<400, new), of: .whole)
+        try files.finish(SnapshotRecord(decoding: CommandRecord.encode(facts)))
         let view = isRead ? engine.view() : nil
-        let error = #expect(throws: StorageError.self) { try engine.install(files, facts: facts) }
+        let error = #expect(throws: StorageError.self) { try engine.install(files) }
         withExtendedLifetime(view) {}
         // History: half of the data was deleted, and the engine still took writes.
         let later = #expect(throws: StorageError.self) {
@@ -71,13 +72,6 @@ import Testing
         #expect(later == error)
         try Tool.shell("cp -a first second", in: URL(filePath: folder.path))
         return try directory("second")
-    }
-
-    private func finish(_ directory: DataDirectory, _ engine: RocksEngine) throws {
-        try directory.finishInstall(engine) { record throws(StorageError) in
-            #expect(record == [7])
-            return facts
-        }
     }
 
     private func expectInPlace(_ engine: RocksEngine) throws {
@@ -89,7 +83,7 @@ import Testing
     func aStartEndsIt(point: Failpoint) throws {
         let second = try interrupted(at: point)
         let engine = try second.openStore(.small).engine
-        try finish(second, engine)
+        try second.finishInstall(engine)
         try expectInPlace(engine)
         #expect(!FileManager.default.fileExists(atPath: folder.path + "/second/snapshots"))
     }
@@ -99,7 +93,7 @@ import Testing
     @Test func aStartEndsItAlthoughTheOldDataWasRead() throws {
         let second = try interrupted(at: .snapshotTakenIn, isRead: true)
         let engine = try second.openStore(.small).engine
-        try finish(second, engine)
+        try second.finishInstall(engine)
         try expectInPlace(engine)
     }
 
@@ -115,7 +109,7 @@ import Testing
         let second = try directory("second")
         let engine = try second.openStore(.small).engine
         #expect(try second.unfinishedInstall(engine))
-        try finish(second, engine)
+        try second.finishInstall(engine)
         try expectInPlace(engine)
         #expect(try !second.unfinishedInstall(engine))
     }
@@ -128,7 +122,7 @@ import Testing
             let engine = try second.openStore(.small).engine
             // As where there is no room for a compaction.
             engine.stopCompacting()
-            try finish(second, engine)
+            try second.finishInstall(engine)
             try expectInPlace(engine)
         }
         let engine = try second.openStore(.small).engine
@@ -143,7 +137,7 @@ import Testing
         try FileManager.default.removeItem(atPath: folder.path + "/second/snapshots")
         for _ in 0..<2 {
             let engine = try second.openStore(.small).engine
-            try finish(second, engine)
+            try second.finishInstall(engine)
             #expect(try values(engine) == Array(repeating: old, count: 300))
             #expect(try engine.get(.meta, Key(utf8: "fact"), tier: .disk) == .missing)
         }
@@ -154,7 +148,7 @@ import Testing
         let second = try interrupted(at: point)
         try FileManager.default.removeItem(atPath: folder.path + "/second/snapshots")
         let engine = try second.openStore(.small).engine
-        let error = #expect(throws: StorageError.self) { try finish(second, engine) }
+        let error = #expect(throws: StorageError.self) { try second.finishInstall(engine) }
         guard case .corrupt(let reason)? = error else {
             Issue.record("\(String(describing: error))")
             return

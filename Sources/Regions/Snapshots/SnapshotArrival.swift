@@ -14,7 +14,9 @@ package struct SnapshotArrival: Hashable, Sendable {
     /// The next chunk. An interrupted transfer continues there.
     package private(set) var wanted: UInt64 = 0
     package private(set) var isComplete = false
-    private var stores: Bytes?
+    /// The region as of the snapshot. It is valid after the first chunk.
+    package private(set) var region = RegionDescriptor.whole
+    private var metadata: [Key: Bytes] = [:]
 
     package init(of group: GroupID, _ snapshot: SnapshotIdentity, origin: UInt64) {
         self.group = group
@@ -23,20 +25,27 @@ package struct SnapshotArrival: Hashable, Sendable {
     }
 
     /// The puts of the chunk in the raw family, sorted by key and after those of all earlier
-    /// chunks; nil if it is not the next chunk.
+    /// chunks; nil if it is not the next chunk. A key outside the region's spans is an error,
+    /// because it would overwrite the data of another region.
     package mutating func take(_ chunk: SnapshotChunk) throws(DecodeError) -> WriteBatch? {
         guard chunk.group == group, chunk.snapshot == snapshot, chunk.origin == origin,
             chunk.number == wanted, !isComplete
         else { return nil }
         let batch = try CommandRecord.decode(chunk.content)
+        if chunk.number == 0 { region = try RegionDescriptor.written(by: batch) ?? .whole }
+        guard region.route.region == group else {
+            throw DecodeError(expected: "the descriptor of region \(group)", offset: 0)
+        }
+        let ranges = region.dataRanges
         var raw = WriteBatch()
         for operation in batch.operations {
             let key = Key(Bytes(batch.arena[operation.key]))
             let value = Bytes(batch.arena[operation.value])
             switch (operation.kind, operation.family) {
-            case (.put, .raw): raw.put(.raw, key, value)
-            case (.put, .meta) where key == StoreTable.key: stores = value
-            default: throw DecodeError(expected: "puts of raw keys and of the stores", offset: 0)
+            case (.put, .raw) where ranges.contains { $0.contains(key) }: raw.put(.raw, key, value)
+            case (.put, .meta) where chunk.number == 0 && region.metadataKeys.contains(key):
+                metadata[key] = value
+            default: throw DecodeError(expected: "puts of keys of region \(group)", offset: 0)
             }
         }
         wanted += 1
@@ -45,15 +54,17 @@ package struct SnapshotArrival: Hashable, Sendable {
     }
 
     /// The records that are written when the snapshot is installed.
-    package var facts: WriteBatch {
-        invariant(isComplete, "only a whole snapshot is put in place")
+    package var record: SnapshotRecord {
+        invariant(isComplete, "only a complete snapshot is installed")
         var batch = WriteBatch()
-        batch.delete(.meta, StoreTable.key)
-        if let stores { batch.put(.meta, StoreTable.key, stores) }
+        for key in region.metadataKeys {
+            batch.delete(.meta, key)
+            if let value = metadata[key] { batch.put(.meta, key, value) }
+        }
         let applied = AppliedRecord(group: group, snapshot: snapshot)
         batch.put(.meta, AppliedRecord.key(of: group), applied.encoded)
         batch.put(.meta, AppliedRecord.stagedKey(of: group), applied.encoded)
-        return batch
+        return SnapshotRecord(region: region, metadata: batch)
     }
 }
 

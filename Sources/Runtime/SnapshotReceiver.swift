@@ -1,4 +1,4 @@
-/// The incoming snapshots: executes the decisions of `SnapshotShelf` with files.
+/// Receives snapshots: executes the decisions of each region's `IncomingSnapshots` with files.
 ///
 /// The single snapshot thread writes chunks and deletes folders. The decisions of the replica come
 /// from the event loop of its core and from the thread that writes the data.
@@ -14,14 +14,9 @@ internal import RocksStorage
 internal import Storage
 internal import Synchronization
 
-final class SnapshotDepot: Sendable {
-    struct Staged: Sendable {
-        var arrival: SnapshotArrival
-        var files: SnapshotFiles
-    }
-
+final class SnapshotReceiver: Sendable {
     private struct State: Sendable {
-        var shelf: SnapshotShelf
+        var incoming: IncomingSnapshots
         /// The files by the number of their copy, from its first chunk on.
         var files: [UInt64: SnapshotFiles] = [:]
     }
@@ -31,10 +26,11 @@ final class SnapshotDepot: Sendable {
     private let thread: NIOThreadPool
     private let failpoints: FailpointRegistry
     private let logger: Logger
-    private let state: Mutex<State>
+    /// The regions that have received a chunk since the start.
+    private let regions = Mutex<[GroupID: State]>([:])
 
     init(
-        _ directory: DataDirectory, _ engine: RocksEngine, group: GroupID, thread: NIOThreadPool,
+        _ directory: DataDirectory, _ engine: RocksEngine, thread: NIOThreadPool,
         failpoints: FailpointRegistry, logger: Logger
     ) {
         self.directory = directory
@@ -42,22 +38,32 @@ final class SnapshotDepot: Sendable {
         self.thread = thread
         self.failpoints = failpoints
         self.logger = logger
-        state = Mutex(State(shelf: SnapshotShelf(of: group)))
     }
 
-    var counts: SnapshotShelf.Counts { state.withLock { $0.shelf.counts } }
+    var counts: IncomingSnapshots.Counts {
+        regions.withLock { regions in
+            regions.values.reduce(into: IncomingSnapshots.Counts()) { $0.add($1.incoming.counts) }
+        }
+    }
 
     /// The next time at which an unused snapshot may have to be deleted.
-    var nextDeadline: Instant? { state.withLock { $0.shelf.nextDeadline } }
+    var nextDeadline: Instant? {
+        regions.withLock { $0.values.compactMap(\.incoming.nextDeadline).min() }
+    }
 
     @discardableResult
-    private func step(_ event: SnapshotShelf.Event) -> [SnapshotShelf.Effect] {
-        var effects: [SnapshotShelf.Effect] = []
-        let old = state.withLock { state in
-            state.shelf.step(event, at: Clocks.monotonic(), into: &effects)
+    private func step(
+        _ group: GroupID, _ event: IncomingSnapshots.Event
+    ) -> [IncomingSnapshots.Effect] {
+        var effects: [IncomingSnapshots.Effect] = []
+        let old = regions.withLock { regions in
+            if case .came = event, regions[group] == nil {
+                regions[group] = State(incoming: IncomingSnapshots(of: group))
+            }
+            regions[group]?.incoming.step(event, at: Clocks.monotonic(), into: &effects)
             return effects.compactMap { effect -> SnapshotFiles? in
                 guard case .remove(let number) = effect else { return nil }
-                return state.files.removeValue(forKey: number)
+                return regions[group]?.files.removeValue(forKey: number)
             }
         }
         for files in old { remove(files) }
@@ -86,7 +92,7 @@ final class SnapshotDepot: Sendable {
         do {
             try failpoints.check(.snapshotArrived)
             let chunk = try SnapshotChunk(decoding: record)
-            return try answer(in: step(.came(chunk)), to: chunk, record.count)
+            return try answer(in: step(chunk.group, .came(chunk)), to: chunk, record.count)
         } catch {
             logger.warning(
                 "a chunk of a snapshot cannot be stored",
@@ -96,7 +102,7 @@ final class SnapshotDepot: Sendable {
     }
 
     private func answer(
-        in effects: [SnapshotShelf.Effect], to chunk: SnapshotChunk, _ byteCount: Int
+        in effects: [IncomingSnapshots.Effect], to chunk: SnapshotChunk, _ byteCount: Int
     ) throws -> SnapshotAnswer? {
         for effect in effects {
             switch effect {
@@ -104,7 +110,7 @@ final class SnapshotDepot: Sendable {
             case .refuse(let refusal): throw StorageError.unreadable("\(refusal)")
             case .write(let number, let arrival):
                 let done = try write(chunk, to: number, arrival)
-                let effects = step(.written(number, done, byteCount: byteCount))
+                let effects = step(chunk.group, .written(number, done, byteCount: byteCount))
                 return try answer(in: effects, to: chunk, byteCount)
             case .tell, .install, .remove: break
             }
@@ -121,12 +127,12 @@ final class SnapshotDepot: Sendable {
                 throw DecodeError(expected: "the chunk that is wanted", offset: 0)
             }
             let files = try files(of: number, arrival)
-            try files.append(batch)
+            try files.append(batch, of: arrival.region)
             if arrival.isComplete { try finish(arrival, files) }
             return arrival
         } catch {
             // The chunk may be partly written to a table, so the transfer has to start again.
-            step(.failed(number))
+            step(chunk.group, .failed(number))
             throw error
         }
     }
@@ -134,48 +140,56 @@ final class SnapshotDepot: Sendable {
     private func files(
         of number: UInt64, _ arrival: SnapshotArrival
     ) throws(StorageError) -> SnapshotFiles {
-        if let files = state.withLock({ $0.files[number] }) { return files }
+        if let files = regions.withLock({ $0[arrival.group]?.files[number] }) { return files }
         let position = arrival.snapshot.position
         let origin = String(arrival.origin, radix: 16)
         let files = try directory.makeSnapshot(
-            "\(position.index)-\(position.term)-\(origin)-\(number)", engine)
-        state.withLock { $0.files[number] = files }
+            "\(arrival.group)-\(position.index)-\(position.term)-\(origin)-\(number)", engine)
+        regions.withLock { $0[arrival.group]?.files[number] = files }
         return files
     }
 
     private func finish(_ arrival: SnapshotArrival, _ files: SnapshotFiles) throws {
         try failpoints.check(.snapshotWhole)
-        try files.finish(record: CommandRecord.encode(arrival.facts))
+        try files.finish(arrival.record)
         logger.info(
             "a snapshot was received",
-            metadata: ["event": "snapshot_received", "at": "\(arrival.snapshot.position)"])
+            metadata: [
+                "event": "snapshot_received", "region": "\(arrival.group)",
+                "at": "\(arrival.snapshot.position)",
+            ])
     }
 
-    func expire() { step(.deadlineReached) }
+    func expire() {
+        for group in regions.withLock({ Array($0.keys) }) { step(group, .deadlineReached) }
+    }
 
     // MARK: Decisions of the replica, on any thread
 
-    /// Whether the snapshot is complete, so that it may be announced to the replica, which will
-    /// accept or discard it.
-    func offer(_ snapshot: SnapshotIdentity) -> Bool { step(.told(snapshot)).contains(.tell) }
+    /// Returns the descriptor in the snapshot if this is complete. It then has to be announced to
+    /// the replica, which will accept or discard it.
+    func offer(_ snapshot: SnapshotIdentity, of group: GroupID) -> RegionDescriptor? {
+        for case .tell(let region) in step(group, .told(snapshot)) { return region }
+        return nil
+    }
 
-    func discard(_ position: LogPosition) { step(.discarded(position)) }
+    func discard(_ position: LogPosition, of group: GroupID) { step(group, .discarded(position)) }
 
-    /// The snapshot that the replica accepts. Its files are kept until `installed`.
-    func staged(_ snapshot: SnapshotIdentity) -> Staged? {
-        for case .install(let number, let arrival) in step(.taken(snapshot)) {
-            return state.withLock { state in
-                state.files[number].map { Staged(arrival: arrival, files: $0) }
-            }
+    /// The files of the snapshot that the replica accepts. They are kept until `installed`.
+    func staged(_ snapshot: SnapshotIdentity, of group: GroupID) -> SnapshotFiles? {
+        for case .install(let number, _) in step(group, .taken(snapshot)) {
+            return regions.withLock { $0[group]?.files[number] }
         }
         return nil
     }
 
     /// The snapshot is installed.
-    func installed(_ snapshot: SnapshotIdentity) {
-        step(.installed(snapshot))
+    func installed(_ snapshot: SnapshotIdentity, of group: GroupID) {
+        step(group, .installed(snapshot))
         logger.notice(
             "a snapshot has replaced the data",
-            metadata: ["event": "snapshot_installed", "at": "\(snapshot.position)"])
+            metadata: [
+                "event": "snapshot_installed", "region": "\(group)", "at": "\(snapshot.position)",
+            ])
     }
 }

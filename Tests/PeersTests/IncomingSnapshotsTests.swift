@@ -7,7 +7,7 @@ import Regions
 import Storage
 import Testing
 
-@Suite struct SnapshotShelfTests {
+@Suite struct IncomingSnapshotsTests {
     static let group = GroupID(1)
     static let early = identity(100)
     static let late = identity(200)
@@ -27,9 +27,9 @@ import Testing
             isLast: number + 1 == count, content: CommandRecord.encode(WriteBatch()))
     }
 
-    /// A shelf, the folders on its disk, and a replica that behaves as Raft does.
+    /// The incoming snapshots, their folders, and a replica that behaves as Raft does.
     struct Host: Hashable {
-        var shelf = SnapshotShelf(of: group)
+        var incoming = IncomingSnapshots(of: group)
         var now = Instant(nanoseconds: 1)
         /// What each holds, by the number of its copy.
         var folders: [UInt64: SnapshotArrival] = [:]
@@ -46,9 +46,9 @@ import Testing
             var term: Term
         }
 
-        mutating func step(_ event: SnapshotShelf.Event) -> [SnapshotShelf.Effect] {
-            var effects: [SnapshotShelf.Effect] = []
-            shelf.step(event, at: now, into: &effects)
+        mutating func step(_ event: IncomingSnapshots.Event) -> [IncomingSnapshots.Effect] {
+            var effects: [IncomingSnapshots.Effect] = []
+            incoming.step(event, at: now, into: &effects)
             for case .remove(let number) in effects {
                 #expect(number != installing, "what takes the place of the data is not deleted")
                 folders[number] = nil
@@ -56,7 +56,7 @@ import Testing
             return effects
         }
 
-        mutating func come(_ chunk: SnapshotChunk) throws -> [SnapshotShelf.Effect] {
+        mutating func come(_ chunk: SnapshotChunk) throws -> [IncomingSnapshots.Effect] {
             var effects = step(.came(chunk))
             for case .write(let number, var arrival) in effects {
                 #expect(folders[number]?.wanted ?? 0 == arrival.wanted, "nothing is missing")
@@ -72,13 +72,13 @@ import Testing
             return effects
         }
 
-        func answer(in effects: [SnapshotShelf.Effect]) -> SnapshotAnswer? {
+        func answer(in effects: [IncomingSnapshots.Effect]) -> SnapshotAnswer? {
             for case .answer(let answer) in effects { return answer }
             return nil
         }
 
         mutating func tell(_ identity: SnapshotIdentity, term: Term) {
-            if step(.told(identity)) == [.tell] {
+            if step(.told(identity)) == [.tell(.whole)] {
                 messages.append(Message(identity: identity, term: term))
             }
         }
@@ -130,7 +130,7 @@ import Testing
             }
             rest.wait()
             #expect(rest.folders.isEmpty, "\(rest)")
-            #expect(rest.shelf.nextDeadline == nil)
+            #expect(rest.incoming.nextDeadline == nil)
         }
     }
 
@@ -205,7 +205,7 @@ import Testing
     @Test func anEarlierLeaderIsRefused() throws {
         var host = Host()
         _ = try host.come(Self.chunk(Self.early, origin: 8, term: 2, 0))
-        let refusal = SnapshotShelf.Refusal.leaderIsOver(term: 1, newest: 2)
+        let refusal = IncomingSnapshots.Refusal.leaderIsOver(term: 1, newest: 2)
         #expect(
             host.step(.came(Self.chunk(Self.late, origin: 7, term: 1, 0))) == [.refuse(refusal)])
         let answer = host.answer(in: try host.come(Self.chunk(Self.early, origin: 8, term: 2, 1)))
@@ -224,7 +224,7 @@ import Testing
         let other = SnapshotAnswer(origin: 8, wanted: 0, isComplete: true)
         #expect(
             host.step(.came(Self.chunk(Self.early, origin: 8, term: 2, 0))) == [.answer(other)])
-        #expect(host.shelf.counts.received == 1)
+        #expect(host.incoming.counts.received == 1)
     }
 
     // History: (1) the snapshot is told of by the leader of term 2, and taken; (2) that of term 1
@@ -245,7 +245,7 @@ import Testing
         _ = try host.come(Self.chunk(Self.late, origin: 9, term: 2, 0))
         host.wait()
         host.finish()
-        #expect(host.shelf.counts.installed == 1)
+        #expect(host.incoming.counts.installed == 1)
     }
 
     @Test func whatFailedIsRemovedAndComesAnew() throws {
@@ -253,21 +253,21 @@ import Testing
         host.failsNext = true
         #expect(try host.come(Self.chunk(Self.early, origin: 7, term: 1, 0)).last == .remove(1))
         #expect(host.folders.isEmpty)
-        #expect(host.shelf.counts.discarded == 1)
+        #expect(host.incoming.counts.discarded == 1)
         let effects = try host.come(Self.chunk(Self.early, origin: 7, term: 1, 1))
         #expect(effects == [.answer(SnapshotAnswer(origin: 7, wanted: 0, isComplete: false))])
         _ = try host.come(Self.chunk(Self.early, origin: 7, term: 1, 0))
         _ = try host.come(Self.chunk(Self.early, origin: 7, term: 1, 1))
-        #expect(host.shelf.counts.received == 1)
+        #expect(host.incoming.counts.received == 1)
     }
 
     // A leader that is gone leaves nothing for long: neither a part nor all of a snapshot.
-    @Test(arguments: [1, 2]) func whatNobodySpeaksOfGoes(chunks: UInt64) throws {
+    @Test(arguments: [1, 2]) func anAbandonedSnapshotIsDeleted(chunks: UInt64) throws {
         var host = Host()
         for number in 0..<chunks {
             _ = try host.come(Self.chunk(Self.early, origin: 7, term: 1, number))
         }
-        let deadline = try #require(host.shelf.nextDeadline)
+        let deadline = try #require(host.incoming.nextDeadline)
         #expect(deadline == host.now + Limits.snapshotKept)
         host.now = deadline
         #expect(host.step(.deadlineReached) == [.remove(1)])

@@ -1,5 +1,5 @@
-/// The snapshots that other stores have sent: the one that is arriving, the complete ones until the
-/// replica accepts or discards them, and the one that is being installed.
+/// The snapshots of one region that other stores have sent: the one that is arriving, the complete
+/// ones until the replica accepts or discards them, and the one that is being installed.
 ///
 /// Between stores a snapshot is identified by its origin, a random id of one snapshot build.
 /// Between the replica and the disk it is identified by its contents, and there is at most one
@@ -16,7 +16,7 @@ package import Base
 package import Raft
 package import Regions
 
-package struct SnapshotShelf: Hashable, Sendable {
+package struct IncomingSnapshots: Hashable, Sendable {
     package enum Event: Hashable, Sendable {
         case came(SnapshotChunk)
         /// The chunk of the last `write` is on disk. The arrival shows whether the snapshot is
@@ -40,13 +40,12 @@ package struct SnapshotShelf: Hashable, Sendable {
         case answer(SnapshotAnswer)
         case refuse(Refusal)
         /// Announce the snapshot to the replica, which will accept or discard it.
-        case tell
+        case tell(RegionDescriptor)
         case install(UInt64, SnapshotArrival)
         case remove(UInt64)
     }
 
     package enum Refusal: Hashable, Sendable {
-        case otherGroup(GroupID)
         case leaderIsOver(term: Term, newest: Term)
         case full
     }
@@ -56,6 +55,15 @@ package struct SnapshotShelf: Hashable, Sendable {
         package var installed: UInt64 = 0
         package var discarded: UInt64 = 0
         package var bytes: UInt64 = 0
+
+        package init() {}
+
+        package mutating func add(_ other: Counts) {
+            received += other.received
+            installed += other.installed
+            discarded += other.discarded
+            bytes += other.bytes
+        }
     }
 
     private struct Arriving: Hashable, Sendable {
@@ -118,9 +126,7 @@ package struct SnapshotShelf: Hashable, Sendable {
     private mutating func came(
         _ chunk: SnapshotChunk, at now: Instant, into effects: inout [Effect]
     ) {
-        guard chunk.group == group else {
-            return effects.append(.refuse(.otherGroup(chunk.group)))
-        }
+        invariant(chunk.group == group, "the host passes a chunk to the value of its region")
         guard chunk.leaderTerm >= term else {
             let refusal = Refusal.leaderIsOver(term: chunk.leaderTerm, newest: term)
             return effects.append(.refuse(refusal))
@@ -195,9 +201,9 @@ package struct SnapshotShelf: Hashable, Sendable {
     private mutating func told(_ identity: SnapshotIdentity, into effects: inout [Effect]) {
         if let place = staged.firstIndex(where: { $0.arrival.snapshot == identity }) {
             staged[place].told += 1
-            effects.append(.tell)
-        } else if installing?.arrival.snapshot == identity {
-            effects.append(.tell)
+            effects.append(.tell(staged[place].arrival.region))
+        } else if let installing, installing.arrival.snapshot == identity {
+            effects.append(.tell(installing.arrival.region))
         }
     }
 
@@ -265,10 +271,9 @@ package struct SnapshotShelf: Hashable, Sendable {
     }
 }
 
-extension SnapshotShelf.Refusal: CustomStringConvertible {
+extension IncomingSnapshots.Refusal: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .otherGroup(let group): "it belongs to group \(group)"
         case .leaderIsOver(let term, let newest):
             "its leader has term \(term), and a leader of term \(newest) has sent another one"
         case .full: "\(Limits.snapshotsStaged) other snapshots wait for the replica"

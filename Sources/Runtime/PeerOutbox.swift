@@ -1,6 +1,6 @@
-/// Sends entries that are no longer in memory to slow followers. A separate thread reads them from
-/// the log, because it may have to wait for the disk. If reading fails, the message is lost, and
-/// the leader repeats it or sends a snapshot.
+/// Sends the messages of the replicas to other stores. Entries for slow followers may no longer be
+/// in memory. A separate thread reads them from the log, because it may have to wait for the disk.
+/// If reading fails, the message is lost, and the leader repeats it or sends a snapshot.
 ///
 /// Appends keep their order, so appends with entries from memory wait for those that are being
 /// read. History: (1) the former arrived first and were refused, (2) all of them were sent again
@@ -19,7 +19,7 @@ internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`, which is that
 /// of the core with the replica.
-final class LogReader: @unchecked Sendable {
+final class PeerOutbox: @unchecked Sendable {
     private let log: any RaftLogStore
     /// One thread, so that the order is kept.
     private let thread: NIOThreadPool
