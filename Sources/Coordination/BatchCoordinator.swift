@@ -20,6 +20,7 @@
 /// weight, which the sender of the runs limits per turn of the event loop.
 internal import Base
 package import Regions
+internal import Transactions
 
 package struct BatchCoordinator: Sendable {
     /// Maximum weight of the reads that are sent together. It limits the memory to that number of
@@ -92,7 +93,8 @@ package struct BatchCoordinator: Sendable {
             else { break }
             ranges.append(range)
         }
-        return start + ranges.count
+        // A range delete of versioned keys is a run by itself.
+        return start + max(ranges.count, 1)
     }
 
     /// Returns the writes that no leader accepted and that may be sent again; the outcomes of the
@@ -189,6 +191,10 @@ extension RawCommand {
     }
 
     fileprivate var isRangeDelete: Bool {
-        if case .deleteRange(_, dryRun: false) = self { true } else { false }
+        if case .deleteRange(_, dryRun: false) = self { return true }
+        guard case .transaction(let transaction) = self,
+            case .deleteRange(_, dryRun: false)? = transaction.then.first
+        else { return false }
+        return true
     }
 }

@@ -104,6 +104,18 @@ var two = Self.host()
         #expect(Self.values(&host) == ["12"])
     }
 
+    /// The range delete waits for a lock, and the put after it would not.
+    @Test func aBatchKeepsItsOrderBehindALock() throws {
+        var host = Self.host()
+        _ = host.send(.post, "/v1/txn", Self.transfer, Self.json)
+        for _ in 0..<20 where try Self.lockCount(host) == 0 { host.turn() }
+        let body = """
+            {"ops":[{"op":"delete_range","start":"a","end":"z"},{"op":"put","key":"y","value":"1"}]}
+            """
+        #expect(host.run(.post, "/v1/batch", body, Self.json)?.status == 200)
+        #expect(host.run(.get, "/v1/kv/y")?.text == "1")
+    }
+
     @Test func aClientThatLeavesKeepsNoLock() throws {
         for turns in 0..<16 {
             var host = Self.host()
