@@ -45,7 +45,7 @@ package enum RawRead: Hashable, Sendable {
             }
             // The record is read first, then the value again. Without a view the opposite order
             // would apply a later record to a value that was already overwritten.
-            let found = try RawRead.find(TimeRecord.key, engine, view, tier)
+            let found = try RawRead.find(TimeRecord.key(of: time.group), engine, view, tier)
             guard let record = try TimeRecord(found) else { return nil }
             return try RawRead.outcome(
                 of: key, RawRead.find(RawSpace.key(key), engine, view, tier),
@@ -70,7 +70,7 @@ package enum RawRead: Hashable, Sendable {
             return .ruled(.expiries(found))
         case .scan, .count, .countForDelete:
             let view = view ?? engine.view()
-            let found = try view.get(.raw, TimeRecord.key, tier: tier)
+            let found = try view.get(.raw, TimeRecord.key(of: time.group), tier: tier)
             guard let record = try TimeRecord(found) else { return nil }
             return try run(of: view, by: ExpiryRule(time, record), tier: tier, isWanted)
         }

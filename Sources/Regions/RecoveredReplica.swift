@@ -12,9 +12,10 @@ package struct RecoveredReplica: Sendable {
     package let id: ReplicaID
     /// The size of the entries in the log.
     package let logBytes: Int
-    private let state: RecoveredState
+    package internal(set) var region: RegionDescriptor
+var state: RecoveredState
     /// The records of the entries that are not applied yet.
-    let records: [Bytes]
+    var records: [Bytes]
     /// Whether the data still contains the record that a snapshot was installed.
     private let hasStagedFact: Bool
 
@@ -26,11 +27,13 @@ package struct RecoveredReplica: Sendable {
         guard let found = try log.recover().first(where: { $0.group == group }) else {
             throw .corrupt("the Raft log has no records of group \(group): it was lost")
         }
-        let applied = try Self.applied(of: group, in: data)
-        let flushed = applied?.snapshot.position.index ?? 0
-        let staged = try Self.decode(
-            data.get(.meta, AppliedRecord.stagedKey(of: group), tier: .disk), group)
-        // The last applied entry is in the log or before its start, except after a crash that
+        try self.init(found, StoredRegion(group, in: data), log: log, mending: mending)
+}
+
+init(_ found: RecoveredLog, _ stored: StoredRegion, log: any RaftLogStore, mending: Bool) throws(StorageError) {
+let (group, applied, staged) = (found.group, stored.applied, stored.staged)
+let flushed = applied?.snapshot.position.index ?? 0
+// The last applied entry is in the log or before its start, except after a crash that
         // interrupted the installation of a snapshot. A log with another entry at this index
         // belongs to other data or was lost, and must not be replaced: the store would vote again.
         let term = applied?.snapshot.position.term ?? 0
@@ -52,6 +55,7 @@ package struct RecoveredReplica: Sendable {
         }
         self.group = group
         self.state = state
+region = stored.region
         logBytes = state.entries.reduce(0) { $0 + $1.byteCount }
         hasStagedFact = staged != nil
         id = found.replica
@@ -79,7 +83,9 @@ package struct RecoveredReplica: Sendable {
         return state.snapshot.membership
     }
 
-    package var hardState: HardState { state.hardState }
+    package var base: GroupBase { GroupBase(replica: id, snapshot: state.snapshot) }
+
+package var hardState: HardState { state.hardState }
 
     /// The position of the last entry, or of the base if the log is empty.
     package var last: LogPosition {
@@ -97,7 +103,7 @@ package struct RecoveredReplica: Sendable {
     ) -> Replica {
         Replica(
             group: group, id: id, settings: settings, recovered: state, records: records,
-            logBytesKept: logBytesKept, hasStagedFact: hasStagedFact, generator: generator, at: now)
+            logBytesKept: logBytesKept, hasStagedFact: hasStagedFact, region: region, generator: generator, at: now)
     }
 
     // MARK: Position of the data

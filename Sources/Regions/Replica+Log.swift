@@ -39,7 +39,9 @@ extension Replica {
                 snapshotsUnderWay[place].token = write.token
             }
         }
-        effects.append(.append(LogAppend(group: group, write: write, records: take(write))))
+        var append = LogAppend(group: group, write: write, records: take(write), replica: raft.id)
+addStart(to: &append)
+effects.append(.append(append))
     }
 
     private mutating func take(_ write: LogWrite) -> [Bytes] {

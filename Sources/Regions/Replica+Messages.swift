@@ -12,16 +12,17 @@ extension Replica {
         raft.step(.received(message.message), at: now, into: &raftEffects)
         switch message.message.body {
         case .append(let append): keep(message.entries, append)
-        case .snapshot: adoptSnapshot()
+        case .snapshot: adoptSnapshot(of: message.region)
         default: break
         }
     }
 
     /// The core has replaced its log by a snapshot.
-    private mutating func adoptSnapshot() {
+    mutating func adoptSnapshot(of region: RegionDescriptor) {
         let base = raft.trail.base
         guard base.index > handedOver else { return }
-        items.removeAll()
+        self.region = region
+items.removeAll()
         itemBytes = 0
         firstItem = base.index + 1
         handedOver = base.index

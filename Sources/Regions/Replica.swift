@@ -13,86 +13,7 @@
 package import Base
 internal import DequeModule
 package import Raft
-package import Storage
-
-package enum ReplicaEvent: Sendable {
-    /// Append that batch to the log as one entry.
-    case propose(ProposalID, WriteBatch)
-    /// The log is on disk up to that write.
-    case persisted(DurabilityToken)
-    /// Every entry up to that index is applied to the data, but not necessarily on disk.
-    case applied(through: LogIndex)
-    /// The data on disk includes every entry up to that index.
-    case flushed(through: LogIndex)
-    case received(PeerMessage)
-    /// A linearizable read, on any replica. The response is `readReady` or `readRefused`.
-    case read(ReadID)
-    /// The outcome is reported like that of a proposal.
-    case changeMembership(ProposalID, [MembershipChange])
-    case transferLeadership(to: ReplicaID)
-    case setPriority(Int)
-    case setNoRoom(Bool)
-    /// Messages to that replica may be lost, and it may have stopped.
-    case unreachable(ReplicaID)
-    /// See `RaftEvent`.
-    case snapshotEnded(to: ReplicaID, at: LogIndex?)
-    /// All events of this turn of the event loop were passed on.
-    case turnEnded
-    /// `nextDeadline` was reached.
-    case deadlineReached
-}
-
-package enum ReplicaEffect: Sendable {
-    /// Write it to the log and sync, then report `persisted`, in order. If the write contains a
-    /// snapshot, first install it as the data, after every earlier `apply`.
-    case append(LogAppend)
-    /// Write it to the data, in order, then report `applied`.
-    case apply(LogApply)
-    case send(PeerMessage)
-    /// An append whose records are only in the log. Read them there, then send it.
-    case sendFromLog(RaftMessage)
-    /// See `RaftEffect`.
-    case sendSnapshot(to: ReplicaID, term: Term, beat: Beat, atLeast: LogIndex)
-    case discardSnapshot(LogPosition)
-    /// Compact the log up to that base. No earlier entry will be read again.
-    case compact(GroupBase)
-    case settled(ProposalID, ProposalFate)
-    /// The data includes everything that was committed when the read arrived.
-    case readReady(ReadID)
-    case readRefused(ReadID, RaftRefusal)
-    /// The transfer failed, and this replica remains the leader.
-    case transferFailed(to: ReplicaID, RaftRefusal)
-    /// See `RaftEffect`.
-    case outdone(by: ReplicaID, through: LogIndex)
-    case roleChanged(RoleReport)
-    /// A committed entry cannot be read, or acknowledged entries are missing. The log of this
-    /// replica is damaged, so the node must stop.
-    case failed(StorageError)
-}
-
-/// A write of the core, with the records of its entries.
-package struct LogAppend: Sendable {
-    package var group: GroupID
-    package var write: LogWrite
-    package var records: [Bytes]
-}
-
-/// Committed entries as one batch, which includes the new `AppliedRecord`.
-package struct LogApply: Sendable {
-    package var group: GroupID
-    package var through: LogIndex
-    package var batch: WriteBatch
-}
-
-package enum ProposalFate: Hashable, Sendable {
-    case applied(LogIndex)
-    /// Lost: the log has another entry at its position.
-    case superseded
-    /// Unknown, because a snapshot has replaced its position in the log.
-    case unknown
-    /// The proposal was refused and is in no log.
-    case refused(RaftRefusal)
-}
+internal import Storage
 
 /// The amount of log that a replica keeps although the data on disk includes it.
 package struct LogBytesKept: Sendable {
@@ -126,6 +47,7 @@ package struct Replica: Sendable {
         package var isReadable = true
         package var isSettled = true
         package var applied: LogIndex = 0
+package var epoch: UInt64 = 0
         package var hasFollowers = false
         package var hasLearners = false
         /// See `Replica.leaseEnd`.
@@ -140,6 +62,16 @@ package struct Replica: Sendable {
 
     package let group: GroupID
     package internal(set) var raft: RaftGroup
+/// The region as of the last entry or snapshot that was passed to the host.
+package internal(set) var region: RegionDescriptor
+/// Splits that the host has not applied yet, oldest first.
+var splitsUnderWay: [(split: RegionSplit, start: SnapshotIdentity)] = []
+/// The position of the split that initialized this replica since the store started.
+var splitStart: LogPosition?
+/// False for a new empty replica until its first write, which creates the log.
+var hasLog = true
+/// Seeds the replicas that `makeEmpty` creates.
+let seed: UInt64
 
     let logBytesKept: LogBytesKept
     /// The followers that receive a snapshot or have not caught up after one, each with the index
@@ -197,8 +129,10 @@ package struct Replica: Sendable {
     package init(
         group: GroupID, id: ReplicaID, settings: RaftSettings, recovered: RecoveredState,
         records: [Bytes], logBytesKept: LogBytesKept = LogBytesKept(),
-        hasStagedFact: Bool = false, generator: SeededGenerator, at now: Instant
-    ) {
+        hasStagedFact: Bool = false, region: RegionDescriptor = .whole, generator: SeededGenerator, at now: Instant
+) {
+self.region = region
+seed = generator.peek
         self.group = group
         self.logBytesKept = logBytesKept
         self.hasStagedFact = hasStagedFact
@@ -264,7 +198,7 @@ package struct Replica: Sendable {
     ) {
         switch consume event {
         case .propose(let id, let batch):
-            let command = CommandRecord.encode(batch)
+            let command = CommandRecord.encode(batch, isSplit: batch.isSplit)
             proposed = (command, batch)
             raft.step(.propose(id, byteCount: command.count), at: now, into: &raftEffects)
         case .persisted(let token):
@@ -290,7 +224,11 @@ package struct Replica: Sendable {
         case .snapshotEnded(let id, let index):
             if index == nil { snapshotFloors[id] = nil }
             raft.step(.snapshotEnded(to: id, at: index), at: now, into: &raftEffects)
-        case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
+        case .adoptSplit(let region, let start): adoptSplit(region, start, at: now)
+case .campaign: raft.step(.campaign, at: now, into: &raftEffects)
+case .announceCommit: raft.step(.announceCommit, at: now, into: &raftEffects)
+case .wake: raft.step(.wake, at: now, into: &raftEffects)
+case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
         case .deadlineReached: raft.step(.deadlineReached, at: now, into: &raftEffects)
         }
         var made: RaftEffects = []
@@ -305,7 +243,7 @@ package struct Replica: Sendable {
         status = CachedStatus(
             isLeader: raft.role == .leader, isServing: isServing,
             isHandingOver: raft.isHandingOver, isCurrent: isCurrent,
-            isReadable: isReadable, isSettled: isSettled, applied: applied,
+            isReadable: isReadable, isSettled: isSettled, applied: applied, epoch: region.route.epoch,
             hasFollowers: raft.hasFollowers,
             hasLearners: !raft.membership.learners.isEmpty, leaseEnd: leaseEnd,
             nextDeadline: nextDeadline)
@@ -332,7 +270,8 @@ package struct Replica: Sendable {
             snapshotFloors[follower] = applied
             effects.append(.sendSnapshot(to: follower, term: term, beat: beat, atLeast: index))
         case .discardSnapshot(let position):
-            if !snapshotsUnderWay.contains(where: { $0.position == position }) {
+            let isNeeded = snapshotsUnderWay.contains { $0.position == position }
+if !isNeeded || position == splitStart {
                 effects.append(.discardSnapshot(position))
             }
         case .readReady(let id, let index):

@@ -25,8 +25,10 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let versions = ProgramLevel(2)
     /// Added optimistic transactions and recorded outcomes.
     package static let commits = ProgramLevel(3)
-    /// The level of this program: the highest of those above.
-    package static let current = commits
+    /// Added splits.
+package static let regions = ProgramLevel(4)
+/// The level of this program: the highest of those above.
+    package static let current = regions
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }

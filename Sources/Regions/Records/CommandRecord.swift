@@ -9,12 +9,12 @@ package import Storage
 package enum CommandRecord {
     // Hot path: every operation of every write. The sizes are computed first, so that the record is
     // written into memory that is allocated once.
-    package static func encode(_ batch: WriteBatch) -> Bytes {
+    package static func encode(_ batch: WriteBatch, isSplit: Bool = false) -> Bytes {
         var total = 2
         for operation in batch.operations { total += Bytes.fieldByteCount(size(of: operation)) }
         var bytes = Bytes()
         bytes.reserveCapacity(total)
-        RecordVersion.append(to: &bytes)
+        bytes.appendField(1, varint: isSplit ? RecordVersion.split : RecordVersion.current)
         for operation in batch.operations {
             bytes.appendHeader(2, byteCount: size(of: operation))
             bytes.appendField(1, varint: UInt64(operation.kind.rawValue))
@@ -49,7 +49,7 @@ package enum CommandRecord {
         _ bytes: Bytes, in range: Range<Int>
     ) throws(DecodeError) -> WriteBatch {
         var reader = WireReader(bytes, in: range)
-        var version = RecordVersion(of: "a command")
+        var version = RecordVersion(of: "a command", upTo: RecordVersion.split)
         var operations: [WriteBatch.Operation] = []
         while let field = try reader.next() {
             switch field.number {
@@ -59,7 +59,11 @@ package enum CommandRecord {
             }
         }
         try version.finish(reader)
-        return WriteBatch(operations: operations, arena: bytes)
+        let batch = WriteBatch(operations: operations, arena: bytes)
+guard version.found != RecordVersion.split || batch.isSplit else {
+throw DecodeError(expected: "a split in a command of version 2", offset: reader.end)
+}
+return batch
     }
 
     /// The batch of an entry's record; nil if the entry contains no command.

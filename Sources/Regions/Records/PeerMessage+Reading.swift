@@ -15,6 +15,7 @@ extension PeerMessage {
         var body: RaftMessage.Body?
         var entries: [Bytes] = []
         var time: WallTime?
+var allocation: RegionAllocation?
         while let field = try reader.next() {
             switch field.number {
             case 1: try version.read(field, &reader)
@@ -23,7 +24,8 @@ extension PeerMessage {
             case 4: to = try reader.varint(field)
             case 5: term = try reader.varint(field)
             case Self.timeField: time = WallTime(milliseconds: try reader.varint(field))
-            case Body.append:
+            case Self.allocationField: allocation = try RegionAllocation(reading: reader.message(field))
+case Body.append:
                 entries = []
                 body = .append(try Append(reading: reader.message(field), &entries))
             case Body.preVote...Body.wakeUp:
@@ -39,6 +41,7 @@ extension PeerMessage {
         let message = RaftMessage(
             from: ReplicaID(from), to: ReplicaID(to), term: term, body: body)
         self.init(group: GroupID(group), message: message, entries: entries, time: time)
+self.allocation = allocation
     }
 
     private static func body(

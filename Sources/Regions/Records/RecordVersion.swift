@@ -9,11 +9,17 @@ internal import Raft
 
 struct RecordVersion {
     static let current: UInt64 = 1
+/// The version of a command that splits its region.
+static let split: UInt64 = 2
 
     private let record: StaticString
-    private var found: UInt64?
+    private let highest: UInt64
+private(set) var found: UInt64?
 
-    init(of record: StaticString) { self.record = record }
+    init(of record: StaticString, upTo highest: UInt64 = current) {
+self.record = record
+self.highest = highest
+}
 
     static func append(to bytes: inout Bytes) { bytes.appendField(1, varint: current) }
 
@@ -23,9 +29,9 @@ struct RecordVersion {
     ) throws(DecodeError) {
         let offset = reader.offset
         let version = try reader.varint(field)
-        guard version == Self.current else {
+        guard (Self.current...highest).contains(version) else {
             throw DecodeError(
-                expected: "\(record) of version \(Self.current), not \(version)", offset: offset)
+                expected: "\(record) of version \(highest), not \(version)", offset: offset)
         }
         found = version
     }

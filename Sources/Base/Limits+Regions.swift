@@ -1,0 +1,40 @@
+/// The limits of regions, their splits and the placement of their leaders.
+extension Limits {
+    /// Regions of one store above which splits are refused, because each region costs memory and
+    /// time at every start.
+    package static let regionsPerStore = 16_384
+    /// Replicas of one store above which messages for unknown regions are dropped. Stores split
+    /// concurrently, so they can exceed `regionsPerStore` a little.
+    package static let replicasPerStore = 2 * regionsPerStore
+    /// Descriptors in one refusal of a stale route, which keeps the reply small.
+    package static let regionsPerRefusal = 16
+    /// Regions whose deadlines are handled in one turn: about a millisecond of work.
+    package static let regionDeadlinesPerTurn = 256
+    /// Regions in one portion of a sweep. A portion may wake all of them.
+    package static let regionsPerPortion = 64
+    /// The pause between two portions, in which woken regions can hold their elections.
+    package static let regionPortionPause = Duration.milliseconds(10)
+    /// The pause between two sweeps, which is how late a leader notices an imbalance.
+    package static let regionSweepPause = Duration.seconds(1)
+    /// The same while a drain, a removal or a split waits: a fraction of a heartbeat interval.
+    package static let regionSweepPauseBusy = Duration.milliseconds(50)
+    /// How long a split waits for a region id before it asks again: many round trips and syncs.
+    package static let regionIDRetry = Duration.milliseconds(500)
+    /// Requests for region ids that wait for the log; further ones are dropped and repeated.
+    package static let regionIDsWaiting = 256
+    /// How long a drain waits for the next region to move: longer than one failed transfer.
+    package static let drainStall = Duration.milliseconds(1_500)
+    /// How long the request to remove a store waits for all regions. It blocks other changes of
+    /// the stores meanwhile. The removal itself continues afterwards.
+    package static let removalWait = Duration.seconds(30)
+    /// How long a replica leads before it is moved for balance, so that leaders do not oscillate.
+    package static let leaderTenure = Duration.seconds(30)
+    /// Leaders that one portion of a sweep moves for balance. Other stores may choose the same
+    /// target at the same time, so large steps would overshoot.
+    package static let leadersMovedPerPortion = 2
+    /// The inverse of the share by which a store may lead more regions than another one.
+    package static let leaderImbalanceShare = 20
+    /// How many times less often a region without expiring values records its time than a region
+    /// with such values. The record only lets compactions free the space of other regions.
+    package static let idleTimeRecordFactor = 10
+}

@@ -1,0 +1,85 @@
+/// The record in which region 1 coordinates all regions, and the message that asks it for a region
+/// id. See `records.proto`.
+package import Base
+package import Storage
+internal import Transactions
+
+package struct RegionRegistry: Hashable, Sendable {
+    /// The highest region id that was granted.
+    package var lastRegion = GroupID.first
+    /// The stores that every region has to remove. Store ids are never reused, so the list only
+    /// grows, and an outdated copy never causes a wrong removal.
+    package var leaving: [StoreID] = []
+
+    /// The key in the raw family. Frozen.
+    package static let key = SystemSpace.key("regions")
+
+    package init() {}
+
+    /// - Parameter found: the result of a read of `key` that could use the disk.
+    package init(_ found: Lookup) throws(StorageError) {
+        guard case .found(let value) = found else { return }
+        do throws(DecodeError) {
+            try read(value)
+        } catch {
+            throw .corrupt("the registry of regions: \(error)")
+        }
+    }
+
+    package var encoded: Bytes {
+        var bytes = Bytes()
+        RecordVersion.append(to: &bytes)
+        bytes.appendField(2, varint: lastRegion.number)
+        for store in leaving { bytes.appendField(3, varint: UInt64(store.number)) }
+        return RawRecord.encode(bytes, expiresAt: nil)
+    }
+
+    private mutating func read(_ value: Bytes) throws(DecodeError) {
+        let plain = try RawRecord.value(of: value, at: WallTime(milliseconds: 0))
+        var reader = WireReader(plain?.value ?? [])
+        var version = RecordVersion(of: "the registry of regions")
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: try version.read(field, &reader)
+            case 2: lastRegion = GroupID(try reader.index(field))
+            case 3: leaving.append(StoreID(UInt32(clamping: try reader.varint(field))))
+            default: try reader.skip(field)
+            }
+        }
+        try version.finish(reader)
+    }
+}
+
+/// An id is granted for one region at one epoch. Only one split of that epoch can commit, so a
+/// duplicated or late grant never gives two regions the same id.
+package struct RegionAllocation: Hashable, Sendable {
+    package var parent: RegionRoute
+    /// The id of the new region; nil in a request.
+    package var granted: GroupID?
+
+    package init(parent: RegionRoute, granted: GroupID? = nil) {
+        self.parent = parent
+        self.granted = granted
+    }
+
+    func append(_ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, varint: parent.region.number)
+            bytes.appendField(2, varint: parent.epoch)
+            bytes.appendField(3, optionalVarint: granted?.number)
+        }
+    }
+
+    init(reading reader: WireReader) throws(DecodeError) {
+        var reader = reader
+        parent = RegionRoute(region: GroupID(0), epoch: 0)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: parent.region = GroupID(try reader.varint(field))
+            case 2: parent.epoch = try reader.varint(field)
+            case 3: granted = GroupID(try reader.varint(field))
+            default: try reader.skip(field)
+            }
+        }
+    }
+}

@@ -1,0 +1,149 @@
+/// Recovers all replicas of a store, including those whose split a crash has interrupted.
+///
+/// A split writes to the data and to the child's log, and either write can be lost alone:
+/// - The data has the split, the log does not. The log is repaired as after a snapshot.
+/// - The log has the child, the data does not. This log proves that the split was committed, so the
+///   parent's entries up to the split are applied again before any replica starts.
+///
+/// History if the child waited for the running parent instead: (1) the child's log has acknowledged
+/// entries, (2) the parent receives a snapshot and never applies the split, (3) the child has no
+/// data to apply its entries to.
+internal import Base
+internal import Raft
+package import Storage
+
+/// The records of one region in the data.
+struct StoredRegion {
+    var region: RegionDescriptor
+    var applied: AppliedRecord?
+    var staged: AppliedRecord?
+
+    init(_ group: GroupID, in data: any KeyValueEngine) throws(StorageError) {
+        region = try RegionDescriptor.stored(of: group, in: data.latest) ?? .empty(group)
+        applied = try RecoveredReplica.applied(of: group, in: data)
+        staged = try RecoveredReplica.decode(
+            data.get(.meta, AppliedRecord.stagedKey(of: group), tier: .disk), group)
+    }
+
+    /// The records that a split writes for its child.
+    init(_ child: RegionDescriptor, at start: SnapshotIdentity) {
+        region = child
+        applied = AppliedRecord(group: child.route.region, snapshot: start)
+        staged = applied
+    }
+}
+
+extension RecoveredReplica {
+    private typealias LoggedSplit = (split: RegionSplit, index: LogIndex)
+
+    /// Returns the replicas in the order of their groups, so region 1 is the first.
+    /// - Parameters:
+    ///   - mending: false to write nothing. The result then describes the regions but must not be
+    ///     started.
+    ///   - assumesCommitted: treats every split in a log as committed, as a quorum recovery does.
+    package static func all(
+        log: any RaftLogStore, data: any KeyValueEngine, mending: Bool = true,
+        assumesCommitted: Bool = false
+    ) throws(StorageError) -> [RecoveredReplica] {
+        invariant(!mending || !assumesCommitted, "only committed entries are applied")
+        var logs = Dictionary(uniqueKeysWithValues: try log.recover().map { ($0.group, $0) })
+        guard let id = logs[.first]?.replica else {
+            throw .corrupt("the Raft log has no records of group \(GroupID.first): it was lost")
+        }
+        let stored = try storedGroups(in: data)
+        let unflushed = Set(logs.values.filter { $0.base.index > 0 }.map(\.group))
+            .subtracting(stored)
+        var pending: [StoredRegion] = []
+        for group in stored { pending.append(try StoredRegion(group, in: data)) }
+        var replicas: [RecoveredReplica] = []
+        while let next = pending.popLast() {
+            let group = next.region.route.region
+            let empty = RecoveredLog(
+                group: group, base: GroupBase(replica: id, snapshot: .empty), hardState: .initial,
+                entries: [])
+            var replica = try RecoveredReplica(
+                logs.removeValue(forKey: group) ?? empty, next, log: log, mending: mending)
+            var splits = unflushed.isEmpty && !assumesCommitted ? [] : try replica.loggedSplits()
+            while !assumesCommitted, let last = splits.last,
+                !unflushed.contains(last.split.child.route.region)
+            {
+                splits.removeLast()
+            }
+            for (split, index) in splits {
+                if mending { try replica.replay(split, at: index, into: data) }
+                replica.region = split.parent
+                pending.append(StoredRegion(split.child, at: replica.identity(at: index)))
+            }
+            replicas.append(replica)
+        }
+        // The remaining logs belong to empty replicas; any other log is refused as corrupt.
+        for found in logs.values.sorted(by: { $0.group < $1.group }) {
+            let stored = try StoredRegion(found.group, in: data)
+            replicas.append(try RecoveredReplica(found, stored, log: log, mending: mending))
+        }
+        return replicas.sorted { $0.group < $1.group }
+    }
+
+    private static func storedGroups(in data: any KeyValueEngine) throws(StorageError) -> [GroupID] {
+        var groups = [GroupID.first]
+        let keys = RegionDescriptor.keys
+        _ = try data.view().scan(.meta, keys, reverse: false, tier: .disk) { key, _ in
+            let digits = key.dropFirst(keys.start.bytes.count)
+            let group = GroupID(digits.reduce(0) { $0 << 8 | UInt64($1) })
+            if group != .first { groups.append(group) }
+            return .more
+        }
+        return groups
+    }
+
+    /// The splits among the entries that are not applied.
+    private func loggedSplits() throws(StorageError) -> [LoggedSplit] {
+        var splits: [LoggedSplit] = []
+        for (index, record) in zip((applied + 1)..., records) {
+            do throws(DecodeError) {
+                guard let command = try CommandRecord.batch(ofEntry: record),
+                    let split = try RegionSplit(in: command, of: splits.last?.split.parent ?? region)
+                else { continue }
+                splits.append((split, index))
+            } catch {
+                throw unreadable(index, error)
+            }
+        }
+        return splits
+    }
+
+    /// Applies the entries up to a split. No sync is needed, because the next start repeats this.
+    private mutating func replay(
+        _ split: RegionSplit, at end: LogIndex, into data: any KeyValueEngine
+    ) throws(StorageError) {
+        var batch = WriteBatch()
+        for (index, record) in zip(applied + 1...end, records) {
+            do throws(DecodeError) {
+                if let command = try CommandRecord.batch(ofEntry: record) { batch.append(command) }
+            } catch {
+                throw unreadable(index, error)
+            }
+            guard index == end || batch.byteCount >= Limits.mergedWriteBytes else { continue }
+            let position = AppliedRecord(group: group, snapshot: identity(at: index))
+            batch.put(.meta, AppliedRecord.key(of: group), position.encoded)
+            if index == end { split.addPosition(position.snapshot, to: &batch) }
+            try data.write(batch, sync: false)
+            batch = WriteBatch()
+        }
+        records.removeFirst(Int(end - applied))
+        state.applied = end
+    }
+
+    private func identity(at index: LogIndex) -> SnapshotIdentity {
+        var identity = state.snapshot
+        for entry in state.entries.prefix(Int(index - identity.position.index)) {
+            identity.position = LogPosition(index: identity.position.index + 1, term: entry.term)
+            if case .membership(let membership) = entry.content { identity.membership = membership }
+        }
+        return identity
+    }
+
+    private func unreadable(_ index: LogIndex, _ error: DecodeError) -> StorageError {
+        .corrupt("entry \(index) of group \(group) cannot be read: \(error)")
+    }
+}
