@@ -6,6 +6,9 @@ extension Limits {
     /// Replicas of one store above which messages for unknown regions are dropped. Stores split
     /// concurrently, so they can exceed `regionsPerStore` a little.
     package static let replicasPerStore = 2 * regionsPerStore
+    /// The regions of a store share the log that is kept for lagging followers, in at most this
+    /// many parts. With a smaller part, a short absence would cost a snapshot of a busy region.
+    package static let logSharesMax = 32
     /// Descriptors in one refusal of a stale route, which keeps the reply small.
     package static let regionsPerRefusal = 16
     /// Regions whose deadlines are handled in one turn: about a millisecond of work.

@@ -42,6 +42,9 @@ package struct Envelope: Sendable {
         case raft(PeerMessage)
         /// Tells the local gateways where the leader is.
         case leader(LeaderPlace)
+        /// After the first split, tells the local gateways the range and leader of a region. The
+        /// shards of other cores receive it for region 1.
+        indirect case region(RegionNotice)
         /// Tells the local gateways, once, that this store has applied every entry that was
         /// committed when it started.
         case caughtUp
@@ -75,6 +78,17 @@ package enum LeaderPlace: Hashable, Sendable {
     case here
     case store(StoreID)
     case unknown
+}
+
+/// A region as its local replica knows it. The range is empty until the replica has data.
+package struct RegionNotice: Hashable, Sendable {
+    package var descriptor: RegionDescriptor
+    package var leader: LeaderPlace
+
+    package init(descriptor: RegionDescriptor, leader: LeaderPlace) {
+        self.descriptor = descriptor
+        self.leader = leader
+    }
 }
 
 /// Commands for one region, all reads or all writes.

@@ -113,6 +113,18 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case cleanupPassesSafePoint
     /// A full disk stops the cleanup.
     case cleanupNeedsSpace
+    /// A region serves keys that it has given to its child.
+    case staleRouteIsServed
+    /// A read that waited while its region split is answered by the parent.
+    case readsIgnoreSplit
+    /// A write of the child's keys follows the split in the parent's log.
+    case writesPassSplit
+    /// A snapshot is installed although another local region has some of its keys.
+    case overlappingSnapshotIsInstalled
+    /// A new region does not inherit its parent's recorded time.
+    case childForgetsTime
+    /// Region 1 removes a store without waiting for the other regions.
+    case storeLeavesFirstRegionFirst
     /// A new leader does not load the stored locks.
     case locksAreForgotten
     /// A one-phase commit ignores locks.
@@ -173,6 +185,16 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
             .locksNeverExpire, .resolverAsksWrongPart, .finishNeedsSpace, .statusWritesNoRollback,
             .commitIgnoresRollback, .snapshotsDoNotWait, .holdsAreForgotten, .cleanupStartsAtOnce,
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace:
+            true
+        default: false
+        }
+    }
+
+    /// Whether the bug needs a split to show.
+    package var isOfRegions: Bool {
+        switch self {
+        case .staleRouteIsServed, .readsIgnoreSplit, .writesPassSplit,
+            .overlappingSnapshotIsInstalled, .childForgetsTime, .storeLeavesFirstRegionFirst:
             true
         default: false
         }

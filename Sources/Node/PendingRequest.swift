@@ -7,6 +7,7 @@ internal import Regions
 struct PendingRequest: Sendable {
     typealias Handle = Slab<PendingRequest>.Handle
 
+    var region: RegionSlot
     var requester: UnitAddress
     var number: RegionRequest.Number
     var deadline: Instant
@@ -22,7 +23,8 @@ struct PendingRequest: Sendable {
     /// The replica's role when it was read; nil to report its current role.
     var role: ServingRole?
 
-    init(_ request: RegionRequest, from requester: UnitAddress) {
+    init(_ request: RegionRequest, from requester: UnitAddress, in region: RegionSlot) {
+        self.region = region
         self.requester = requester
         number = request.number
         deadline = request.deadline

@@ -14,7 +14,7 @@ package struct RecordedTime: Hashable, Sendable {
     /// The applied record, which every later leader has too.
     package private(set) var record: TimeRecord
     /// The last proposed record plus pending changes.
-    private var next: TimeRecord
+    private(set) var next: TimeRecord
     /// Whether the next entry has to have the record.
     package private(set) var isDue = false
 

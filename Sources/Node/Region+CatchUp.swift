@@ -31,6 +31,6 @@ extension Region {
     mutating func caughtUp(on shard: inout ShardState) {
         guard catchUp != .done else { return }
         catchUp = .done
-        shard.tellGateways(.caughtUp)
+        if !shard.isSplit { shard.reportCaughtUp() }
     }
 }

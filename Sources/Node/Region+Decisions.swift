@@ -28,6 +28,9 @@ extension Region {
             abandon(write, .noLeader, at: now, on: &shard)
             return
         }
+        if let refusal = refusalAfterSplit(of: task.command) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
         if let refusal = takeSpace(
             for: task.command, task.command.storedBytes(over: current), on: &shard)
         {

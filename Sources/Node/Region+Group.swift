@@ -27,20 +27,25 @@ extension Region {
             } else {
                 .unknown
             }
-        if place != leaderPlace {
-            leaderPlace = place
+        let hasMoved = place != leaderPlace
+        leaderPlace = place
+        if isSplit, hasMoved || noticedEpoch != descriptor.route.epoch {
+            noticedEpoch = descriptor.route.epoch
+            let notice = Envelope.Body.region(RegionNotice(descriptor: descriptor, leader: place))
+            shard.tellGateways(notice)
+            if group == .first { shard.tellOtherShards(notice) }
+        }
+        guard group == .first else { return }
+        if hasMoved {
             if replica?.isAlone == false { shard.effects.append(.ledBy(place)) }
             shard.tellGateways(.leader(place))
         }
         guard settings.cores > 1, takesRequests else { return }
-        let mayRead = leaseEnd == .distantFuture && changeUnderWay == nil
+        let mayRead =
+            leaseEnd == .distantFuture && changeUnderWay == nil && !shard.hasRestrictedRegions
         guard let number = readers.tell(mayRead) else { return }
-        for core in 0..<settings.cores where core != shard.address.core {
-            let reader = UnitAddress(core: core, unit: .shard)
-            let wall = max(now.wall, time.record.start)
-            let body = Envelope.Body.serving(mayRead, number: number, time: wall)
-            shard.send(body, to: reader)
-        }
+        let wall = max(now.wall, time.record.start)
+        shard.tellOtherShards(.serving(mayRead, number: number, time: wall))
     }
 
     var servesBeforeApplying: Bool {

@@ -26,13 +26,15 @@ extension Region {
     mutating func updatePreference(at now: Now, on shard: inout ShardState) {
         let hasNoRoom = shard.disk?.isFull == true
         let isSlow = shard.syncPace.slowSince != nil
-        if isSlow != preference.isSlow { shard.tellGateways(.slowDisk(isSlow)) }
+        if isSlow != preference.isSlow, group == .first { shard.tellGateways(.slowDisk(isSlow)) }
         if hasNoRoom != preference.hasNoRoom || isSlow != preference.isSlow {
             preference.hasNoRoom = hasNoRoom
             preference.isSlow = isSlow
             preference.offeredAt = nil
             stepReplica(.setPriority(preference.priority), at: now, on: &shard)
             stepReplica(.setNoRoom(hasNoRoom), at: now, on: &shard)
+            // A sleeping leader would keep the old priority when it balances leaders.
+            if group != .first { stepReplica(.wake, at: now, on: &shard) }
         }
         guard hasNoRoom || isSlow, isServing, changeUnderWay == nil, let replica else { return }
         if let last = preference.offeredAt, now.instant < last + Limits.leadOfferPause { return }
@@ -78,7 +80,8 @@ extension Region {
         guard case .append(let append) = message.message.body else { return true }
         let byteCount = append.entries.reduce(0) { $0 + $1.byteCount }
         guard byteCount > 0 else { return true }
-        let isBehind = replica?.byteCountUnderWay ?? 0 >= settings.unsyncedBytesLimit
+        let backlog = backlogOfOthers + (replica?.byteCountUnderWay ?? 0)
+        let isBehind = backlog >= settings.unsyncedBytesLimit
         guard isBehind || shard.disk?.admitReplicated(byteCount) == false else { return true }
         shard.counters.appendsWithoutRoom += 1
         guard !isBehind, !shard.hasReportedShortage else { return false }
@@ -110,6 +113,7 @@ extension Region {
         // The sum visits every entry, so it is computed only when space is short.
         let unapplied = seen.hasPlenty ? 0 : replica?.unappliedByteCount ?? 0
         shard.disk?.charge(
-            max(unapplied, unappliedBytes) + nextBatch.byteCount + locks.reservedBytes)
+            backlogOfOthers + max(unapplied, unappliedBytes) + nextBatch.byteCount
+                + locks.reservedBytes)
     }
 }

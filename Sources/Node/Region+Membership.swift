@@ -2,7 +2,7 @@
 ///
 /// A new replica begins as a learner. Any leader promotes it once it has caught up, so an election
 /// leaves nothing half done. The id of a removed replica is never reused.
-internal import Base
+package import Base
 internal import Raft
 package import Regions
 internal import Storage
@@ -16,6 +16,8 @@ package enum GroupChange: Hashable, Sendable {
     /// Transfers the leadership to the most up-to-date voter, and lowers this replica's election
     /// priority. Completes at once on a follower or a single replica.
     case yield
+    /// Makes the raw keys below this key of the user a new region.
+    case split(at: Key)
 }
 
 package struct GroupChangeID: Hashable, Sendable {
@@ -56,12 +58,13 @@ struct ChangeUnderWay: Sendable {
     enum Action: Sendable {
         case membership([MembershipChange])
         case transfer(ReplicaID)
+        case split(at: Key, child: GroupID)
     }
 }
 
 extension Region {
-    /// The proposal id of membership changes; no slab handle reaches this value.
-    private static let proposal = ProposalID(.max)
+    /// The proposal id of membership changes and splits; no slab handle reaches this value.
+    static let proposal = ProposalID(.max)
 
     mutating func change(
         _ id: GroupChangeID, _ change: GroupChange, keeping table: StoreTable?, at now: Now,
@@ -73,11 +76,11 @@ extension Region {
         guard let replica, isServing || skipsWait else {
             let isDone = change == .yield && replica?.raft.role != .leader
             if isDone { setDrained(true, at: now, on: &shard) }
-            shard.effects.append(.changed(id, isDone ? .done : .notLeader(leader?.store)))
+            shard.report(id, isDone ? .done : .notLeader(leader?.store))
             return
         }
         guard changeUnderWay == nil else {
-            shard.effects.append(.changed(id, .underWay))
+            shard.report(id, .underWay)
             return
         }
         let members = replica.raft.membership.everyone
@@ -99,15 +102,16 @@ extension Region {
                 return refuse(id, "store \(store) has no replica", on: &shard)
             }
             guard member != replica.raft.id else {
-                shard.effects.append(.changed(id, .done))
+                shard.report(id, .done)
                 return
             }
             begin(id, .transfer(member), at: now, on: &shard)
+        case .split(let key): requestSplit(id, at: key, at: now, on: &shard)
         case .yield:
             let others = members.filter { $0 != replica.raft.id }
             guard others.contains(where: { replica.raft.membership.isVoter($0) }) else {
                 // No other replica can lead.
-                shard.effects.append(.changed(id, .done))
+                shard.report(id, .done)
                 return
             }
             guard let target = transferTarget(of: replica.raft, at: now) else {
@@ -123,7 +127,7 @@ extension Region {
         if !rules.endsRefusedChanges {
             changeUnderWay = ChangeUnderWay(action: .membership([]), waitsForReaders: false)
         }
-        shard.effects.append(.changed(id, .impossible(reason)))
+        shard.report(id, .impossible(reason))
     }
 
     /// Chooses the voter that should lead next. Prefers, in this order, voters that responded
@@ -165,6 +169,7 @@ extension Region {
         switch change.action {
         case .membership(let changes):
             stepReplica(.changeMembership(Self.proposal, changes), at: now, on: &shard)
+        case .split(let key, let child): proposeSplit(at: key, child: child, at: now, on: &shard)
         case .transfer(let target):
             stepReplica(.transferLeadership(to: target), at: now, on: &shard)
         }
@@ -203,7 +208,8 @@ extension Region {
     /// Ends a transfer, or a change that was not proposed yet. A proposed change ends with its
     /// entry.
     mutating func leadershipEnded(at now: Now, on shard: inout ShardState) {
-        if sendsSnapshots, let group = replica?.group {
+        if let request = splitRequest.take() { shard.report(request.id, .notLeader(leader?.store)) }
+        if sendsSnapshots {
             sendsSnapshots = false
             shard.effects.append(.stopSnapshots(group))
         }
@@ -221,19 +227,20 @@ extension Region {
     mutating func setDrained(_ isDrained: Bool, at now: Now, on shard: inout ShardState) {
         guard preference.isDrained != isDrained else { return }
         preference.isDrained = isDrained
-        shard.tellGateways(.drained(isDrained))
+        if group == .first { shard.tellGateways(.drained(isDrained)) }
         stepReplica(.setPriority(preference.priority), at: now, on: &shard)
     }
 
-    private mutating func finishChange(
+    mutating func finishChange(
         _ result: GroupChangeResult, at now: Now, on shard: inout ShardState
     ) {
         guard let change = changeUnderWay else { return }
         changeUnderWay = nil
+        keysAfterSplit = nil
         if change.yields, result == .done {
             setDrained(true, at: now, on: &shard)
         }
-        if let id = change.id { shard.effects.append(.changed(id, result)) }
+        if let id = change.id { shard.report(id, result) }
     }
 
     /// Proposes the table of stores, and returns false if that is refused. The commit of the
@@ -258,7 +265,8 @@ extension Region {
         let enough = replica.raft.trail.lastIndex
         let learners = replica.raft.membership.learners
         let ready = replica.raft.followers.filter {
-            learners.contains($0.id) && $0.state == .replicating
+            learners.contains($0.id) && !shard.leaving.contains($0.id.store)
+                && $0.state == .replicating
                 && $0.match + Limits.entriesLackingOfVoter >= enough
         }
         guard !ready.isEmpty else { return }

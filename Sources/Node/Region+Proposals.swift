@@ -78,6 +78,11 @@ extension Region {
     ) {
         guard shard.failure == nil, replica != nil else { return }
         replica?.step(event, at: now.instant, into: &shard.replicaEffects)
+        if replica?.status.epoch != descriptor.route.epoch, let new = replica?.region {
+            // Before the effects, which may continue reads of keys that the region has lost.
+            adopt(new)
+            shard.isSplit = true
+        }
         var made: [ReplicaEffect] = []
         swap(&made, &shard.replicaEffects)
         for effect in made { execute(effect, at: now, on: &shard) }
@@ -93,13 +98,20 @@ extension Region {
     ) {
         switch effect {
         case .append(let append):
-            shard.syncPace.began(append.write, at: now.instant)
+            // The writes of a replica that installs a snapshot wait for that, not for the disk.
+            if shard.syncPace.isIdle, replica?.status.isReadable == true {
+                shard.timedGroup = group
+            }
+            if shard.timedGroup == group { shard.syncPace.began(append.write, at: now.instant) }
             shard.effects.append(.append(append))
         case .apply(let apply):
             if !proposals.isEmpty { commits.append((apply.through, now.instant)) }
             shard.effects.append(.apply(apply))
+            // The child needs a majority of the stores to apply the split.
+            if apply.split != nil { stepReplica(.announceCommit, at: now, on: &shard) }
+        case .split(let child, let start):
+            shard.runnable.append(.startChild(child, start, parent: slot))
         case .compact(let base):
-            guard let group = replica?.group else { return }
             shard.effects.append(.compact(group, base))
         case .settled(let id, let fate):
             guard !settleChange(id, fate, at: now, on: &shard) else { return }
@@ -109,7 +121,8 @@ extension Region {
             if report.leader != leader { shard.counters.leaderChanges += 1 }
             leader = report.leader
             if report.role == .leader {
-                setDrained(false, at: now, on: &shard)
+                placedAt = now.instant
+                if group == .first { setDrained(false, at: now, on: &shard) }
             } else {
                 // History: (1) a write is decided and waits for more, (2) another store leads and
                 // acknowledges a write of that key, (3) this one leads again and proposes its own.
@@ -122,15 +135,12 @@ extension Region {
             }
         case .send(let message): send(message, at: now, on: &shard)
         case .sendFromLog(let message):
-            guard let group = replica?.group else { return }
             shard.effects.append(.sendFromLog(group, message))
         case .sendSnapshot(let id, let term, let beat, let index):
-            guard let group = replica?.group else { return }
             sendsSnapshots = true
             shard.effects.append(
                 .sendSnapshot(group, to: id, term: term, beat: beat, atLeast: index))
         case .discardSnapshot(let position):
-            guard let group = replica?.group else { return }
             shard.effects.append(.discardSnapshot(group, position))
         case .readReady(let id): readIndexed(id, at: now, on: &shard)
         case .readRefused(let id, let refusal):
@@ -174,6 +184,9 @@ extension Region {
             }
         }
         finish(proposal, refusal, version: version, at: now, on: &shard)
+        if refusal == nil, let (allocation, receiver) = proposal.grant {
+            send(allocation, to: receiver, at: now, on: &shard)
+        }
         if refusal != nil { garbage.refused(proposal.number) }
         goOnWithSnapshots(at: now, on: &shard)
         goOnWithGarbage(at: now, on: &shard)
@@ -220,7 +233,6 @@ extension Region {
     /// Handles a failed write to the log or the data. The outcome of every proposal is unknown
     /// until a restart.
     mutating func fail(_ error: StorageError, at now: Now, on shard: inout ShardState) {
-        guard shard.failure == nil else { return }
         if !rules.reportsStorageFailures {
             for handle in proposals.handles { settle(handle, .applied(0), at: now, on: &shard) }
         }

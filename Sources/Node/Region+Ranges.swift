@@ -52,6 +52,9 @@ extension Region {
             abandon(write, .noLeader, at: now, on: &shard)
             return
         }
+        if let refusal = refusalAfterSplit(of: task.command) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
         guard case .measured(let count, let weight) = outcome else {
             invariant(outcome == .refused(.rangeTooLarge), "a range is measured, or is too large")
             abandon(write, .rangeTooLarge, at: now, on: &shard)

@@ -81,7 +81,8 @@ extension Region {
     mutating func readIndexed(
         _ waiting: IndexedRead, by rule: ReadRule, at now: Now, on shard: inout ShardState
     ) {
-        guard has(rule) else {
+        // The version may come from another region. The read index has made this read linearizable.
+        guard has(rule) || isSplit else {
             refuse(waiting, .versionUnknown(at: replica?.applied ?? 0), at: now, on: &shard)
             return
         }

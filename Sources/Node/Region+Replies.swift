@@ -39,6 +39,10 @@ extension Region {
         shard.requests[place.request]?.commands[place.index] = .done(outcome)
         shard.requests[place.request]?.missing -= 1
         guard let request = shard.requests[place.request], request.missing == 0 else { return }
+        if let refused = outcomesAfterSplit(of: request) {
+            shard.remove(place.request, request)
+            return reply(request.number, refused, to: request.requester, on: &shard)
+        }
         guard !request.hasUnrecordedExpiry else {
             shard.requests[place.request]?.beginAgain()
             shard.runnable.append(.recordTime(place.request))
@@ -89,7 +93,7 @@ extension Region {
             case .begun: outcomes.append(.refused(reasonToWait(request)))
             }
         }
-        reply(number, outcomes, to: requester, on: &shard)
+        reply(number, outcomesAfterSplit(of: request) ?? outcomes, to: requester, on: &shard)
     }
 
     /// The client has gone: its writes that are not in a batch yet are withdrawn.

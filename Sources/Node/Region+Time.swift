@@ -46,12 +46,12 @@ extension Region {
         do throws(StorageError) {
             // The record is nearly always cached. One small blocking read per term is cheaper than
             // delaying the new leader.
-            var record = try TimeRecord(shard.engine.get(.raw, TimeRecord.key, tier: .cached))
-            if record == nil {
-                record = try TimeRecord(shard.engine.get(.raw, TimeRecord.key, tier: .disk))
+            let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
+            proposedRegistry = nil
+            if group == .first {
+                garbage.safePoint = try safePointRecorded(in: shard.engine)
+                garbage.follow(try settingsRecorded(in: shard.engine))
             }
-            garbage.safePoint = try safePointRecorded(in: shard.engine)
-            garbage.follow(try settingsRecorded(in: shard.engine))
             time = RecordedTime(record ?? TimeRecord())
             try loadLocks(at: now, on: &shard)
             knowsTime = true
@@ -84,7 +84,7 @@ extension Region {
     mutating func takeTime(into batch: inout WriteBatch, at now: Now) -> TimeRecord? {
         guard let record = time.take(at: now.wall, in: replica?.raft.term ?? 0) else { return nil }
         timeWrittenAt = now.instant
-        batch.put(.raw, TimeRecord.key, record.encoded)
+        batch.put(.raw, TimeRecord.key(of: group), record.encoded)
         return record
     }
 
@@ -138,7 +138,7 @@ extension Region {
 
     /// The time by which the first attempt of a read decides expiry.
     func firstTime(at now: Now) -> ReadTime {
-        ReadTime(now.wall, rules.recordsExpiries ? .record : .clock)
+        ReadTime(now.wall, rules.recordsExpiries ? .record : .clock, of: group)
     }
 
     /// The time by which the reads of a request decide expiry.
@@ -163,7 +163,7 @@ extension Region {
             refuseReads(handle, .replicaTooStale(reason), on: &shard)
             return
         }
-        shard.requests[handle]?.time = ReadTime(now.wall, .asked(replica.raft.term))
+        shard.requests[handle]?.time = ReadTime(now.wall, .asked(replica.raft.term), of: group)
         if isServing {
             waitForRecord(handle, at: now, on: &shard)
         } else if reads.rule == nil {
@@ -223,7 +223,7 @@ extension Region {
         else { return false }
         let wall = now.wall.milliseconds
         let then = WallTime(milliseconds: wall - min(wall, UInt64(bound)))
-        shard.requests[waiting.handle]?.time = ReadTime(then, .record)
+        shard.requests[waiting.handle]?.time = ReadTime(then, .record, of: group)
         var waiting = waiting
         waiting.needsTime = false
         readWhenThere(waiting, at: now, on: &shard)

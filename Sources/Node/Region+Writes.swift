@@ -9,6 +9,7 @@ internal import Storage
 struct WriteTask: Sendable {
     typealias Handle = Slab<WriteTask>.Handle
 
+    var region: RegionSlot
     var place: CommandPlace
     var command: RawCommand
     /// Which latch the task holds or waits for; nil for the delete of a range.
@@ -51,11 +52,12 @@ extension Region {
             if let refusal = refusal(after: shard.failure) {
                 complete(place, shard.refuse(command, refusal), on: &shard)
                 if rules.dropsRefusedWrites { continue }
-                let write = shard.writes.insert(WriteTask(place: place, command: command))
+                let write = shard.writes.insert(
+                    WriteTask(region: slot, place: place, command: command))
                 admit(write, at: now, on: &shard)
                 continue
             }
-            let write = shard.writes.insert(WriteTask(place: place, command: command))
+            let write = shard.writes.insert(WriteTask(region: slot, place: place, command: command))
             shard.requests[handle]?.commands[index] = .writing(write)
             admit(write, at: now, on: &shard)
         }
@@ -104,7 +106,7 @@ extension Region {
 
     var hasTooMuchUnsynced: Bool {
         rules.boundsUnsyncedBytes
-            && unappliedBytes + nextBatch.byteCount >= settings.unsyncedBytesLimit
+            && backlogOfOthers + unappliedBytes + nextBatch.byteCount >= settings.unsyncedBytesLimit
     }
 
     /// Takes a write as far as it can go now.

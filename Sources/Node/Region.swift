@@ -18,7 +18,10 @@ internal import Transactions
 struct Region {
     let settings: ShardSettings
     /// The region's key range and epoch.
-    let descriptor: RegionDescriptor
+    var descriptor: RegionDescriptor
+    /// `descriptor.rawRange`, stored because every command is compared with it.
+    var rawKeys: KeyRange
+    var slot = RegionTable.firstSlot
 
     // MARK: The group
 
@@ -42,6 +45,28 @@ struct Region {
     /// Whether a follower needed a snapshot in this leadership; it may be in flight.
     var sendsSnapshots = false
     var preference = LeadershipPreference()
+
+    // MARK: Splits and placement
+
+    var splitRequest: SplitRequest?
+    /// The keys that remain writable while a split is in the log.
+    var keysAfterSplit: KeyRange?
+    /// In region 1, the last registry that this leadership has proposed.
+    var proposedRegistry: RegionRegistry?
+    /// The leader's probe, if it arrived before the split that initializes this replica.
+    var earlyAppend: PeerMessage?
+    /// The children that may not have committed an entry yet, with the indexes of their splits.
+    var newChildren: [(slot: RegionSlot, start: LogIndex)] = []
+    /// The epoch in the last `RegionNotice`.
+    var noticedEpoch: UInt64?
+    /// `ShardState.lossCount` when this region last reacted to broken connections.
+    var lossesSeen: UInt64 = 0
+    /// When this replica began to lead, or last tried to move the leadership.
+    var placedAt = Instant.origin
+    /// The bytes that the other regions have not applied yet; all regions share one limit.
+    var backlogOfOthers = 0
+    /// The stored time record, and the applied index at which it was read.
+    var cachedTime: (record: TimeRecord, applied: LogIndex)?
 
     // MARK: Time and versions
 
@@ -89,14 +114,36 @@ struct Region {
     /// When the entries were committed that are being applied; kept only while a proposal waits.
     var commits: Deque<(through: LogIndex, at: Instant)> = []
 
-    init(
-        _ descriptor: RegionDescriptor, replica: Replica?, own core: Int, settings: ShardSettings
-    ) {
-        self.descriptor = descriptor
+    init(_ replica: Replica?, own core: Int, settings: ShardSettings) {
+        descriptor = replica?.region ?? .whole
+        rawKeys = descriptor.rawRange
         self.replica = replica
         self.settings = settings
         clock = GroupClock(ownFor: settings.ownClockFor)
         readers = ReaderShards(cores: settings.cores, own: core)
+    }
+
+    var group: GroupID { descriptor.route.region }
+
+    /// Whether other regions have a part of the keys.
+    var isSplit: Bool { descriptor.route.epoch != RegionRoute.first.epoch }
+
+    var hasWorkForNextTurn: Bool { hasNext && !waitsForMore || !indexReads.turn.isEmpty }
+
+    var summary: RegionTable.Summary {
+        // An empty replica has no keys. If they are missing on this store, the table has a gap.
+        guard descriptor.isInitialized else { return RegionTable.Summary() }
+        var leader = leader
+        if case .transfer(let target)? = changeUnderWay?.action { leader = target }
+        let backlog = max(unappliedBytes + nextBatch.byteCount, replica?.byteCountUnderWay ?? 0)
+        return RegionTable.Summary(
+            leader: leader?.store, backlogBytes: backlog, isCatchingUp: catchUp != .done,
+            restrictsReads: group != .first && leaseEnd != .distantFuture)
+    }
+
+    func nextDeadline(hasFailed: Bool) -> Instant {
+        let raft = hasFailed ? nil : replica?.status.nextDeadline
+        return min(waitersDeadline, raft ?? .distantFuture, splitRequest?.askAt ?? .distantFuture)
     }
 
     /// The earliest deadline apart from that of the replica.
@@ -129,13 +176,6 @@ struct Region {
     ) {
         switch envelope.body {
         case .request(let request):
-            guard request.route == descriptor.route else {
-                // Nothing has happened yet, so the gateway may send it again by another map.
-                let refusal = Refusal.staleRoute([descriptor])
-                let outcomes = request.commands.map { shard.refuse($0, refusal) }
-                reply(request.number, outcomes, to: envelope.from, on: &shard)
-                return
-            }
             if envelope.from.store != nil, !admits(request, from: envelope.from, on: &shard) {
                 return
             }
@@ -158,6 +198,7 @@ struct Region {
             if !isServing, rules.revokesDirectReads { leaseEnd = .origin }
             readers.isTold = true
             shard.send(.servingSeen(number: number), to: envelope.from)
+        case .region(let notice): adopt(notice.descriptor)
         case .servingSeen(let number):
             readers.saw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
@@ -166,14 +207,14 @@ struct Region {
         }
     }
 
-    /// Continues work that a step has unblocked.
-    mutating func goOn(with next: Runnable, at now: Now, on shard: inout ShardState) {
-        switch next {
-        case .latched(let write): latched(write, at: now, on: &shard)
-        case .admit(let write): admit(write, at: now, on: &shard)
-        case .recordTime(let request): recordTime(for: request, at: now, on: &shard)
-        case .transactionsMayBegin: startReadyTransactions(at: now, on: &shard)
-        }
+    mutating func handleDeadline(at now: Now, on shard: inout ShardState) {
+        stepReplica(.deadlineReached, at: now, on: &shard)
+        expireReads(at: now, on: &shard)
+        recordTimeWhenDue(at: now)
+        collectWhenDue(at: now, on: &shard)
+        expireWhenDue(at: now, on: &shard)
+        resolveOverdueLocks(at: now, on: &shard)
+        requestIDWhenDue(at: now, on: &shard)
     }
 }
 
@@ -186,4 +227,6 @@ struct EntryProposal: Sendable {
     var number: UInt64 = 0
     /// The time record in the entry, if it has one.
     var time: TimeRecord?
+    /// The region id that is granted when the entry is applied; a nil receiver is this store.
+    var grant: (allocation: RegionAllocation, receiver: ReplicaID?)?
 }

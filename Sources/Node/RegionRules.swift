@@ -44,6 +44,15 @@ struct RegionRules {
     var boundsStaleness: Bool { !mutations.has(.staleReadsHaveNoBound) }
     var waitsForMinVersion: Bool { !mutations.has(.ignoresMinVersion) }
 
+    // MARK: Splits
+
+    var checksKeysOfRequests: Bool { !mutations.has(.staleRouteIsServed) }
+    var rechecksKeysAfterReading: Bool { !mutations.has(.readsIgnoreSplit) }
+    var rechecksKeysBeforeWriting: Bool { !mutations.has(.writesPassSplit) }
+    var refusesOverlappingSnapshots: Bool { !mutations.has(.overlappingSnapshotIsInstalled) }
+    var childInheritsTime: Bool { !mutations.has(.childForgetsTime) }
+    var leavesOtherRegionsFirst: Bool { !mutations.has(.storeLeavesFirstRegionFirst) }
+
     // MARK: Time
 
     var continuesGroupTime: Bool { !mutations.has(.leaderGoesByItsClock) }

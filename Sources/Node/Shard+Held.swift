@@ -13,6 +13,15 @@ extension Shard {
             if case .collect? = state.reads[handle] { false } else { true }
         }
         if clientReads > 0 { return "\(clientReads) reads" }
+        if sweep.removal != nil || !state.drains.isEmpty { return "a change of the stores" }
+        for region in table.regions {
+            if let held = heldResource(of: region) { return held }
+        }
+        return state.latches.areFree ? nil : "a latch"
+    }
+
+    private func heldResource(of region: Region) -> String? {
+        if region.splitRequest != nil { return "a split" }
         if !region.proposals.isEmpty || region.hasNext { return "writes that are not applied" }
         if !region.indexReads.isEmpty {
             return "\(region.indexReads.count) reads that wait for an index"
@@ -22,11 +31,10 @@ extension Shard {
         }
         if region.changeUnderWay != nil { return "a change of the group" }
         if !region.ranges.isIdle { return "a closed range" }
-        if !state.latches.areFree { return "a latch" }
         if !region.locks.isEmpty { return "\(region.locks.count) locks" }
         return nil
     }
 
     /// Whether writes are decided and in no entry yet.
-    package var hasUnproposed: Bool { region.hasNext }
+    package var hasUnproposed: Bool { table.regions.contains(where: \.hasNext) }
 }

@@ -1,4 +1,5 @@
 /// The status of a shard's replica, for reports and checks.
+package import Base
 package import Raft
 package import Regions
 
@@ -20,29 +21,66 @@ package struct GroupStatus: Hashable, Sendable {
     package var last: LogIndex
     package var commit: LogIndex
     package var applied: LogIndex
+    package var region = RegionDescriptor.whole
 }
 
 extension Shard {
     /// The last entry that is known to be on the disk of each replica: a leader knows all of them,
     /// and any other replica only its own.
-    package var matchIndexes: [ReplicaID: LogIndex] {
-        guard let replica = region.replica else { return [:] }
+    package func matchIndexes(of group: GroupID) -> [ReplicaID: LogIndex] {
+        guard let slot = table.slot(of: group), let replica = table.regions[slot].replica else {
+            return [:]
+        }
         var indexes = [replica.raft.id: replica.raft.trail.lastIndex]
         for follower in replica.raft.followers { indexes[follower.id] = follower.match }
         return indexes
     }
 
+    package var matchIndexes: [ReplicaID: LogIndex] { matchIndexes(of: .first) }
+
     /// The replicas without space for further entries: a leader knows all of them, and any other
     /// replica only itself.
     package var fullReplicas: Set<ReplicaID> {
-        guard let replica = region.replica else { return [] }
+        guard let replica = first.replica else { return [] }
         var full = Set(replica.raft.followers.filter(\.hasNoRoom).map(\.id))
-        if region.preference.hasNoRoom { full.insert(replica.raft.id) }
+        if first.preference.hasNoRoom { full.insert(replica.raft.id) }
         return full
     }
 
-    /// nil on the cores that have no replica.
-    package var groupStatus: GroupStatus? {
+    package var isSplit: Bool { state.isSplit }
+
+    /// The number of regions of which this store has data.
+    package var regionCount: Int { table.initializedCount }
+
+    /// The groups of all replicas, including empty ones.
+    package var groups: [GroupID] { table.regions.map(\.group) }
+
+    /// The groups that may have changed in this turn.
+    package var touchedGroups: [GroupID] {
+        [.first] + table.touched.map { table.regions[$0].group }
+    }
+
+    /// How many regions each store leads, as far as the local replicas know.
+    package var leaderCounts: [StoreID: Int] {
+        guard state.isSplit else { return first.leader.map { [$0.store: 1] } ?? [:] }
+        return table.leaderCounts.filter { $0.value > 0 }
+    }
+
+    /// The status of region 1; nil on the cores that have no replica.
+    package var groupStatus: GroupStatus? { Self.status(of: first) }
+
+    package func status(of group: GroupID) -> GroupStatus? {
+        table.slot(of: group).flatMap { Self.status(of: table.regions[$0]) }
+    }
+
+    /// The regions with data in key order, beginning with the one that has this stored key.
+    package func statuses(from storedKey: Key = .least, limit: Int = .max) -> [GroupStatus] {
+        table.slots(overlapping: KeyRange(start: storedKey), limit: limit).compactMap {
+            Self.status(of: table.regions[$0])
+        }
+    }
+
+    private static func status(of region: Region) -> GroupStatus? {
         guard let replica = region.replica else { return nil }
         let raft = replica.raft
         return GroupStatus(
@@ -50,6 +88,6 @@ extension Shard {
             leader: raft.leader, membership: raft.membership, isServing: region.isServing,
             hasYielded: region.preference.isDrained, hasSlowDisk: region.preference.isSlow,
             base: raft.trail.base.index, last: raft.trail.lastIndex, commit: raft.commit,
-            applied: replica.applied)
+            applied: replica.applied, region: region.descriptor)
     }
 }

@@ -38,6 +38,10 @@ package struct ShardCounters: Sendable {
     package var leaderChanges: UInt64 = 0
     /// Leadership transfers that were started because of a full or slow disk.
     package var leadsOffered: UInt64 = 0
+    /// Leadership transfers that were started to balance the stores.
+    package var leadersBalanced: UInt64 = 0
+    /// Splits that this store has applied.
+    package var splits: UInt64 = 0
     /// Messages with entries that were dropped for lack of space.
     package var appendsWithoutRoom: UInt64 = 0
     /// From the first write of an entry until its proposal.

@@ -15,17 +15,17 @@ extension Shard {
             }
         }
         measureReplica(into: &scrape)
-        scrape.add(.unsyncedBytes, UInt64(region.unappliedBytes + region.nextBatch.byteCount))
+        measureRegions(into: &scrape)
         scrape.add(.coldReads, state.counters.readsCold)
         scrape.add(.readsWaiting, UInt64(state.reads.count))
         scrape.add(.latchWaits, state.counters.latchWaits)
         scrape.add(.lockWaits, state.counters.lockWaits)
-        scrape.add(.locks, UInt64(region.locks.count))
+        scrape.add(.locks, UInt64(first.locks.count))
         scrape.add(.versionsCollected, state.counters.versionsCollected)
         scrape.add(.versionsExpired, state.counters.versionsExpired)
         scrape.add(.transactionConflicts, state.counters.conflicts)
         scrape.add(.transactionReplays, state.counters.replays)
-        scrape.add(.writesWaiting, UInt64(state.latches.queuedCount + region.ranges.queuedCount))
+        scrape.add(.writesWaiting, UInt64(state.latches.queuedCount))
         scrape.add(.readErrors, state.counters.readErrors)
         for resource in Refusal.Resource.allCases {
             scrape.add(.overloaded, state.counters.overloads[resource] ?? 0, [resource.label])
@@ -33,12 +33,11 @@ extension Shard {
     }
 
     private func measureReplica(into scrape: inout Scrape) {
-        for role in Role.allCases {
-            scrape.add(.groups, region.replica?.raft.role == role ? 1 : 0, [role.rawValue])
-        }
+        scrape.add(.regionSplits, state.counters.splits)
+        scrape.add(.leadersBalanced, state.counters.leadersBalanced)
         scrape.add(.leaderChanges, state.counters.leaderChanges)
         scrape.add(.leadsOffered, state.counters.leadsOffered)
-        scrape.add(.diskSlow, region.preference.isSlow ? 1 : 0)
+        scrape.add(.diskSlow, first.preference.isSlow ? 1 : 0)
         scrape.add(.appendsWithoutRoom, state.counters.appendsWithoutRoom)
         scrape.add(.raftReads, state.counters.leaseReads, ["lease"])
         scrape.add(.raftReads, state.counters.indexReads, ["index"])
@@ -49,18 +48,38 @@ extension Shard {
         scrape.add(.proposalDuration, state.counters.proposalDuration)
         scrape.add(.commitDuration, state.counters.commitDuration)
         scrape.add(.proposalWrites, state.counters.proposalWrites)
-        guard let replica = region.replica else { return }
-        let trail = replica.raft.trail
-        scrape.add(.raftTerm, replica.raft.term)
-        if replica.raft.role == .leader {
-            let own = trail.lastIndex - min(replica.raft.durable, trail.lastIndex)
-            scrape.add(.logLag, own, ["\(replica.raft.id.store)"])
+    }
+
+    /// Reports the highest term and the sums of all other values, without a label per region.
+    private func measureRegions(into scrape: inout Scrape) {
+        var roles: [Role: UInt64] = [:]
+        var lags: [StoreID: UInt64] = [:]
+        var (term, entries, unapplied): (Term, UInt64, UInt64) = (0, 0, 0)
+        var (unsyncedBytes, waiting) = (0, 0)
+        for region in table.regions where region.descriptor.isInitialized {
+            guard let replica = region.replica else { continue }
+            let (raft, last) = (replica.raft, replica.raft.trail.lastIndex)
+            roles[raft.role, default: 0] += 1
+            term = max(term, raft.term)
+            entries += last - raft.trail.base.index
+            unapplied += last - replica.applied
+            unsyncedBytes += region.unappliedBytes + region.nextBatch.byteCount
+            waiting += region.ranges.queuedCount
+            guard raft.role == .leader else { continue }
+            lags[raft.id.store, default: 0] += last - min(raft.durable, last)
+            for follower in raft.followers {
+                lags[follower.id.store, default: 0] += last - min(follower.match, last)
+            }
         }
-        for follower in replica.raft.followers {
-            let lag = trail.lastIndex - min(follower.match, trail.lastIndex)
-            scrape.add(.logLag, lag, ["\(follower.id.store)"])
+        for role in Role.allCases { scrape.add(.groups, roles[role] ?? 0, [role.rawValue]) }
+        scrape.add(.unsyncedBytes, UInt64(unsyncedBytes))
+        scrape.add(.writesWaiting, UInt64(waiting))
+        guard first.replica != nil else { return }
+        scrape.add(.raftTerm, term)
+        for (store, lag) in lags.sorted(by: { $0.key < $1.key }) {
+            scrape.add(.logLag, lag, ["\(store)"])
         }
-        scrape.add(.logEntries, trail.lastIndex - trail.base.index)
-        scrape.add(.unappliedEntries, trail.lastIndex - replica.applied)
+        scrape.add(.logEntries, entries)
+        scrape.add(.unappliedEntries, unapplied)
     }
 }

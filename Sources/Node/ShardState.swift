@@ -4,6 +4,7 @@
 /// Sharing it makes limits apply per core, and keeps a key's latch independent of its region.
 internal import Base
 internal import DequeModule
+internal import Raft
 internal import Regions
 internal import Storage
 
@@ -45,6 +46,31 @@ struct ShardState {
     var levels = ClusterLevel()
     var counters = ShardCounters()
 
+    /// Whether the store has, or is about to have, more than one region.
+    var isSplit = false
+    /// The region that takes the current step.
+    var currentRegion = RegionTable.firstSlot
+    /// The region whose writes `syncPace` times. Tokens of different regions cannot be compared.
+    var timedGroup = GroupID.first
+    /// Whether the gateways were told that this store has caught up.
+    var hasCaughtUp = false
+    /// Whether a region other than the first forbids other cores to read directly.
+    var hasRestrictedRegions = false
+    /// The number of broken connections so far.
+    var lossCount: UInt64 = 0
+    /// For each store, `lossCount` after its connection last broke.
+    var losses: [StoreID: UInt64] = [:]
+    /// `RegionRegistry.leaving` as of the last sweep.
+    var leaving: [StoreID] = []
+    /// Whether this store is in `leaving`.
+    var isLeaving = false
+    /// Whether this store is drained or leaves.
+    var avoidsLeading = false
+    /// How many regions each store leads, during a sweep.
+    var leaderCounts: [StoreID: Int] = [:]
+    /// Requests to yield all regions: at most one of a client and one of the node's stop.
+    var drains: [(id: GroupChangeID, isFirstDone: Bool)] = []
+
     init(address: UnitAddress, engine: any KeyValueEngine, settings: ShardSettings) {
         self.address = address
         self.engine = engine
@@ -56,7 +82,7 @@ struct ShardState {
     mutating func insert(
         _ request: RegionRequest, from requester: UnitAddress
     ) -> PendingRequest.Handle {
-        let handle = requests.insert(PendingRequest(request, from: requester))
+        let handle = requests.insert(PendingRequest(request, from: requester, in: currentRegion))
         names[RequestName(requester, request.number)] = handle
         if requester.store != nil {
             peerRequestCount += 1
@@ -81,6 +107,52 @@ struct ShardState {
         return outcome
     }
 
+    // MARK: The region of waiting work
+
+    // A stale handle goes to region 1, which ignores it like any region would.
+    func region(of request: PendingRequest.Handle) -> RegionSlot {
+        requests[request]?.region ?? RegionTable.firstSlot
+    }
+
+    func region(of write: WriteTask.Handle) -> RegionSlot {
+        writes[write]?.region ?? RegionTable.firstSlot
+    }
+
+    func region(ofRead token: ReadToken) -> RegionSlot {
+        switch reads[PendingRead.Handle(number: token)] {
+        case .answer(let place, _): region(of: place.request)
+        case .decide(let write), .countRange(let write): region(of: write)
+        case .collect, .expire, nil: RegionTable.firstSlot
+        }
+    }
+
+    // MARK: Small records
+
+    /// Reads a record that is nearly always cached, and waits for the disk if it is not.
+    func readRecord(_ family: ColumnFamily, _ key: Key) throws(StorageError) -> Lookup {
+        let found = try engine.get(family, key, tier: .cached)
+        return found == .notCached ? try engine.get(family, key, tier: .disk) : found
+    }
+
+    /// Returns nil, and stops the node, if the record cannot be read.
+    mutating func storedRegistry() -> RegionRegistry? {
+        do throws(StorageError) {
+            return try RegionRegistry(readRecord(.raw, RegionRegistry.key))
+        } catch {
+            effects.append(.damaged(error))
+            return nil
+        }
+    }
+
+    func storedStores() throws(StorageError) -> StoreTable? {
+        guard case .found(let bytes) = try readRecord(.meta, StoreTable.key) else { return nil }
+        do throws(DecodeError) {
+            return try StoreTable(decoding: bytes)
+        } catch {
+            throw .corrupt("the table of stores: \(error)")
+        }
+    }
+
     // MARK: Latches
 
     mutating func releaseLatch(of task: WriteTask) {
@@ -99,6 +171,27 @@ struct ShardState {
     }
 
     // MARK: Other units
+
+    /// Reports the result of a change. A drain that region 1 has completed waits for the others.
+    mutating func report(_ id: GroupChangeID, _ result: GroupChangeResult) {
+        if let index = drains.firstIndex(where: { $0.id == id }) {
+            drains[index].isFirstDone = true
+            if result == .done { return }
+            drains.remove(at: index)
+        }
+        effects.append(.changed(id, result))
+    }
+
+    mutating func reportCaughtUp() {
+        hasCaughtUp = true
+        tellGateways(.caughtUp)
+    }
+
+    mutating func tellOtherShards(_ body: Envelope.Body) {
+        for core in 0..<settings.cores where core != address.core {
+            send(body, to: UnitAddress(core: core, unit: .shard))
+        }
+    }
 
     mutating func send(_ body: Envelope.Body, to unit: UnitAddress) {
         effects.append(.send(Envelope(from: address, to: unit, body: body)))
@@ -125,4 +218,8 @@ enum Runnable: Sendable {
     case recordTime(PendingRequest.Handle)
     /// A transaction is over, and others may have waited for it before they began.
     case transactionsMayBegin
+    /// The data includes the split that creates this region.
+    indirect case startChild(RegionDescriptor, SnapshotIdentity, parent: RegionSlot)
+    /// A local request or grant of a region id.
+    indirect case allocation(RegionAllocation)
 }

@@ -51,7 +51,9 @@ package struct StoreChanges: Sendable {
         case join(address: String, nonce: String?)
         case remove(StoreID)
         case drain(StoreID)
+        /// For this change and the next, `View.status` describes the named region.
         case transfer(region: UInt64, to: StoreID)
+        case split(region: UInt64, at: Key)
     }
 
     package enum Event: Sendable {
@@ -76,7 +78,8 @@ package struct StoreChanges: Sendable {
         case yielded
     }
 
-    private struct Waiting: Sendable {
+    struct Waiting: Sendable {
+        var change: GroupChange
         var asker: Asker
         var store: StoreID?
         /// The address of a joining store.
@@ -175,11 +178,11 @@ package struct StoreChanges: Sendable {
             }
             try mustBeAlone()
             ask(.yield, nil, about: view.own, for: asker, view, into: &effects)
+        case .split(let region, let key):
+            try mayChange(region: region, view)
+            ask(.split(at: key), nil, about: nil, for: asker, view, into: &effects)
         case .transfer(let region, let store):
-            guard region == view.status.group.number else {
-                throw Problem(.regionNotFound, "There is no region \(region).")
-            }
-            try mayChange(view)
+            try mayChange(region: region, view)
             try mustBeMember(store, view)
             ask(.transfer(to: store), nil, about: nil, for: asker, view, into: &effects)
         }
@@ -214,7 +217,8 @@ package struct StoreChanges: Sendable {
         var removes: StoreID?
         if case .remove(let store) = change { removes = store }
         waiting[id] = Waiting(
-            asker: asker, store: store, address: address, removes: removes, then: then,
+            change: change, asker: asker, store: store, address: address, removes: removes,
+            then: then,
             own: view.own,
             addresses: view.addresses)
         effects.append(.change(view.status.group, id, change, table))
@@ -230,6 +234,13 @@ package struct StoreChanges: Sendable {
             throw Self.elsewhere(view.status.leader?.store, view.own, view.addresses)
         }
         try mustBeAlone()
+    }
+
+    private func mayChange(region: UInt64, _ view: View) throws(Problem) {
+        guard region == view.status.group.number else {
+            throw Problem(.regionNotFound, "There is no region \(region).")
+        }
+        try mayChange(view)
     }
 
     private func mustBeAlone() throws(Problem) {
@@ -291,72 +302,13 @@ package struct StoreChanges: Sendable {
         }
     }
 
-    /// The problem for a result; nil for success.
-    private static func problem(_ result: GroupChangeResult, _ change: Waiting) -> Problem? {
-        switch result {
-        case .done: nil
-        case .notLeader(let leader): elsewhere(leader, change.own, change.addresses)
-        case .underWay: inProgress
-        case .overloaded:
-            Problem(
-                .overloaded, "Too many writes are queued. Nothing was done.")
-        case .impossible(let reason):
-            Problem(.membershipConflict, "This change is not possible: \(reason).")
-        case .timedOut:
-            Problem(
-                .deadlineExceeded, "The other store did not catch up in time. Try again.")
-        case .unknown:
-            Problem(
-                .outcomeUnknown, "This store lost its leadership; check GET /v1/stores.")
-        }
-    }
-
-    private static let inProgress = Problem(
-        .changeInProgress, "Another change of the stores is in progress. Nothing was done.")
-
-    private static func elsewhere(
-        _ leader: StoreID?, _ own: StoreID?, _ addresses: [StoreID: String]
-    ) -> Problem {
-        guard let leader, leader != own else {
-            return Problem(.noLeader, "No store leads just now.")
-        }
-        let place = addresses[leader].map { " at \($0)" } ?? ""
-        return Problem(
-            .notLeader, "Store \(leader) leads\(place); ask it.", leader: addresses[leader])
-    }
-
-    /// A joining store needs the leader's address.
-    private static func hasNoAddress(_ store: StoreID) -> Problem {
-        Problem(
-            .membershipConflict,
-            "Store \(store) listens on all addresses and was not told by which others reach it. "
-                + "Start it with --advertise URL.")
-    }
-
-    private static func removesItself(_ view: View) -> Problem {
-        let membership = view.status.membership
-        let voters = membership.everyone.filter { $0.store != view.own && membership.isVoter($0) }
-        let present = voters.filter { !view.absent.contains($0.store) }
-        let target = (present.isEmpty ? voters : present).map(\.store.number).min()
-        guard let target else {
-            return Problem(
-                .membershipConflict,
-                "Store \(view.own) is the only voter, and cannot be removed.")
-        }
-        return Problem(
-            .storeLeads,
-            "Store \(view.own) leads, and a leader does not remove itself. Let another lead first: "
-                + "martlet transfer-leader \(target), or POST "
-                + "/v1/regions/\(view.status.group.number)/transfer-leader with "
-                + "{\"store_id\":\"\(target)\"}.")
-    }
-
     // MARK: Stopping
 
     private mutating func end(
         _ status: GroupStatus, at now: Instant, into effects: inout [Effect]
     ) {
-        guard status.role == .leader,
+        // After a split, a follower of region 1 may lead other regions.
+        guard status.role == .leader || status.region != .whole,
             status.membership.everyone.contains(where: {
                 $0 != status.replica && status.membership.isVoter($0)
             })

@@ -21,6 +21,9 @@ package struct SyncPace: Hashable, Sendable {
 
     package init() {}
 
+    /// Whether every write that `began` has ended.
+    var isIdle: Bool { since == nil && snapshot == nil }
+
     package mutating func began(_ write: LogWrite, at now: Instant) {
         handedOver = write.token
         if write.snapshot != nil { snapshot = write.token }

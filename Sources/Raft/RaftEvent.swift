@@ -25,13 +25,13 @@ package enum RaftEvent: Sendable {
     /// The host has deleted the entries up to this index.
     case compacted(through: LogIndex)
     /// Starts the log of an empty replica after the entry at which its group was split from
-/// another group. The host already has the data.
-case adoptSplit(SnapshotIdentity)
-/// Campaigns without waiting for the election timeout, unless a leader is alive.
-case campaign
-/// Sends the commit index to the followers in this turn, instead of with the next heartbeat.
-case announceCommit
-case setPriority(Int)
+    /// another group. The host already has the data.
+    case adoptSplit(SnapshotIdentity)
+    /// Campaigns without waiting for the election timeout, unless a leader is alive.
+    case campaign
+    /// Sends the commit index to the followers in this turn, instead of with the next heartbeat.
+    case announceCommit
+    case setPriority(Int)
     /// Sets whether the disk of this replica is full, which it reports to the leader.
     case setNoRoom(Bool)
     /// Ends hibernation, because the group is needed or the store of a member may have failed.

@@ -117,9 +117,9 @@ package struct RaftGroup: Sendable {
             invariant(index <= applied, "only what is applied is compacted")
             trail.compact(through: index)
         case .adoptSplit(let start): adoptSplit(start, at: now, into: &effects)
-case .campaign: campaignEarly(at: now, into: &effects)
-case .announceCommit: leadership?.isBroadcastDue = true
-case .setPriority(let priority): settings.priority = priority
+        case .campaign: campaignEarly(at: now, into: &effects)
+        case .announceCommit: leadership?.isBroadcastDue = true
+        case .setPriority(let priority): settings.priority = priority
         case .setNoRoom(let hasNoRoom):
             guard settings.hasNoRoom != hasNoRoom else { break }
             settings.hasNoRoom = hasNoRoom

@@ -25,14 +25,14 @@ package struct ReadTime: Hashable, Sendable {
     /// The time of the group's clock.
     package var wall: WallTime
     package var rule: Rule
-/// The region whose record decides.
-package var group: GroupID
+    /// The region whose record decides.
+    package var group: GroupID
 
     /// For known bugs: no value ever expires.
     package static let never = ReadTime(WallTime(milliseconds: 0), .never)
 
     package init(_ wall: WallTime, _ rule: Rule = .clock, of group: GroupID = .first) {
-self.group = group
+        self.group = group
         self.wall = wall
         self.rule = rule
     }

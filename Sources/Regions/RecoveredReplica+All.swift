@@ -84,7 +84,8 @@ extension RecoveredReplica {
         return replicas.sorted { $0.group < $1.group }
     }
 
-    private static func storedGroups(in data: any KeyValueEngine) throws(StorageError) -> [GroupID] {
+    private static func storedGroups(in data: any KeyValueEngine) throws(StorageError) -> [GroupID]
+    {
         var groups = [GroupID.first]
         let keys = RegionDescriptor.keys
         _ = try data.view().scan(.meta, keys, reverse: false, tier: .disk) { key, _ in
@@ -102,7 +103,8 @@ extension RecoveredReplica {
         for (index, record) in zip((applied + 1)..., records) {
             do throws(DecodeError) {
                 guard let command = try CommandRecord.batch(ofEntry: record),
-                    let split = try RegionSplit(in: command, of: splits.last?.split.parent ?? region)
+                    let split = try RegionSplit(
+                        in: command, of: splits.last?.split.parent ?? region)
                 else { continue }
                 splits.append((split, index))
             } catch {

@@ -13,7 +13,7 @@ package struct RecoveredReplica: Sendable {
     /// The size of the entries in the log.
     package let logBytes: Int
     package internal(set) var region: RegionDescriptor
-var state: RecoveredState
+    var state: RecoveredState
     /// The records of the entries that are not applied yet.
     var records: [Bytes]
     /// Whether the data still contains the record that a snapshot was installed.
@@ -28,12 +28,14 @@ var state: RecoveredState
             throw .corrupt("the Raft log has no records of group \(group): it was lost")
         }
         try self.init(found, StoredRegion(group, in: data), log: log, mending: mending)
-}
+    }
 
-init(_ found: RecoveredLog, _ stored: StoredRegion, log: any RaftLogStore, mending: Bool) throws(StorageError) {
-let (group, applied, staged) = (found.group, stored.applied, stored.staged)
-let flushed = applied?.snapshot.position.index ?? 0
-// The last applied entry is in the log or before its start, except after a crash that
+    init(_ found: RecoveredLog, _ stored: StoredRegion, log: any RaftLogStore, mending: Bool)
+        throws(StorageError)
+    {
+        let (group, applied, staged) = (found.group, stored.applied, stored.staged)
+        let flushed = applied?.snapshot.position.index ?? 0
+        // The last applied entry is in the log or before its start, except after a crash that
         // interrupted the installation of a snapshot. A log with another entry at this index
         // belongs to other data or was lost, and must not be replaced: the store would vote again.
         let term = applied?.snapshot.position.term ?? 0
@@ -55,7 +57,7 @@ let flushed = applied?.snapshot.position.index ?? 0
         }
         self.group = group
         self.state = state
-region = stored.region
+        region = stored.region
         logBytes = state.entries.reduce(0) { $0 + $1.byteCount }
         hasStagedFact = staged != nil
         id = found.replica
@@ -85,7 +87,7 @@ region = stored.region
 
     package var base: GroupBase { GroupBase(replica: id, snapshot: state.snapshot) }
 
-package var hardState: HardState { state.hardState }
+    package var hardState: HardState { state.hardState }
 
     /// The position of the last entry, or of the base if the log is empty.
     package var last: LogPosition {
@@ -103,7 +105,8 @@ package var hardState: HardState { state.hardState }
     ) -> Replica {
         Replica(
             group: group, id: id, settings: settings, recovered: state, records: records,
-            logBytesKept: logBytesKept, hasStagedFact: hasStagedFact, region: region, generator: generator, at: now)
+            logBytesKept: logBytesKept, hasStagedFact: hasStagedFact, region: region,
+            generator: generator, at: now)
     }
 
     // MARK: Position of the data

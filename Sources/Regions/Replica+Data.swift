@@ -9,7 +9,7 @@ extension Replica {
     mutating func apply(through end: LogIndex, into effects: inout [ReplicaEffect]) {
         while handedOver < end {
             var batch = WriteBatch()
-var split: RegionSplit?
+            var split: RegionSplit?
             repeat {
                 handedOver += 1
                 do throws(DecodeError) {
@@ -23,35 +23,39 @@ var split: RegionSplit?
             let record = AppliedRecord(group: group, snapshot: identity(at: handedOver))
             batch.put(.meta, AppliedRecord.key(of: group), record.encoded)
             if let split {
-split.addPosition(record.snapshot, to: &batch)
-splitsUnderWay.append((split, record.snapshot))
-region = split.parent
-}
-if hasStagedFact {
+                split.addPosition(record.snapshot, to: &batch)
+                splitsUnderWay.append((split, record.snapshot))
+                region = split.parent
+            }
+            if hasStagedFact {
                 batch.delete(.meta, AppliedRecord.stagedKey(of: group))
                 hasStagedFact = false
             }
             underWay.append((handedOver, batch.byteCount))
             byteCountUnderWay += batch.byteCount
             let apply = LogApply(group: group, through: handedOver, batch: batch, split: split)
-effects.append(.apply(apply))
+            effects.append(.apply(apply))
         }
         forget()
     }
 
     /// Adds the command of an entry to the batch, and returns its split if it is one.
-private mutating func take(_ place: Int, into batch: inout WriteBatch) throws(DecodeError) -> RegionSplit? {
-if let own = items[place].batch {
-items[place].batch = nil
-if batch.isEmpty { batch = own } else { batch.append(own) }
-return try RegionSplit(in: own, of: region)
-}
-guard let command = try CommandRecord.batch(ofEntry: items[place].record) else { return nil }
-batch.append(command)
-return try RegionSplit(in: command, of: region)
-}
+    private mutating func take(_ place: Int, into batch: inout WriteBatch) throws(DecodeError)
+        -> RegionSplit?
+    {
+        if let own = items[place].batch {
+            items[place].batch = nil
+            if batch.isEmpty { batch = own } else { batch.append(own) }
+            return try RegionSplit(in: own, of: region)
+        }
+        guard let command = try CommandRecord.batch(ofEntry: items[place].record) else {
+            return nil
+        }
+        batch.append(command)
+        return try RegionSplit(in: command, of: region)
+    }
 
-mutating func settle(through index: LogIndex, into effects: inout [ReplicaEffect]) {
+    mutating func settle(through index: LogIndex, into effects: inout [ReplicaEffect]) {
         invariant(index > applied && index <= handedOver, "entries are applied in order")
         applied = index
         while let first = underWay.first, first.through <= index {
@@ -59,10 +63,10 @@ mutating func settle(through index: LogIndex, into effects: inout [ReplicaEffect
             underWay.removeFirst()
         }
         while let (split, start) = splitsUnderWay.first, start.position.index <= index {
-effects.append(.split(split.child, start))
-splitsUnderWay.removeFirst()
-}
-freshness.applied(through: index)
+            effects.append(.split(split.child, start))
+            splitsUnderWay.removeFirst()
+        }
+        freshness.applied(through: index)
         while let first = reads.first, first.index <= index {
             effects.append(.readReady(first.id))
             reads.removeFirst()

@@ -40,8 +40,8 @@ extension Replica {
             }
         }
         var append = LogAppend(group: group, write: write, records: take(write), replica: raft.id)
-addStart(to: &append)
-effects.append(.append(append))
+        addStart(to: &append)
+        effects.append(.append(append))
     }
 
     private mutating func take(_ write: LogWrite) -> [Bytes] {
@@ -85,7 +85,8 @@ effects.append(.append(append))
     /// cache.
     mutating func forget() {
         let needed = raft.followers.map(\.match).min() ?? handedOver
-        while firstItem <= handedOver, firstItem <= needed || itemBytes > Limits.entryCacheBytes {
+        let cacheBytes = Limits.entryCacheBytes / regionCount
+        while firstItem <= handedOver, firstItem <= needed || itemBytes > cacheBytes {
             guard let item = items.popFirst() else { return }
             itemBytes -= item.record.count
             firstItem += 1
@@ -127,6 +128,9 @@ effects.append(.append(append))
     /// lacks the entries after it, (3) it gets another snapshot, and this repeats as long as
     /// clients write.
     private mutating func firstKept(through flushed: LogIndex) -> LogIndex {
+        var logBytesKept = logBytesKept
+        logBytesKept.byLeader /= min(regionCount, Limits.logSharesMax)
+        logBytesKept.byFollower /= min(regionCount, Limits.logSharesMax)
         let little = raft.trail.index(before: logBytesKept.byFollower, through: flushed)
         guard !raft.followers.isEmpty else { return little }
         var first = flushed

@@ -22,7 +22,7 @@ extension Replica {
         let base = raft.trail.base
         guard base.index > handedOver else { return }
         self.region = region
-items.removeAll()
+        items.removeAll()
         itemBytes = 0
         firstItem = base.index + 1
         handedOver = base.index

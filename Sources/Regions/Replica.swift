@@ -47,7 +47,7 @@ package struct Replica: Sendable {
         package var isReadable = true
         package var isSettled = true
         package var applied: LogIndex = 0
-package var epoch: UInt64 = 0
+        package var epoch: UInt64 = 0
         package var hasFollowers = false
         package var hasLearners = false
         /// See `Replica.leaseEnd`.
@@ -62,16 +62,16 @@ package var epoch: UInt64 = 0
 
     package let group: GroupID
     package internal(set) var raft: RaftGroup
-/// The region as of the last entry or snapshot that was passed to the host.
-package internal(set) var region: RegionDescriptor
-/// Splits that the host has not applied yet, oldest first.
-var splitsUnderWay: [(split: RegionSplit, start: SnapshotIdentity)] = []
-/// The position of the split that initialized this replica since the store started.
-var splitStart: LogPosition?
-/// False for a new empty replica until its first write, which creates the log.
-var hasLog = true
-/// Seeds the replicas that `makeEmpty` creates.
-let seed: UInt64
+    /// The region as of the last entry or snapshot that was passed to the host.
+    package internal(set) var region: RegionDescriptor
+    /// Splits that the host has not applied yet, oldest first.
+    var splitsUnderWay: [(split: RegionSplit, start: SnapshotIdentity)] = []
+    /// The position of the split that initialized this replica since the store started.
+    var splitStart: LogPosition?
+    /// False for a new empty replica until its first write, which creates the log.
+    var hasLog = true
+    /// Seeds the replicas that `makeEmpty` creates.
+    let seed: UInt64
 
     let logBytesKept: LogBytesKept
     /// The followers that receive a snapshot or have not caught up after one, each with the index
@@ -79,6 +79,8 @@ let seed: UInt64
     var snapshotFloors: [ReplicaID: LogIndex] = [:]
     /// Whether the log may grow while a snapshot is sent.
     package var hasPlentyOfDisk = true
+    /// The number of regions that share the store's limits for kept and cached entries.
+    package var regionCount = 1
 
     struct Item: Sendable {
         var term: Term
@@ -129,10 +131,11 @@ let seed: UInt64
     package init(
         group: GroupID, id: ReplicaID, settings: RaftSettings, recovered: RecoveredState,
         records: [Bytes], logBytesKept: LogBytesKept = LogBytesKept(),
-        hasStagedFact: Bool = false, region: RegionDescriptor = .whole, generator: SeededGenerator, at now: Instant
-) {
-self.region = region
-seed = generator.peek
+        hasStagedFact: Bool = false, region: RegionDescriptor = .whole, generator: SeededGenerator,
+        at now: Instant
+    ) {
+        self.region = region
+        seed = generator.peek
         self.group = group
         self.logBytesKept = logBytesKept
         self.hasStagedFact = hasStagedFact
@@ -225,10 +228,10 @@ seed = generator.peek
             if index == nil { snapshotFloors[id] = nil }
             raft.step(.snapshotEnded(to: id, at: index), at: now, into: &raftEffects)
         case .adoptSplit(let region, let start): adoptSplit(region, start, at: now)
-case .campaign: raft.step(.campaign, at: now, into: &raftEffects)
-case .announceCommit: raft.step(.announceCommit, at: now, into: &raftEffects)
-case .wake: raft.step(.wake, at: now, into: &raftEffects)
-case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
+        case .campaign: raft.step(.campaign, at: now, into: &raftEffects)
+        case .announceCommit: raft.step(.announceCommit, at: now, into: &raftEffects)
+        case .wake: raft.step(.wake, at: now, into: &raftEffects)
+        case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
         case .deadlineReached: raft.step(.deadlineReached, at: now, into: &raftEffects)
         }
         var made: RaftEffects = []
@@ -243,7 +246,8 @@ case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
         status = CachedStatus(
             isLeader: raft.role == .leader, isServing: isServing,
             isHandingOver: raft.isHandingOver, isCurrent: isCurrent,
-            isReadable: isReadable, isSettled: isSettled, applied: applied, epoch: region.route.epoch,
+            isReadable: isReadable, isSettled: isSettled, applied: applied,
+            epoch: region.route.epoch,
             hasFollowers: raft.hasFollowers,
             hasLearners: !raft.membership.learners.isEmpty, leaseEnd: leaseEnd,
             nextDeadline: nextDeadline)
@@ -271,7 +275,7 @@ case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
             effects.append(.sendSnapshot(to: follower, term: term, beat: beat, atLeast: index))
         case .discardSnapshot(let position):
             let isNeeded = snapshotsUnderWay.contains { $0.position == position }
-if !isNeeded || position == splitStart {
+            if !isNeeded || position == splitStart {
                 effects.append(.discardSnapshot(position))
             }
         case .readReady(let id, let index):

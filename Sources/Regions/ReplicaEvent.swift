@@ -20,10 +20,10 @@ package enum ReplicaEvent: Sendable {
     case transferLeadership(to: ReplicaID)
     case setPriority(Int)
     case setNoRoom(Bool)
-/// Initializes an empty replica from the `split` effect of its parent.
-indirect case adoptSplit(RegionDescriptor, SnapshotIdentity)
-/// See `RaftEvent`.
-case campaign, announceCommit, wake
+    /// Initializes an empty replica from the `split` effect of its parent.
+    indirect case adoptSplit(RegionDescriptor, SnapshotIdentity)
+    /// See `RaftEvent`.
+    case campaign, announceCommit, wake
     /// Messages to that replica may be lost, and it may have stopped.
     case unreachable(ReplicaID)
     /// See `RaftEvent`.
@@ -49,8 +49,8 @@ package enum ReplicaEffect: Sendable {
     /// Compact the log up to that base. No earlier entry will be read again.
     case compact(GroupBase)
     case settled(ProposalID, ProposalFate)
-/// The data includes a split. The log of this new region begins after that position.
-indirect case split(RegionDescriptor, SnapshotIdentity)
+    /// The data includes a split. The log of this new region begins after that position.
+    indirect case split(RegionDescriptor, SnapshotIdentity)
     /// The data includes everything that was committed when the read arrived.
     case readReady(ReadID)
     case readRefused(ReadID, RaftRefusal)
@@ -69,22 +69,22 @@ package struct LogAppend: Sendable {
     package var group: GroupID
     package var write: LogWrite
     package var records: [Bytes]
-package var replica: ReplicaID
-/// Empty, or the one position of `base`. An optional would enlarge every effect.
-var start: [SnapshotIdentity] = []
+    package var replica: ReplicaID
+    /// Empty, or the one position of `base`. An optional would enlarge every effect.
+    var start: [SnapshotIdentity] = []
 
-/// The start of the log, if this write creates it or moves it to a split. Unlike with a
-/// snapshot, there is no data to install.
-package var base: GroupBase? { start.first.map { GroupBase(replica: replica, snapshot: $0) } }
+    /// The start of the log, if this write creates it or moves it to a split. Unlike with a
+    /// snapshot, there is no data to install.
+    package var base: GroupBase? { start.first.map { GroupBase(replica: replica, snapshot: $0) } }
 }
 
 extension LogBatch {
-package mutating func add(_ append: LogAppend) {
-if let base = append.base { setBase(base, of: append.group) }
-add(append.write, of: append.group, replica: append.replica) { index in
-append.records[Int(index - append.write.firstIndex)]
-}
-}
+    package mutating func add(_ append: LogAppend) {
+        if let base = append.base { setBase(base, of: append.group) }
+        add(append.write, of: append.group, replica: append.replica) { index in
+            append.records[Int(index - append.write.firstIndex)]
+        }
+    }
 }
 
 /// Committed entries as one batch, which includes the new `AppliedRecord`.
@@ -92,8 +92,8 @@ package struct LogApply: Sendable {
     package var group: GroupID
     package var through: LogIndex
     package var batch: WriteBatch
-/// The split in the last of the entries, if there is one.
-package var split: RegionSplit?
+    /// The split in the last of the entries, if there is one.
+    package var split: RegionSplit?
 }
 
 package enum ProposalFate: Hashable, Sendable {
@@ -105,4 +105,3 @@ package enum ProposalFate: Hashable, Sendable {
     /// The proposal was refused and is in no log.
     case refused(RaftRefusal)
 }
-

@@ -46,7 +46,8 @@ extension FailpointRegistry {
             return reached(.peerSend) == nil ? nil : .unreachable
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
-        case .reply, .expire, .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen,
+        case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .serving,
+            .servingSeen,
             .overdueLock:
             return nil
         }

@@ -133,6 +133,11 @@ extension Metric {
     package static let leadsOffered = Metric(
         "martlet_raft_leads_offered_total", .counter,
         help: "Leadership transfers that this store started because its disk was full or slow.")
+    package static let leadersBalanced = Metric(
+        "martlet_raft_leaders_balanced_total", .counter,
+        help: "Leadership transfers that this store started because it led too many regions.")
+    package static let regionSplits = Metric(
+        "martlet_raft_splits_total", .counter, help: "Splits of regions that this store applied.")
     package static let appendsWithoutRoom = Metric(
         "martlet_raft_appends_without_room_total", .counter,
         help: "Messages with entries dropped because the disk or the memory was full.")
@@ -182,7 +187,8 @@ extension Metric {
         help: "Log entries that are not applied on this store yet.")
 
     private static let raft = [
-        groups, raftTerm, leaderChanges, leadsOffered, appendsWithoutRoom, batchWait,
+        groups, raftTerm, leaderChanges, leadsOffered, leadersBalanced, regionSplits,
+        appendsWithoutRoom, batchWait,
         proposalDuration, commitDuration, proposalWrites, applyDuration, logEntries,
         unappliedEntries, logLag, raftReads, staleReadsRefused, readsExpired, leaderWaits,
         forwarded,

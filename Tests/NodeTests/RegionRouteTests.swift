@@ -1,4 +1,4 @@
-// Requests that name a region which the store does not have, or an epoch that is over: nothing
+// Requests that name a region which the store does not have, or an epoch that it lacks: nothing
 // happens there, and the gateway sends them again by a newer map.
 import API
 import Base
@@ -18,7 +18,7 @@ import Testing
 
     // MARK: The region
 
-    @Test(arguments: [(1, 1), (1, 3), (2, 2)] as [(UInt64, UInt64)])
+    @Test(arguments: [(1, 3), (2, 2)] as [(UInt64, UInt64)])
     func aRequestOfAnotherRouteDoesNothing(_ number: UInt64, _ epoch: UInt64) {
         let here = region(epoch: 2)
         var host = ShardHost(region: here)

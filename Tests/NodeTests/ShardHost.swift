@@ -40,10 +40,15 @@ struct ShardHost: ~Copyable {
     ) {
         self.store = store
         do {
+            if region != .whole {
+                var batch = WriteBatch()
+                batch.put(.meta, RegionDescriptor.key(of: .first), region.encoded)
+                try store.engine.write(batch, sync: true)
+            }
             let replica = try store.makeReplica(at: now.instant)
             shard = Shard(
                 address: Self.shardAddress, engine: store.engine, replica: replica,
-                region: region, settings: settings)
+                settings: settings)
         } catch {
             fatalError("a store in memory opens: \(error)")
         }

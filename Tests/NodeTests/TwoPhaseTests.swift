@@ -54,13 +54,14 @@ import Transactions
 
     @Test func responsesAreThoseOfOnePhase() throws {
         var one = NodeHost()
-var two = Self.host()
+        var two = Self.host()
         var generator = SeededGenerator(seed: 7)
         var successes = 0
         for _ in 0..<200 {
             let body = Self.drawTransaction(&generator)
             let texts = [
-                one.run(.post, "/v1/txn", body, Self.json), two.run(.post, "/v1/txn", body, Self.json),
+                one.run(.post, "/v1/txn", body, Self.json),
+                two.run(.post, "/v1/txn", body, Self.json),
                 one.run(.get, "/v1/scan"), two.run(.get, "/v1/scan"),
             ].map { $0?.text.replacing(/"[0-9]{18}"/, with: "V") }
             try #require(texts[0] == texts[1] && texts[2] == texts[3], "\(body)")

@@ -26,8 +26,8 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     /// Added optimistic transactions, recorded outcomes and two-phase commit.
     package static let commits = ProgramLevel(3)
     /// Added splits.
-package static let regions = ProgramLevel(4)
-/// The level of this program: the highest of those above.
+    package static let regions = ProgramLevel(4)
+    /// The level of this program: the highest of those above.
     package static let current = regions
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }

@@ -60,10 +60,10 @@ package enum CommandRecord {
         }
         try version.finish(reader)
         let batch = WriteBatch(operations: operations, arena: bytes)
-guard version.found != RecordVersion.split || batch.isSplit else {
-throw DecodeError(expected: "a split in a command of version 2", offset: reader.end)
-}
-return batch
+        guard version.found != RecordVersion.split || batch.isSplit else {
+            throw DecodeError(expected: "a split in a command of version 2", offset: reader.end)
+        }
+        return batch
     }
 
     /// The batch of an entry's record; nil if the entry contains no command.

@@ -15,7 +15,7 @@ extension PeerMessage {
         var body: RaftMessage.Body?
         var entries: [Bytes] = []
         var time: WallTime?
-var allocation: RegionAllocation?
+        var allocation: RegionAllocation?
         while let field = try reader.next() {
             switch field.number {
             case 1: try version.read(field, &reader)
@@ -24,8 +24,9 @@ var allocation: RegionAllocation?
             case 4: to = try reader.varint(field)
             case 5: term = try reader.varint(field)
             case Self.timeField: time = WallTime(milliseconds: try reader.varint(field))
-            case Self.allocationField: allocation = try RegionAllocation(reading: reader.message(field))
-case Body.append:
+            case Self.allocationField:
+                allocation = try RegionAllocation(reading: reader.message(field))
+            case Body.append:
                 entries = []
                 body = .append(try Append(reading: reader.message(field), &entries))
             case Body.preVote...Body.wakeUp:
@@ -41,7 +42,7 @@ case Body.append:
         let message = RaftMessage(
             from: ReplicaID(from), to: ReplicaID(to), term: term, body: body)
         self.init(group: GroupID(group), message: message, entries: entries, time: time)
-self.allocation = allocation
+        self.allocation = allocation
     }
 
     private static func body(

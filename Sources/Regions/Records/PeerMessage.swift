@@ -14,24 +14,24 @@ package struct PeerMessage: Hashable, Sendable {
     package var entries: [Bytes]
     /// The time of the group, if the sender knows it.
     package var time: WallTime?
-/// The region of a `snapshot` message. It is not transmitted: the receiving host takes it from
-/// the snapshot's contents.
-package var region: RegionDescriptor {
-get { if case .region(let region)? = attachment { region } else { .whole } }
-set { attachment = .region(newValue) }
-}
-/// A request or a grant of a region id. The Raft message then only supplies the addresses.
-package var allocation: RegionAllocation? {
-get { if case .allocation(let allocation)? = attachment { allocation } else { nil } }
-set { attachment = newValue.map { .allocation($0) } }
-}
-private var attachment: Attachment?
+    /// The region of a `snapshot` message. It is not transmitted: the receiving host takes it from
+    /// the snapshot's contents.
+    package var region: RegionDescriptor {
+        get { if case .region(let region)? = attachment { region } else { .whole } }
+        set { attachment = .region(newValue) }
+    }
+    /// A request or a grant of a region id. The Raft message then only supplies the addresses.
+    package var allocation: RegionAllocation? {
+        get { if case .allocation(let allocation)? = attachment { allocation } else { nil } }
+        set { attachment = newValue.map { .allocation($0) } }
+    }
+    private var attachment: Attachment?
 
-// Indirect: otherwise these rare fields would enlarge every event and effect.
-private indirect enum Attachment: Hashable, Sendable {
-case region(RegionDescriptor)
-case allocation(RegionAllocation)
-}
+    // Indirect: otherwise these rare fields would enlarge every event and effect.
+    private indirect enum Attachment: Hashable, Sendable {
+        case region(RegionDescriptor)
+        case allocation(RegionAllocation)
+    }
 
     package init(
         group: GroupID, message: RaftMessage, entries: [Bytes] = [], time: WallTime? = nil
@@ -60,7 +60,7 @@ case allocation(RegionAllocation)
     }
 
     static let timeField: UInt32 = 19
-static let allocationField: UInt32 = 20
+    static let allocationField: UInt32 = 20
 
     enum Answer {
         static let refused: UInt64 = 0
@@ -90,7 +90,7 @@ static let allocationField: UInt32 = 20
         bytes.appendField(5, varint: message.term)
         encodeBody(into: &bytes)
         bytes.appendField(Self.timeField, optionalVarint: time?.milliseconds)
-allocation?.append(Self.allocationField, to: &bytes)
+        allocation?.append(Self.allocationField, to: &bytes)
     }
 
     private func encodeBody(into bytes: inout Bytes) {

@@ -9,17 +9,17 @@ internal import Raft
 
 struct RecordVersion {
     static let current: UInt64 = 1
-/// The version of a command that splits its region.
-static let split: UInt64 = 2
+    /// The version of a command that splits its region.
+    static let split: UInt64 = 2
 
     private let record: StaticString
     private let highest: UInt64
-private(set) var found: UInt64?
+    private(set) var found: UInt64?
 
     init(of record: StaticString, upTo highest: UInt64 = current) {
-self.record = record
-self.highest = highest
-}
+        self.record = record
+        self.highest = highest
+    }
 
     static func append(to bytes: inout Bytes) { bytes.appendField(1, varint: current) }
 

@@ -28,10 +28,10 @@ package struct TimeRecord: Hashable, Sendable {
     /// The key in the raw family, which never changes. No request can contain it.
     package static let key = SystemSpace.key("time")
 
-/// The key of a region's record. Every region has its own time.
-package static func key(of group: GroupID) -> Key {
-group == .first ? key : RegionDescriptor.ownKey("time", of: group)
-}
+    /// The key of a region's record. Every region has its own time.
+    package static func key(of group: GroupID) -> Key {
+        group == .first ? key : RegionDescriptor.ownKey("time", of: group)
+    }
 
     /// - Parameter found: the result of a read of `key`. If there is no record, all times are zero.
     /// - Returns: nil if the record is not in memory.

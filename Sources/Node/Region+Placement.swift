@@ -1,0 +1,170 @@
+/// How a region follows its store and its cluster: its members, and the place of its leader.
+///
+/// Every store has a replica of every region. The leader of a region adds the members of region 1
+/// as learners, and removes the stores that region 1 has recorded as leaving.
+internal import Base
+internal import DequeModule
+internal import Raft
+internal import Regions
+internal import Storage
+
+extension Region {
+    /// Catches up on changes that concern the whole store. This happens at the region's next step
+    /// or in the next sweep, so that one broken connection does not wake all regions at once.
+    mutating func followStore(at now: Now, on shard: inout ShardState) {
+        if lossesSeen != shard.lossCount {
+            let stores = shard.losses.filter { $0.value > lossesSeen }.keys.sorted()
+            lossesSeen = shard.lossCount
+            for store in stores { unreachable(store, at: now, on: &shard) }
+        }
+        guard preference.isDrained != shard.avoidsLeading else { return }
+        setDrained(shard.avoidsLeading, at: now, on: &shard)
+        // A sleeping leader would not learn the new priority.
+        stepReplica(.wake, at: now, on: &shard)
+    }
+
+    /// Whether this replica leads and has no change in progress.
+    var canChange: Bool { isServing && changeUnderWay == nil && splitRequest == nil }
+
+    /// Whether this replica leads although another voter exists.
+    var leadsOtherVoters: Bool {
+        replica?.status.isLeader == true && replica?.raft.membership.voters.ids.count ?? 0 > 1
+    }
+
+    /// Whether the store is a member in the applied or in the newest membership.
+    func hasMember(on store: StoreID) -> Bool {
+        let id = ReplicaID(on: store)
+        return replica?.raft.membership.contains(id) == true
+            || replica?.appliedMembership.contains(id) == true
+    }
+
+    /// Takes the next step towards these members.
+    /// - Returns: whether the region should be visited again soon.
+    mutating func follow(_ members: [ReplicaID], at now: Now, on shard: inout ShardState) -> Bool {
+        guard canChange, let own = replica?.raft.membership else { return false }
+        let missing = members.filter { !own.contains($0) && !shard.leaving.contains($0.store) }
+        if !missing.isEmpty {
+            begin(nil, .membership(missing.map { .addLearner($0) }), at: now, on: &shard)
+        } else if preference.isDrained, leadsOtherVoters, moveLeaderAway(at: now, on: &shard) {
+            return true
+        }
+        let id = replica?.raft.id
+        let leaving = shard.leaving.map { ReplicaID(on: $0) }.filter {
+            own.contains($0) && $0 != id
+        }
+        for member in leaving { remove(member, at: now, on: &shard) }
+        return !missing.isEmpty || !leaving.isEmpty
+    }
+
+    /// Removes a member if the remaining voters have a responsive majority; otherwise the change
+    /// could neither commit nor be undone.
+    mutating func remove(
+        _ member: ReplicaID, keeping table: StoreTable? = nil, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard canChange, !wakeIfAsleep(at: now, on: &shard), let raft = replica?.raft else {
+            return
+        }
+        let remaining = raft.membership.voters.ids.count { $0 != member }
+        let responsive = 1 + responsiveVoters(of: raft, at: now).count { $0.id != member }
+        guard 2 * responsive > remaining else { return }
+        begin(nil, .membership([.remove(member)]), keeping: table, at: now, on: &shard)
+    }
+
+    /// Transfers the leadership off a store that is drained or leaves.
+    /// - Returns: false if no other store should lead instead.
+    mutating func moveLeaderAway(at now: Now, on shard: inout ShardState) -> Bool {
+        guard canChange, let raft = replica?.raft else { return false }
+        let mustMove = shard.leaving.contains(raft.id.store)
+        let targets = responsiveVoters(of: raft, at: now).filter {
+            !shard.leaving.contains($0.id.store) && (mustMove || $0.priority >= 0)
+        }
+        guard let target = leastLoaded(of: targets, in: raft, shard.leaderCounts) else {
+            return false
+        }
+        transferWhenAwake(to: target, at: now, on: &shard)
+        return true
+    }
+
+    /// Moves the leadership to a store that leads clearly fewer regions.
+    /// - Returns: whether it has begun to.
+    mutating func balance(at now: Now, on shard: inout ShardState) -> Bool {
+        guard canChange, hasFollowers, let tenure = settings.leaderTenure,
+            placedAt + tenure <= now.instant, let raft = replica?.raft
+        else { return false }
+        let counts = shard.leaderCounts
+        let own = counts[raft.id.store] ?? 0
+        // A difference of one would only be reversed by a transfer.
+        let most = own - 2 - own / Limits.leaderImbalanceShare
+        let targets = responsiveVoters(of: raft, at: now).filter {
+            $0.priority >= 0 && counts[$0.id.store] ?? 0 <= most
+                && $0.match + Limits.entriesLackingOfVoter >= raft.commit
+        }
+        guard let target = leastLoaded(of: targets, in: raft, counts) else { return false }
+        if !raft.isAsleep { shard.counters.leadersBalanced += 1 }
+        transferWhenAwake(to: target, at: now, on: &shard)
+        return true
+    }
+
+    /// Prefers targets with every committed entry, because writes wait until the target has them.
+    private func leastLoaded(
+        of targets: [Progress], in raft: borrowing RaftGroup, _ counts: [StoreID: Int]
+    ) -> ReplicaID? {
+        let commit = raft.commit
+        func rank(_ target: Progress) -> (Int, Int) {
+            (target.match >= commit ? 0 : 1, counts[target.id.store] ?? 0)
+        }
+        return targets.min { rank($0) < rank($1) }?.id
+    }
+
+    private mutating func transferWhenAwake(
+        to target: ReplicaID, at now: Now, on shard: inout ShardState
+    ) {
+        guard !wakeIfAsleep(at: now, on: &shard) else { return }
+        placedAt = now.instant
+        begin(nil, .transfer(target), at: now, on: &shard)
+    }
+
+    /// A sleeping leader does not know which followers are alive. It wakes now, and decides in the
+    /// next sweep.
+    private mutating func wakeIfAsleep(at now: Now, on shard: inout ShardState) -> Bool {
+        guard replica?.raft.isAsleep == true else { return false }
+        stepReplica(.wake, at: now, on: &shard)
+        return true
+    }
+
+    private func responsiveVoters(of raft: RaftGroup, at now: Now) -> [Progress] {
+        raft.followers.filter {
+            raft.membership.isVoter($0.id) && $0.state == .replicating
+                && (raft.isAsleep || isHeard($0, in: raft, at: now))
+        }
+    }
+
+    // MARK: Time
+
+    /// The record in the local data; nil while the replica has no readable data.
+    mutating func storedTime(on shard: inout ShardState) -> TimeRecord? {
+        guard descriptor.isInitialized, let status = replica?.status, status.isReadable else {
+            return nil
+        }
+        if let cachedTime, cachedTime.applied == status.applied { return cachedTime.record }
+        do throws(StorageError) {
+            let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
+            cachedTime = record.map { ($0, status.applied) }
+            return record
+        } catch {
+            shard.effects.append(.damaged(error))
+            return nil
+        }
+    }
+
+    /// Compactions use the earliest time of all regions, so an idle region records its time now and
+    /// then if values of other regions have expired since.
+    mutating func recordTime(ifBefore needed: WallTime, at now: Now) {
+        let pause = settings.timeRecordedEvery * Limits.idleTimeRecordFactor
+        guard isServing, time.record.expired < needed, timeWrittenAt + pause <= now.instant else {
+            return
+        }
+        time.recordExpired()
+    }
+}

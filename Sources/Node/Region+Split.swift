@@ -1,0 +1,180 @@
+/// Splits, as the parent's leader runs them, and the checks that keep a region within its keys.
+///
+/// A split goes: request → id from region 1 → one log entry → applied → the child campaigns. Writes
+/// that were decided earlier precede the entry in the log. Later writes of the child's keys are
+/// refused without effect, and the gateway sends them to the child. Other keys are not affected.
+internal import Base
+internal import DequeModule
+internal import Raft
+internal import Regions
+internal import Storage
+
+/// A split that waits for the id of its child.
+struct SplitRequest: Sendable {
+    var id: GroupChangeID
+    var key: Key
+    /// When the id is requested next.
+    var askAt: Instant
+    var deadline: Instant
+}
+
+extension Region {
+    // MARK: The region's keys
+
+    /// Whether this region serves a command that names this route. An older epoch is accepted for
+    /// keys that the region still has, because ranges only shrink.
+    // Hot path: every command.
+    func accepts(_ command: RawCommand, by route: RegionRoute) -> Bool {
+        guard route.epoch <= descriptor.route.epoch, descriptor.isInitialized else { return false }
+        return owns(command)
+    }
+
+    private func owns(_ command: RawCommand) -> Bool {
+        !isSplit || command.isInside(rawKeys, of: group) || !rules.checksKeysOfRequests
+    }
+
+    /// Refuses the reads of a request if a split has taken one of their keys. This is checked
+    /// after the data was read, so it covers every wait: for a read index, a snapshot, the record
+    /// of the time, or a reader thread. History: (1) a read of `a` waits at the parent's leader,
+    /// which is slow to apply a split, (2) the child has a leader elsewhere and has acknowledged a
+    /// write of `a`, (3) the parent returns the old value.
+    func outcomesAfterSplit(of request: PendingRequest) -> [RawOutcome]? {
+        guard isSplit, rules.rechecksKeysAfterReading, let commands = request.reads?.commands,
+            !commands.allSatisfy({ owns($0) })
+        else { return nil }
+        return commands.map { _ in .refused(.staleRoute([descriptor])) }
+    }
+
+    /// Refuses a write whose entry would follow the split that takes its keys. Checked when the
+    /// write is decided, after all its waits.
+    func refusalAfterSplit(of command: RawCommand) -> Refusal? {
+        guard rules.rechecksKeysBeforeWriting else { return nil }
+        guard owns(command) else { return .staleRoute([descriptor]) }
+        guard let kept = keysAfterSplit, !command.isInside(kept, of: group) else { return nil }
+        return .noLeader
+    }
+
+    mutating func adopt(_ new: RegionDescriptor) {
+        descriptor = new
+        rawKeys = new.rawRange
+    }
+
+    // MARK: The leader
+
+    mutating func requestSplit(
+        _ id: GroupChangeID, at key: Key, at now: Now, on shard: inout ShardState
+    ) {
+        // The split has happened, for example by an earlier attempt of the same request.
+        if key == rawKeys.start, key != .least { return shard.report(id, .done) }
+        guard splitRequest == nil else { return shard.report(id, .underWay) }
+        if let obstacle = splitObstacle(at: key, on: shard) { return shard.report(id, obstacle) }
+        splitRequest = SplitRequest(
+            id: id, key: key, askAt: now.instant, deadline: now.instant + Limits.leaderWait)
+        requestIDWhenDue(at: now, on: &shard)
+    }
+
+    mutating func requestIDWhenDue(at now: Now, on shard: inout ShardState) {
+        guard let request = splitRequest, request.askAt <= now.instant else { return }
+        guard now.instant < request.deadline else {
+            splitRequest = nil
+            return shard.report(request.id, .timedOut)
+        }
+        splitRequest?.askAt = now.instant + Limits.regionIDRetry
+        shard.runnable.append(.allocation(RegionAllocation(parent: descriptor.route)))
+    }
+
+    /// Continues a requested split with the id that region 1 has granted for that route.
+    mutating func split(
+        _ route: RegionRoute, into child: GroupID, at now: Now, on shard: inout ShardState
+    ) {
+        guard route == descriptor.route, let request = splitRequest.take() else { return }
+        guard changeUnderWay == nil else { return shard.report(request.id, .underWay) }
+        begin(request.id, .split(at: request.key, child: child), at: now, on: &shard)
+    }
+
+    /// Why the region cannot split there now; nil if it can.
+    func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
+        guard isServing, let raft = replica?.raft else { return .notLeader(leader?.store) }
+        guard descriptor.canSplit(at: key) else {
+            return .impossible("the key is not inside region \(group); see GET /v1/regions")
+        }
+        guard !raft.membership.isJoint else { return .underWay }
+        guard !preference.hasNoRoom, shortageOfOthers == nil else {
+            return .impossible("a disk is full; free some space first")
+        }
+        // After the first split, stores with older programs are refused.
+        guard !isSplit else { return nil }
+        switch shard.levels.obstacle(to: .regions, among: raft.membership, from: raft.id) {
+        case nil: return nil
+        case .outdated(let store):
+            return .impossible("store \(store) runs a version without splits; upgrade it first")
+        case .unreachable(let store):
+            return .impossible("the first split needs every store; start or remove store \(store)")
+        }
+    }
+
+    mutating func proposeSplit(
+        at key: Key, child: GroupID, at now: Now, on shard: inout ShardState
+    ) {
+        if let obstacle = splitObstacle(at: key, on: shard) {
+            return finishChange(obstacle, at: now, on: &shard)
+        }
+        let split = RegionSplit(of: descriptor, at: key, child: child)
+        keysAfterSplit = split.parent.rawRange
+        // The writes that are already decided go first, with the time that the child inherits.
+        time.recordExpired()
+        proposeNext(at: now, on: &shard)
+        let command = split.command(inheriting: rules.childInheritsTime ? time.next : TimeRecord())
+        stepReplica(.propose(Self.proposal, command), at: now, on: &shard)
+    }
+
+    // MARK: Region 1
+
+    /// Grants an id once the log contains it. A request that cannot be served now is dropped, and
+    /// its sender repeats it.
+    /// - Parameter highest: the highest local region. After a quorum recovery the registry may
+    ///   lack the last ids.
+    mutating func allocate(
+        for parent: RegionRoute, of sender: ReplicaID?, above highest: GroupID, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard isServing else {
+            guard sender == nil, let leader, leader != replica?.raft.id else { return }
+            stepReplica(.wake, at: now, on: &shard)
+            return send(RegionAllocation(parent: parent), to: leader, at: now, on: &shard)
+        }
+        guard proposals.count < Limits.regionIDsWaiting else { return }
+        let proposal = changeRegistry(at: now, on: &shard) {
+            $0.lastRegion = GroupID(max($0.lastRegion, highest).number + 1)
+        }
+        guard let proposal, let id = proposedRegistry?.lastRegion else { return }
+        proposals[proposal]?.grant = (RegionAllocation(parent: parent, granted: id), sender)
+    }
+
+    /// - Parameter receiver: nil for this store.
+    func send(
+        _ allocation: RegionAllocation, to receiver: ReplicaID?, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let receiver, let own = replica?.raft.id else {
+            return shard.runnable.append(.allocation(allocation))
+        }
+        var message = PeerMessage(
+            group: group, message: RaftMessage(from: own, to: receiver, term: 0, body: .wakeUp))
+        message.allocation = allocation
+        send(message, at: now, on: &shard)
+    }
+
+    /// Proposes a change of the registry; nil if the log has refused it.
+    mutating func changeRegistry(
+        at now: Now, on shard: inout ShardState, _ change: (inout RegionRegistry) -> Void
+    ) -> Slab<EntryProposal>.Handle? {
+        guard var registry = proposedRegistry ?? shard.storedRegistry() else { return nil }
+        change(&registry)
+        nextBatch.put(.raw, RegionRegistry.key, registry.encoded)
+        guard let proposal = proposeNext(at: now, on: &shard), proposals.contains(proposal)
+        else { return nil }
+        proposedRegistry = registry
+        return proposal
+    }
+}

@@ -1,0 +1,65 @@
+/// Finds the key at which a large region is divided into halves of about equal size.
+///
+/// It bisects the key range with the engine's size estimates, and moves each bound to a key that
+/// exists. So it needs a few dozen seeks, however large the region is. It may wait for the disk.
+package import Base
+package import Storage
+
+package enum SplitPoint {
+    /// Each round at least halves the key range; keys that need more are split less evenly.
+    private static let roundsMax = 64
+
+    /// Returns a key of the user; nil if the region's raw keys take at most `limit` bytes, or if
+    /// there is only one of them.
+    /// - Parameter size: estimates the bytes in a range of stored keys.
+    package static func find(
+        in region: RegionDescriptor, above limit: UInt64, view: any EngineView,
+        size: (KeyRange) -> UInt64
+    ) throws(StorageError) -> Key? {
+        let all = RawSpace.range(region.rawRange)
+        let total = size(all)
+        guard total > limit, var low = try firstKey(of: all, in: view),
+            var high = try firstKey(of: all, reverse: true, in: view), low < high
+        else { return nil }
+        // The keys `low` and `high` exist, and the result is above `low` and at most `high`.
+        for _ in 0..<roundsMax {
+            let middle = midpoint(low, high)
+            let upper = KeyRange(start: max(middle, low.successor), end: high)
+            let lower = KeyRange(start: low.successor, end: min(middle, high))
+            let found = try firstKey(of: upper, in: view)
+            guard let key = found == nil ? try firstKey(of: lower, reverse: true, in: view) : found
+            else { break }
+            if size(KeyRange(start: all.start, end: key)) < total / 2 {
+                low = key
+            } else {
+                high = key
+            }
+        }
+        return Key(Bytes(high.bytes.dropFirst()))
+    }
+
+    private static func firstKey(
+        of range: KeyRange, reverse: Bool = false, in view: any EngineView
+    ) throws(StorageError) -> Key? {
+        guard !range.isEmpty else { return nil }
+        var found: Key?
+        _ = try view.scan(.raw, range, reverse: reverse, tier: .disk) { key, _ in
+            found = Key(Bytes(key))
+            return .stop
+        }
+        return found
+    }
+
+    /// The average of two keys, by the eight bytes after their common prefix.
+    private static func midpoint(_ low: Key, _ high: Key) -> Key {
+        let common = zip(low.bytes, high.bytes).prefix { $0 == $1 }.count
+        func number(_ key: Key) -> UInt64 {
+            (common..<common + 8).reduce(0) { sum, index in
+                sum << 8 | UInt64(index < key.bytes.count ? key.bytes[index] : 0)
+            }
+        }
+        var bytes = Bytes(low.bytes.prefix(common))
+        bytes.appendUInt64(number(low) / 2 + number(high) / 2)
+        return Key(bytes)
+    }
+}

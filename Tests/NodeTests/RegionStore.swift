@@ -1,0 +1,199 @@
+// One store with any number of regions: a shard, and a log and data in memory that can crash.
+import Base
+import DequeModule
+import Node
+import Raft
+import Regions
+import Storage
+import Testing
+
+final class RegionStore {
+    static let address = UnitAddress(core: 0, unit: .shard)
+
+    let id: StoreID
+    let log = MemoryLog()
+    let engine = MemoryEngine()
+    private(set) var shard: Shard
+    private let settings: ShardSettings
+
+    var inbox: [Event] = []
+    var sent: [PeerMessage] = []
+    /// The snapshots that the shard wants to send, each as its `snapshot` message and contents.
+    var outgoing: [(message: PeerMessage, batch: WriteBatch)] = []
+    var staged: [GroupID: [LogPosition: WriteBatch]] = [:]
+    var holdsApplies = false
+    var holdsReads = false
+    /// The groups whose log writes do not finish.
+    var heldLogs: Set<GroupID> = []
+    private var appends: [LogAppend] = []
+    private var applies: [LogApply] = []
+    private var reads: [Effect] = []
+    private var lastNumber: UInt64 = 0
+
+    private(set) var results: [GroupChangeID: GroupChangeResult] = [:]
+    private(set) var replies: [UInt64: RegionReply] = [:]
+    private(set) var installed: [GroupID] = []
+    private(set) var discarded: [GroupID] = []
+    private(set) var notices: [GroupID: RegionNotice] = [:]
+    private(set) var hasCaughtUp = false
+    /// What the shards of other cores were sent.
+    var toReaders: [Envelope] = []
+
+    init(_ id: StoreID, voters: [ReplicaID], settings: ShardSettings, at now: Now) throws {
+        self.id = id
+        self.settings = settings
+        shard = Shard(address: Self.address, engine: engine, replica: nil)
+        try RecoveredReplica.begin(
+            .first, log, replica: ReplicaID(on: id), membership: Membership(voters: voters))
+        try restart(at: now)
+    }
+
+    /// Loses everything that is not flushed, and starts again.
+    func restart(at now: Now) throws {
+        engine.crash()
+        (inbox, sent, outgoing, appends, applies, reads) = ([], [], [], [], [], [])
+        (holdsApplies, heldLogs, notices, hasCaughtUp) = (false, [], [:], false)
+        var generator = SeededGenerator(seed: now.instant.nanoseconds + UInt64(id.number))
+        let replicas = try RecoveredReplica.all(log: log, data: engine).map {
+            $0.start(
+                RaftSettings(), logBytesKept: LogBytesKept(byLeader: 0, byFollower: 0),
+                generator: generator.split(), at: now.instant)
+        }
+        shard = Shard(
+            address: Self.address, engine: engine, replica: replicas[0],
+            others: Array(replicas.dropFirst()), settings: settings)
+        var levels = ClusterLevel()
+        for number in UInt32(1)...5 { levels[StoreID(number)] = .current }
+        inbox.append(.levels(levels))
+    }
+
+    /// Makes the data durable, which lets the replicas compact their logs.
+    func flush() {
+        engine.flush()
+        inbox += shard.statuses().map { .flushed($0.group, through: $0.applied) }
+    }
+
+    /// The first raw key of each region.
+    var starts: [String] {
+        shard.statuses().map { String(decoding: $0.region.rawRange.start.bytes, as: UTF8.self) }
+    }
+
+    var leaderCount: Int { shard.statuses().count { $0.role == .leader } }
+
+    func status(at key: String) -> GroupStatus? {
+        shard.statuses().first { $0.region.rawRange.contains(Key(utf8: key)) }
+    }
+
+    @discardableResult
+    func ask(_ change: GroupChange, of group: GroupID = .first) -> GroupChangeID {
+        lastNumber += 1
+        inbox.append(.change(group, GroupChangeID(lastNumber), change, nil))
+        return GroupChangeID(lastNumber)
+    }
+
+    func send(_ command: RawCommand, by route: RegionRoute, _ rule: ReadRule? = nil) -> UInt64 {
+        lastNumber += 1
+        let request = RegionRequest(
+            number: lastNumber, deadline: .distantFuture, commands: [command], rule: rule,
+            route: route)
+        let gateway = UnitAddress(core: 0, unit: .gateway)
+        inbox.append(.received(Envelope(from: gateway, to: Self.address, body: .request(request))))
+        return lastNumber
+    }
+
+    func outcome(_ number: UInt64) -> RawOutcome? { replies[number]?.outcomes.first }
+
+    func receive(_ message: PeerMessage) {
+        let from = UnitAddress(core: 0, unit: .shard, store: message.message.from.store)
+        inbox.append(.received(Envelope(from: from, to: Self.address, body: .raft(message))))
+    }
+
+    /// A snapshot of the current data, with the batch that installs it.
+    func snapshot(
+        of group: GroupID, to receiver: ReplicaID, term: Term, beat: Beat
+    ) throws -> (message: PeerMessage, batch: WriteBatch) {
+        var source = try #require(
+            try SnapshotSource(of: group, from: engine.view(), origin: 1, leaderTerm: term))
+        var arrival = SnapshotArrival(of: group, source.snapshot, origin: 1)
+        var batch = WriteBatch()
+        for range in source.region.dataRanges { batch.deleteRange(.raw, range) }
+        while let chunk = try source.chunk(arrival.wanted), let puts = try arrival.take(chunk) {
+            batch.append(puts)
+        }
+        batch.append(arrival.record.metadata)
+        let raft = RaftMessage(
+            from: ReplicaID(on: id), to: receiver, term: term,
+            body: .snapshot(source.snapshot, beat))
+        var message = PeerMessage(group: group, message: raft)
+        message.region = source.region
+        return (message, batch)
+    }
+
+    /// Lets the disk finish its work, then runs one turn of the loop; false if there was no event.
+    func turn(at now: Now) throws -> Bool {
+        try runDisk()
+        if let due = shard.nextDeadline, due <= now.instant { inbox.append(.deadlineReached) }
+        guard !inbox.isEmpty else { return false }
+        var effects: Effects = []
+        for event in inbox + [.turnEnded] { shard.step(event, at: now, into: &effects) }
+        inbox = []
+        for effect in effects { try execute(effect) }
+        return true
+    }
+
+    private func runDisk() throws {
+        while !holdsApplies, !applies.isEmpty {
+            let apply = applies.removeFirst()
+            try engine.write(apply.batch, sync: false)
+            inbox.append(.applied(apply.group, through: apply.through))
+        }
+        for append in appends where !heldLogs.contains(append.group) {
+            if let snapshot = append.write.snapshot {
+                try engine.write(#require(staged[append.group]?[snapshot.position]), sync: true)
+                installed.append(append.group)
+            }
+            var batch = LogBatch()
+            batch.add(append)
+            try log.write(batch)
+            inbox.append(.logged(append.group, append.write.token))
+        }
+        appends.removeAll { !heldLogs.contains($0.group) }
+        while !holdsReads, case .read(let token, let read, let view, let time)? = reads.popLast() {
+            let found = try #require(try read.run(on: engine, view, at: time, tier: .disk))
+            inbox.append(.readFinished(token, .success(found)))
+        }
+    }
+
+    private func execute(_ effect: Effect) throws {
+        switch effect {
+        case .append(let append): appends.append(append)
+        case .apply(let apply): applies.append(apply)
+        case .read: reads.append(effect)
+        case .compact(let group, let base):
+            var batch = LogBatch()
+            batch.setBase(base, of: group)
+            try log.write(batch)
+        case .changed(let id, let result): #expect(results.updateValue(result, forKey: id) == nil)
+        case .damaged(let error): throw error
+        case .discardSnapshot(let group, _): discarded.append(group)
+        case .sendSnapshot(let group, let receiver, let term, let beat, _):
+            outgoing.append(try snapshot(of: group, to: receiver, term: term, beat: beat))
+        case .sendFromLog(let group, let message):
+            guard case .append(let append) = message.body,
+                let records = try log.records(of: group, for: append)
+            else { return }
+            sent.append(PeerMessage(group: group, message: message, entries: records))
+        case .send(let envelope) where envelope.to.core > 0:
+            if envelope.to.unit == .shard { toReaders.append(envelope) }
+        case .send(let envelope):
+            switch envelope.body {
+            case .raft(let message): sent.append(try PeerMessage(decoding: message.encoded))
+            case .reply(let reply): replies[reply.number] = reply
+            case .region(let notice): notices[notice.descriptor.route.region] = notice
+            case .caughtUp: hasCaughtUp = true
+            default: break
+            }
+        default: break
+        }
+    }
+}
