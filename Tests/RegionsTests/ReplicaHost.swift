@@ -72,7 +72,7 @@ struct ReplicaHost {
             case .compact(let base): bases.append(base)
             case .sendSnapshot(let follower, _, _, let index): lagging.append((follower, index))
             case .discardSnapshot(let position): discarded.append(position)
-            case .readReady, .readRefused, .transferFailed, .outdone: break
+            case .readReady, .readRefused, .transferFailed, .outdone, .split: break
             case .settled(let id, let fate): settled.append((id, fate))
             case .roleChanged: break
             case .failed(let error):
