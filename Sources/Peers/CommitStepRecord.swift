@@ -5,7 +5,7 @@ internal import Transactions
 
 enum CommitStepRecord {
     private enum Kind: UInt64 {
-        case timestamp, prewrite, heartbeat, status, finish
+        case timestamp, prewrite, heartbeat, status, finish, grant
     }
 
     static func append(_ step: CommitStep, _ number: UInt32, to bytes: inout Bytes) {
@@ -13,6 +13,10 @@ enum CommitStepRecord {
             if let id = step.lock { bytes.appendField(1, lock: id) }
             switch step {
             case .timestamp: break
+            case .grant(let request):
+                bytes.appendField(2, varint: Kind.grant.rawValue)
+                bytes.appendField(9, varint: UInt64(request.count))
+                bytes.appendField(10, packed: request.holds.map(\.rawValue))
             case .prewrite(let prewrite):
                 bytes.appendField(2, varint: Kind.prewrite.rawValue)
                 bytes.appendField(3, lock: prewrite.primary)
@@ -38,6 +42,8 @@ enum CommitStepRecord {
         var canWait = false
         var version = Timestamp.zero
         var outcome = Bytes()
+        var count = 0
+        var holds: [UInt64] = []
         while let field = try reader.next() {
             switch field.number {
             case 1: id = try reader.lock(field)
@@ -48,11 +54,16 @@ enum CommitStepRecord {
             case 6: verdict = try reader.varint(field)
             case 7: version = Timestamp(rawValue: try reader.varint(field))
             case 8: outcome = try reader.copied(field)
+            case 9: count = try reader.count(field)
+            case 10: try reader.numbers(field, into: &holds)
             default: try reader.skip(field)
             }
         }
         switch (Kind(rawValue: kind), id, primary) {
         case (.timestamp, _, _): return .timestamp
+        case (.grant, _, _) where (1...Limits.timestampsPerGrant).contains(count):
+            return .grant(
+                TimestampRequest(count: count, holds: holds.map { Timestamp(rawValue: $0) }))
         case (.prewrite, let id?, let primary?) where !work.isUndo:
             return .prewrite(Prewrite(id: id, primary: primary, work: work, canWait: canWait))
         case (.heartbeat, let id?, _): return .heartbeat(id)
@@ -66,7 +77,7 @@ enum CommitStepRecord {
 
 enum StepOutcomeRecord {
     private enum Kind: UInt64 {
-        case undecided, timestamp, prepared, recorded, blocked, finished
+        case undecided, timestamp, prepared, recorded, blocked, finished, granted
     }
 
     static func append(_ outcome: StepOutcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -76,6 +87,10 @@ enum StepOutcomeRecord {
             case .timestamp(let version):
                 bytes.appendField(1, varint: Kind.timestamp.rawValue)
                 bytes.appendField(2, varint: version.rawValue)
+            case .granted(let grant):
+                bytes.appendField(1, varint: Kind.granted.rawValue)
+                bytes.appendField(2, varint: grant.first.rawValue)
+                bytes.appendField(7, varint: grant.safePoint.rawValue)
             case .prepared(let part):
                 bytes.appendField(1, varint: Kind.prepared.rawValue)
                 TransactionOutcomeRecord.append(part.outcome, 4, to: &bytes)
@@ -99,6 +114,7 @@ enum StepOutcomeRecord {
         var (kind, verdict, excess): (UInt64, UInt64, UInt64) = (0, 0, 0)
         var version = Timestamp.zero
         var part = PreparedPart()
+        var safePoint = Timestamp.zero
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -107,6 +123,7 @@ enum StepOutcomeRecord {
             case 4: part.outcome = try TransactionOutcomeRecord.read(reader.message(field))
             case 5: part.validUntil = WallTime(milliseconds: try reader.varint(field))
             case 6: excess = try reader.varint(field)
+            case 7: safePoint = Timestamp(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }
@@ -114,6 +131,7 @@ enum StepOutcomeRecord {
         switch Kind(rawValue: kind) {
         case .undecided: return .undecided
         case .timestamp: return .timestamp(version)
+        case .granted: return .granted(TimestampGrant(first: version, safePoint: safePoint))
         case .prepared where excess == 0 || part.excess != nil: return .prepared(part)
         case .recorded: return .recorded(part.outcome)
         case .blocked: return .blocked

@@ -2,7 +2,7 @@
 ///
 /// A part is an interval of keys with all comparisons and operations in it, in their order.
 /// Operations on different keys do not affect each other, so the parts can run independently. A
-/// range is never cut: it belongs to one part, with every operation inside it.
+/// range is cut only at the borders of regions, where a part always ends.
 ///
 /// A request with an `Idempotency-Key` has a first part that locks only its name. History that this
 /// prevents: (1) a payment commits at its primary part, and the coordinator dies, (2) the client
@@ -46,12 +46,13 @@ package struct CommitPlan: Sendable {
     package var identity: TransactionIdentity? { transaction.identity }
 
     /// Returns nil for a transaction that commits in one phase.
+    /// - Parameter borders: Ascending; the first keys of the regions inside the transaction's extent.
     // Hot path: every transaction, as far as the first guard.
-    package init?(_ transaction: Transaction, limits: CommitLimits) {
-        guard Self.mayExceed(limits, transaction), transaction.isWrite,
+    package init?(_ transaction: Transaction, limits: CommitLimits, borders: [Key] = []) {
+        guard !borders.isEmpty || Self.mayExceed(limits, transaction), transaction.isWrite,
             let items = Self.items(of: transaction)
         else { return nil }
-        let parts = Self.cut(items, limits)
+        let parts = Self.divide(items, at: borders).flatMap { Self.cut($0, limits) }
         guard parts.count > 1 else { return nil }
         self.transaction = transaction
         let named = transaction.identity.map { [$0.anchor] } ?? []
@@ -65,11 +66,13 @@ package struct CommitPlan: Sendable {
         let operations = branch == .then ? transaction.then : transaction.otherwise
         return Transaction(
             comparisons: indices(.comparisons, part).map { transaction.comparisons[$0] },
-            then: indices(branch == .then ? .then : .otherwise, part).map { operations[$0] },
+            then: items(branch == .then ? .then : .otherwise, part).map {
+                operations[$0.index].restricted(to: $0.range)
+            },
             readSet: transaction.readSet.map { all in
                 Transaction.ReadSet(
                     version: all.version, keys: indices(.readKeys, part).map { all.keys[$0] },
-                    ranges: indices(.readRanges, part).map { all.ranges[$0] })
+                    ranges: items(.readRanges, part).map(\.range))
             })
     }
 
@@ -87,21 +90,31 @@ package struct CommitPlan: Sendable {
     package func outcome(
         of prepared: [PreparedPart], _ branch: Branch, at version: Timestamp
     ) -> TransactionOutcome {
-        let count = branch == .then ? transaction.then.count : transaction.otherwise.count
-        var results = [OperationResult](repeating: .missing, count: count)
+        let operations = branch == .then ? transaction.then : transaction.otherwise
+        var pieces = [[OperationResult]](repeating: [], count: operations.count)
         for (part, found) in prepared.enumerated() {
             let places = indices(branch == .then ? .then : .otherwise, part)
             for (place, result) in zip(places, found.outcome.results) {
-                results[place] = result
-                results[place].settleOwn(at: version)
+                pieces[place].append(result)
             }
         }
+        var results = zip(operations, pieces).map { operation, pieces in
+            guard pieces.count > 1 else { return pieces[0] }
+            var joined = JoinedResult(operation)
+            for piece in operation.isReverseScan ? pieces.reversed() : pieces { joined.add(piece) }
+            return joined.result
+        }
+        for place in results.indices { results[place].settleOwn(at: version) }
         return TransactionOutcome(
             version: version, mismatch: mismatch(in: prepared), results: results)
     }
 
     private func indices(_ list: List, _ part: Int) -> [Int] {
-        parts[part].compactMap { $0.list == list ? $0.index : nil }.sorted()
+        items(list, part).map(\.index)
+    }
+
+    private func items(_ list: List, _ part: Int) -> [Item] {
+        parts[part].filter { $0.list == list }.sorted { $0.index < $1.index }
     }
 
     // MARK: Cutting
@@ -150,6 +163,24 @@ package struct CommitPlan: Sendable {
         return items
     }
 
+    /// The items of each region that has any.
+    private static func divide(_ items: [Item], at borders: [Key]) -> [[Item]] {
+        guard !borders.isEmpty else { return [items] }
+        var regions: [Int: [Item]] = [:]
+        for var item in items {
+            var region = borders.count(upTo: item.range.start)
+            while region < borders.count, item.range.contains(borders[region]) {
+                var piece = item
+                piece.range.end = borders[region]
+                regions[region, default: []].append(piece)
+                item.range.start = borders[region]
+                region += 1
+            }
+            regions[region, default: []].append(item)
+        }
+        return regions.sorted { $0.key < $1.key }.map(\.value)
+    }
+
     private static func cut(_ items: [Item], _ limits: CommitLimits) -> [[Item]] {
         var parts: [[Item]] = [[]]
         var (keys, bytes) = (0, 0)
@@ -169,5 +200,17 @@ package struct CommitPlan: Sendable {
             end = end.flatMap { known in item.range.end.map { max(known, $0) } }
         }
         return parts
+    }
+}
+
+extension [Key] {
+    /// The number of these sorted keys that are not above `key`, by a binary search.
+    fileprivate func count(upTo key: Key) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle] <= key { low = middle + 1 } else { high = middle }
+        }
+        return low
     }
 }

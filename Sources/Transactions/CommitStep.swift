@@ -9,6 +9,8 @@ package import Base
 package enum CommitStep: Hashable, Sendable {
     /// Issues a unique timestamp, later than all earlier ones.
     case timestamp
+    /// The same for the commits and snapshots of another region.
+    case grant(TimestampRequest)
     case prewrite(Prewrite)
     /// Extends the life of the primary lock.
     case heartbeat(LockID)
@@ -21,7 +23,7 @@ package enum CommitStep: Hashable, Sendable {
     /// The lock that the step concerns; nil for a timestamp.
     package var lock: LockID? {
         switch self {
-        case .timestamp: nil
+        case .timestamp, .grant: nil
         case .prewrite(let prewrite): prewrite.id
         case .heartbeat(let id), .status(let id), .finish(let id, _, _): id
         }
@@ -69,6 +71,7 @@ package enum Verdict: Hashable, Sendable {
 
 package enum StepOutcome: Hashable, Sendable {
     case timestamp(Timestamp)
+    case granted(TimestampGrant)
     /// The part is locked.
     case prepared(PreparedPart)
     /// The request has an outcome already. Nothing was locked.
@@ -85,7 +88,7 @@ package enum StepOutcome: Hashable, Sendable {
         switch self {
         case .prepared(let part): part.outcome.byteCount
         case .recorded(let outcome): outcome.byteCount
-        case .timestamp, .blocked, .undecided, .finished: 0
+        case .timestamp, .granted, .blocked, .undecided, .finished: 0
         }
     }
 }

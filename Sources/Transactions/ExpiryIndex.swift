@@ -2,6 +2,8 @@
 ///
 ///     u | expiry, 8 bytes big-endian | stored key of the version without its prefix
 ///
+/// Each region has its own index (`RegionRecords`).
+///
 /// An expiry counts as a deletion at the expiry time, because reads compare it with their own time.
 /// A change feed only sees versions. The leader therefore replaces an expired value by an expiry
 /// record within five seconds, and finds it here without a search through all keys.
@@ -15,7 +17,6 @@ package import Base
 package import Storage
 
 package enum ExpiryIndex {
-    private static let prefix: UInt8 = 0x75
     private static let expiryCount = 8
 
     /// A value that expires, as `Transaction.Operation.expire` names it.
@@ -30,22 +31,25 @@ package enum ExpiryIndex {
             self.expiresAt = expiresAt
         }
 
-        package var stored: Key {
-            ExpiryIndex.key(VersionedSpace.key(key, at: version).bytes, expiresAt: expiresAt)
+        package func stored(in records: RegionRecords) -> Key {
+            ExpiryIndex.key(
+                VersionedSpace.key(key, at: version).bytes, expiresAt: expiresAt, in: records)
         }
     }
 
     /// Entries have no content.
     static let record = SystemSpace.record([])
 
-    static func key(_ version: some Collection<UInt8>, expiresAt: WallTime) -> Key {
-        var stored = start(of: expiresAt).bytes
+    static func key(
+        _ version: some Collection<UInt8>, expiresAt: WallTime, in records: RegionRecords
+    ) -> Key {
+        var stored = start(of: expiresAt, in: records).bytes
         stored.append(contentsOf: version.dropFirst())
         return Key(stored)
     }
 
-    private static func start(of expiry: WallTime) -> Key {
-        var stored: Bytes = [prefix]
+    private static func start(of expiry: WallTime, in records: RegionRecords) -> Key {
+        var stored = records.expiries
         stored.appendUInt64(expiry.milliseconds)
         return Key(stored)
     }
@@ -55,6 +59,8 @@ package enum ExpiryIndex {
         package var due: [Entry] = []
         /// The expiry of the next entry; nil if there is none.
         package var next: WallTime?
+        /// What has to be written first, while the index of a new region is incomplete.
+        package var backlog: WriteBatch?
 
         package init() {}
     }
@@ -63,14 +69,18 @@ package enum ExpiryIndex {
     /// - Parameter start: All earlier entries have been processed. Without it, the search would
     ///   step over their deletions again and again.
     package static func due(
-        from start: WallTime, through end: WallTime, limit: Int, in view: any EngineView
+        from start: WallTime, through end: WallTime, limit: Int, in view: any EngineView,
+        records: RegionRecords = .first
     ) throws(StorageError) -> Finding {
         var finding = Finding()
+        finding.backlog = try backlogStep(of: records, in: view)
+        guard finding.backlog == nil else { return finding }
+        let prefix = Key(records.expiries)
         var failure: DecodeError?
-        let range = KeyRange(start: self.start(of: start), end: Key([prefix + 1]))
+        let range = KeyRange(start: self.start(of: start, in: records), end: prefix.prefixSuccessor)
         _ = try view.scan(.raw, range, reverse: false, tier: .disk) { stored, _ in
             do throws(DecodeError) {
-                let entry = try decode(stored)
+                let entry = try decode(.init(rebasing: stored[prefix.bytes.count...]))
                 guard entry.expiresAt <= end, finding.due.count < limit else {
                     finding.next = entry.expiresAt
                     return .stop
@@ -87,11 +97,11 @@ package enum ExpiryIndex {
     }
 
     private static func decode(_ stored: UnsafeRawBufferPointer) throws(DecodeError) -> Entry {
-        guard stored.count > 1 + expiryCount else {
+        guard stored.count > expiryCount else {
             throw DecodeError(expected: "an expiry and a version", offset: stored.count)
         }
-        let expiry = stored.loadUnaligned(fromByteOffset: 1, as: UInt64.self)
-        let version = [VersionedSpace.prefix] + Bytes(stored[(1 + expiryCount)...])
+        let expiry = stored.loadUnaligned(as: UInt64.self)
+        let version = [VersionedSpace.prefix] + Bytes(stored[expiryCount...])
         let result = version.withUnsafeBytes { bytes in
             Result { () throws(DecodeError) in
                 let parts = try VersionedSpace.parts(of: bytes)

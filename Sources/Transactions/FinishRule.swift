@@ -9,7 +9,8 @@ package import Storage
 package enum FinishRule {
     /// - Parameter outcome: The record for the request's `Idempotency-Key`; empty if it has none.
     package static func decide(
-        _ id: LockID, _ verdict: Verdict, outcome: Bytes, in view: any EngineView
+        _ id: LockID, _ verdict: Verdict, outcome: Bytes, in view: any EngineView,
+        records: RegionRecords = .first
     ) throws(StorageError) -> StepDecision {
         if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
         guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
@@ -22,7 +23,7 @@ package enum FinishRule {
         var decision = StepDecision(.finished(verdict))
         if case .committed(let version) = verdict {
             let writes = try intents(of: lock, in: view)
-            writes.store(at: version, into: &decision.batch)
+            writes.store(at: version, in: records, into: &decision.batch)
             decision.expiries = writes.expiries(from: version.wall)
         }
         for key in lock.written { decision.batch.delete(.raw, Intent.key(of: key)) }

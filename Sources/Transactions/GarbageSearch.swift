@@ -13,6 +13,9 @@ package struct GarbageSearch {
     package let byteLimit: Int
     /// Versions that one step may look at, so that a step over data without garbage ends too.
     package let visitLimit: Int
+    /// The keys of the region.
+    package var keys = KeyRange.all
+    package var records = RegionRecords.first
 
     package struct Finding: Hashable, Sendable {
         /// Stored keys, to be deleted together, with the entries of their expiries.
@@ -48,8 +51,8 @@ package struct GarbageSearch {
             return try outcomeStep(from: start, over: view, isWanted: isWanted)
         }
         var walk = GarbageWalk(self)
-        var range = VersionedSpace.range(.all)
-        if let start { range.start = start }
+        var range = VersionedSpace.range(keys)
+        if let start { range.start = max(range.start, start) }
         let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
             walk.step(key, record, isWanted: isWanted)
         }
@@ -65,7 +68,11 @@ package struct GarbageSearch {
         var finding = Finding()
         var byteCount = 0
         var damage: DecodeError?
-        let range = KeyRange(start: start, end: OutcomeSpace.all.end)
+        let range = VersionedSpace.range(keys, under: OutcomeSpace.prefix).intersection(
+            KeyRange(start: start))
+        // A lock in any region needs the verdict of its primary, however old that is.
+        let starts = try PartLock.all(in: view, tier: .disk)?.map(\.id.start) ?? []
+        let limit = min(safePoint, starts.min() ?? .newest)
         _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, _ in
             let isFull = byteCount >= byteLimit || finding.visits >= visitLimit
             if isFull || finding.visits.isMultiple(of: 1_024) && !isWanted() {
@@ -75,7 +82,7 @@ package struct GarbageSearch {
             finding.visits += 1
             finding.hasOutcomes = true
             do throws(DecodeError) {
-                guard try OutcomeSpace.version(of: key) < safePoint else { return .more }
+                guard try OutcomeSpace.version(of: key) < limit else { return .more }
             } catch {
                 damage = error
                 return .stop
@@ -162,7 +169,7 @@ private struct GarbageWalk {
         finding.keys.append(key)
         bytes += key.bytes.count
         guard let expiresAt else { return }
-        let entry = ExpiryIndex.key(key.bytes, expiresAt: expiresAt)
+        let entry = ExpiryIndex.key(key.bytes, expiresAt: expiresAt, in: search.records)
         finding.keys.append(entry)
         bytes += entry.bytes.count
     }

@@ -82,6 +82,14 @@ package struct PartLock: Hashable, Sendable {
         self.name = name
     }
 
+    /// Whether the lock has keys on both sides of a border.
+    package func spans(_ border: Key) -> Bool {
+        [KeyRange(end: border), KeyRange(start: border)].allSatisfy { side in
+            side.contains(id.anchor) || footprint.keys.contains(where: side.contains)
+                || footprint.ranges.contains(where: side.overlaps)
+        }
+    }
+
     package var encoded: Bytes {
         var bytes = Bytes()
         bytes.appendUInt64(id.start.rawValue)
@@ -120,12 +128,12 @@ package struct PartLock: Hashable, Sendable {
         try cursor.expectEnd()
     }
 
-    /// All stored locks, in the order of their anchors; nil if memory does not contain them.
+    /// The stored locks with these anchors, in their order; nil if memory does not contain them.
     package static func all(
-        in view: any EngineView, tier: ReadTier
+        of keys: KeyRange = .all, in view: any EngineView, tier: ReadTier
     ) throws(StorageError) -> [PartLock]? {
         var records: [Bytes] = []
-        let range = KeyRange(prefix: Key([prefix]))
+        let range = VersionedSpace.range(keys, under: prefix)
         let outcome = try view.scan(.raw, range, reverse: false, tier: tier) { _, record in
             records.append(Bytes(record))
             return .more

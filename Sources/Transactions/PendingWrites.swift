@@ -83,7 +83,9 @@ package struct PendingWrites: Hashable, Sendable {
     }
 
     /// Adds a version of each written key, and an index entry for each expiring value.
-    package func store(at version: Timestamp, into batch: inout WriteBatch) {
+    package func store(
+        at version: Timestamp, in records: RegionRecords = .first, into batch: inout WriteBatch
+    ) {
         for key in order {
             guard let write = writes[key] else { continue }
             let stored = VersionedSpace.key(key, at: version)
@@ -92,13 +94,13 @@ package struct PendingWrites: Hashable, Sendable {
                 let expiresAt = expiry.time(from: version.wall)
                 batch.put(.raw, stored, VersionRecord.encode(value, expiresAt: expiresAt))
                 guard let expiresAt else { continue }
-                batch.put(
-                    .raw, ExpiryIndex.key(stored.bytes, expiresAt: expiresAt), ExpiryIndex.record)
+                let entry = ExpiryIndex.key(stored.bytes, expiresAt: expiresAt, in: records)
+                batch.put(.raw, entry, ExpiryIndex.record)
             case .delete: batch.put(.raw, stored, VersionRecord.deletion)
             case .expire: batch.put(.raw, stored, VersionRecord.expiry)
             }
         }
-        for entry in processed { batch.delete(.raw, entry.stored) }
+        for entry in processed { batch.delete(.raw, entry.stored(in: records)) }
         if let settings { batch.put(.raw, ClusterSettings.key, settings.encoded) }
     }
 }

@@ -39,7 +39,8 @@ package struct Prewrite: Hashable, Sendable {
         if let verdict = try id.verdict(in: reader.view) {
             return .stepped(StepDecision(.finished(verdict)))
         }
-        let oldest = try SafePoint.read(reader.view.get(.raw, SafePoint.key, tier: .disk)) ?? .zero
+        let found = try reader.view.get(.raw, reader.records.safePoint, tier: .disk)
+        let oldest = try SafePoint.read(found) ?? .zero
         guard work.readSet?.version ?? .newest >= oldest else {
             return .versionExpired(oldest: oldest)
         }

@@ -1,6 +1,6 @@
 /// Issues the timestamps of a region's commits and snapshots.
 ///
-/// The region's leader has one, and asks it under the same conditions under which it answers a
+/// Region 1's leader has one, and asks it under the same conditions under which it answers a
 /// linearizable read. History that this prevents: (1) a leader is paused; (2) the next one commits
 /// a transaction at 5002 and acknowledges it; (3) the first one resumes and issues 3101 to a client
 /// whose snapshot then lacks that transaction.
@@ -12,19 +12,55 @@ package import Base
 package struct TimestampOracle: Hashable, Sendable {
     /// Every commit so far has it or an earlier one.
     package private(set) var last: Timestamp
+    /// True in every other region, which issues only the timestamp that it has adopted last.
+    private var isBorrowed = false
 
     /// - Parameter start: no timestamp of an earlier leader is above it.
     package init(after start: WallTime) { last = .last(of: start) }
 
+    package static var borrowed: TimestampOracle {
+        var oracle = TimestampOracle(after: WallTime(milliseconds: 0))
+        oracle.isBorrowed = true
+        return oracle
+    }
+
+    /// Takes a timestamp that region 1 has granted, for one commit or snapshot.
+    package mutating func adopt(_ granted: Timestamp) { last = granted }
+
     /// For a commit: above everything that was issued before.
     package mutating func next(at wall: WallTime) -> Timestamp {
-        last = max(Timestamp(wall), Timestamp(rawValue: last.rawValue + 1))
+        if !isBorrowed { last = max(Timestamp(wall), Timestamp(rawValue: last.rawValue + 1)) }
         return last
     }
 
     /// For a snapshot: it contains every commit so far, and no later one.
     package mutating func snapshot(at wall: WallTime) -> Timestamp {
-        last = max(Timestamp(wall), last)
+        if !isBorrowed { last = max(Timestamp(wall), last) }
         return last
+    }
+}
+
+/// What the leader of another region asks of region 1.
+package struct TimestampRequest: Hashable, Sendable {
+    /// The number of timestamps: `1...Limits.timestampsPerGrant`.
+    package var count: Int
+    /// Versions that clients read there, whose history has to be kept.
+    package var holds: [Timestamp]
+
+    package init(count: Int, holds: [Timestamp]) {
+        self.count = count
+        self.holds = holds
+    }
+}
+
+package struct TimestampGrant: Hashable, Sendable {
+    /// The other timestamps follow it without gaps.
+    package var first: Timestamp
+    /// Every region may remove the history below it.
+    package var safePoint: Timestamp
+
+    package init(first: Timestamp, safePoint: Timestamp) {
+        self.first = first
+        self.safePoint = safePoint
     }
 }

@@ -56,7 +56,7 @@ extension Transaction {
 /// Clients cannot reach these keys. A program that does not know them keeps them in its log, its
 /// snapshots and its compactions.
 package enum OutcomeSpace {
-    private static let prefix: UInt8 = 0x6F
+    package static let prefix: UInt8 = 0x6F
 
     package static let all = KeyRange(start: Key([prefix]), end: Key([prefix + 1]))
 

@@ -48,7 +48,7 @@ package struct UndoRule {
     }
 
     package func compare(with reader: VersionReader) throws(StorageError) -> Finding {
-        let found = try reader.view.get(.raw, SafePoint.key, tier: .disk)
+        let found = try reader.view.get(.raw, reader.records.safePoint, tier: .disk)
         let oldest = try SafePoint.read(found) ?? .zero
         guard target >= oldest else { return .expired(oldest: oldest) }
         var walk = UndoWalk(undo, to: target, limit: limit, wall: reader.wall)

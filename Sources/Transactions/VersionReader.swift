@@ -22,6 +22,7 @@ package struct VersionReader {
     /// The time by which values have expired.
     package let wall: WallTime
     package let tier: ReadTier
+    package let records: RegionRecords
     /// Asked now and then; once it is false a long read ends.
     package let isWanted: () -> Bool
 
@@ -35,12 +36,13 @@ package struct VersionReader {
 
     package init(
         _ view: any EngineView, at version: Timestamp, wall: WallTime, tier: ReadTier,
-        isWanted: @escaping () -> Bool = { true }
+        records: RegionRecords = .first, isWanted: @escaping () -> Bool = { true }
     ) {
         self.view = view
         self.version = version
         self.wall = wall
         self.tier = tier
+        self.records = records
         self.isWanted = isWanted
     }
 

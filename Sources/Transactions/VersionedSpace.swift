@@ -66,6 +66,20 @@ package enum VersionedSpace {
             end: user.end.map { Key(prefix(of: $0)) } ?? Key([prefix + 1]))
     }
 
+    /// Where the locks or the outcomes of a range's keys stand, which have another first byte.
+    package static func range(_ user: KeyRange, under first: UInt8) -> KeyRange {
+        func bound(_ key: Key) -> Key { Key([first] + prefix(of: key).dropFirst()) }
+        return KeyRange(start: bound(user.start), end: user.end.map(bound) ?? Key([first + 1]))
+    }
+
+    /// The user's key of a `prefix(of:)`; nil for any other stored key.
+    package static func user(of stored: Key) -> Key? {
+        var user = Bytes()
+        // The comparison below rejects what cannot be decoded.
+        _ = try? stored.bytes.withUnsafeBytes { try decode($0, into: &user) }
+        return prefix(of: Key(user)) == stored.bytes ? Key(user) : nil
+    }
+
     /// The parts of a stored key.
     struct Parts {
         /// What all versions of one user key share.

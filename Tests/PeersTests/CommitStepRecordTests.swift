@@ -20,6 +20,7 @@ import Transactions
     @Test func steps() throws {
         let work = Transaction(then: [.touch(Key([1]), timeToLive: 5), .inspect(.init(limit: 3))])
         let steps: [CommitStep] = [
+            .grant(TimestampRequest(count: 3, holds: [Self.version])),
             .timestamp, .heartbeat(Self.primary), .status(Self.primary),
             .prewrite(Prewrite(id: Self.lock, primary: Self.primary, work: work, canWait: true)),
             .finish(Self.lock, .committed(Self.version), outcome: [1, 2]),
@@ -48,6 +49,7 @@ import Transactions
         part.validUntil = WallTime(milliseconds: 12)
         part.excess = .answer
         let outcomes: [StepOutcome] = [
+            .granted(TimestampGrant(first: Self.version, safePoint: Self.primary.start)),
             .undecided, .blocked, .timestamp(Self.version), .prepared(part),
             .recorded(TransactionOutcome(version: Self.version, results: [.missing])),
             .finished(.committed(Self.version)), .finished(.rolledBack),

@@ -1,0 +1,20 @@
+/// Where a region keeps the records about its versioned keys that a split cannot divide by key.
+/// Frozen.
+package import Base
+
+package struct RegionRecords: Hashable, Sendable {
+    /// The prefix of the region's own records; nil for region 1.
+    private let prefix: Bytes?
+
+    package static let first = RegionRecords(prefix: nil)
+
+    package init(prefix: Bytes?) { self.prefix = prefix }
+
+    package var safePoint: Key { prefix.map { Key($0 + "safe-point".utf8) } ?? SafePoint.key }
+
+    /// The prefix of the `ExpiryIndex`.
+    var expiries: Bytes { (prefix ?? []) + "u".utf8 }
+
+    /// The record of the keys that the index does not cover yet. Region 1 never has one.
+    var indexBacklog: Key? { prefix.map { Key($0 + "backlog".utf8) } }
+}
