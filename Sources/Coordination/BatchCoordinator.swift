@@ -103,14 +103,13 @@ package struct BatchCoordinator: Sendable {
     /// writes to one key is preserved: no write after a refused one was carried out, and no write
     /// before it is still pending.
     package mutating func rest(after run: [RawOutcome]) -> [RawCommand]? {
-        guard sent.count > 1, commands[sent.lowerBound].isWrite,
-            !commands[sent.lowerBound].isRangeDelete
-        else { return nil }
+        guard sent.count > 1, commands[sent.lowerBound].isWrite else { return nil }
         let merged = merge(run)
         var refused: Set<Key> = []
         var rest: [RawCommand] = []
         for (command, outcome) in zip(commands[sent], merged) {
-            guard let key = command.writtenKey else { return nil }
+            // The range deletes of a run have no common keys.
+            guard let key = command.writtenKey ?? command.rawRange?.start else { return nil }
             switch outcome {
             case .refused(let refusal) where refusal.letsSendAgain:
                 refused.insert(key)

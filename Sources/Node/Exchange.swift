@@ -3,6 +3,7 @@ internal import API
 internal import Base
 internal import Coordination
 internal import Failpoints
+internal import Raft
 internal import Regions
 internal import Telemetry
 
@@ -42,6 +43,10 @@ struct RawExchange: Sendable {
     /// The consistency option of the reads. Its minimum version rises with each reply, so that
     /// reads are monotonic across replicas.
     var rule: ReadRule?
+    /// The highest version that each region has returned, if there is a `rule`.
+    var versions: [GroupID: LogIndex] = [:]
+    /// The revision of the region map for which `versions` is complete; nil if there is none.
+    var mapRevision: Int?
     /// How often a read was redirected to another store.
     var detours = 0
     /// The commands that go out in the next turn; nil while some are in progress.
@@ -58,6 +63,16 @@ struct RawExchange: Sendable {
     var isCancelled = false
     /// The coordinator that answers the request, if it commits in two phases.
     var commit: HostedCommit.Handle?
+    /// The coordinator of the current run, if that spans regions.
+    var coordinator: Coordinator?
+    /// The run of which this exchange is a part; nil if it has a client.
+    var parent: HostedRun.Handle?
+    /// Whether the remaining commands were refused, because a write may still be applied.
+    var isCutShort = false
+
+    enum Coordinator: Hashable, Sendable {
+        case run(HostedRun.Handle)
+    }
 
     init(_ question: consuming RawQuestion) {
         batch = BatchCoordinator(commands: question.request.commands)
@@ -76,8 +91,27 @@ struct RawExchange: Sendable {
         return run
     }
 
-    mutating func note(_ stamp: ReplicaStamp, of store: StoreID) {
+    /// The consistency option for reads in one region. The versions of other regions do not count,
+    /// because a version that a region lacks turns a stale read into a linearizable one. After a
+    /// split they do count: the keys may have been written in the parent.
+    func rule(in region: GroupID, by map: RegionMap) -> ReadRule? {
+        guard var rule, mapRevision == map.revision else { return rule }
+        rule.minVersion = max(request.rule?.minVersion ?? 0, versions[region] ?? 0)
+        return rule
+    }
+
+    /// - Parameter region: nil if the stamp stands for several regions.
+    mutating func note(_ stamp: ReplicaStamp, of store: StoreID, in region: GroupID? = nil) {
         var stamp = stamp
+        if let region, mapRevision != nil {
+            versions[region] = max(versions[region] ?? 0, stamp.version)
+        } else {
+            mapRevision = nil
+        }
+        // The response is as stale as its stalest region.
+        if coordinator != nil || versions.count > 1, let age = served?.stamp.ageMilliseconds {
+            stamp.ageMilliseconds = max(age, stamp.ageMilliseconds ?? 0)
+        }
         stamp.version = max(stamp.version, served?.stamp.version ?? 0)
         if let seen = rule?.minVersion { rule?.minVersion = max(seen, stamp.version) }
         served = Served(stamp, store: store)

@@ -5,16 +5,14 @@ internal import Coordination
 internal import Regions
 
 extension Gateway {
-    /// Whether the request is a single read, without a consistency option, for this core's shard.
-    func asksHere(_ question: borrowing RawQuestion) -> Bool {
-        if case .store = leader { return false }
-        return question.request.commands.count == 1 && question.request.rule == nil
-            && !question.request.commands[0].isWrite
-    }
-
-    /// The region that has the key of a single read.
-    func route(of question: borrowing RawQuestion) -> RegionRoute {
-        regions.route(of: question.request.commands[0])
+    /// The region of a single read without a consistency option, if this core's shard may serve it.
+    func localRoute(of question: borrowing RawQuestion) -> RegionRoute? {
+        guard question.request.commands.count == 1, question.request.rule == nil,
+            !question.request.commands[0].isWrite,
+            let route = regions.route(ofAll: question.request.commands[0])
+        else { return nil }
+        if case .store = leader(of: route) { return nil }
+        return route
     }
 
     // Hot path: every small GET.

@@ -109,7 +109,8 @@ extension Gateway {
             return received(reply, from: store, at: now, into: &effects)
         }
         read.requireTimestamp()
-        send([.transaction(read)], by: nil, of: handle, until: exchange.deadline, into: &effects)
+        exchanges[handle]?.rule = nil
+        send([.transaction(read)], of: handle, at: now, into: &effects)
     }
 
     // MARK: Lock resolution

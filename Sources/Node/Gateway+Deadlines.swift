@@ -47,11 +47,17 @@ extension Gateway {
     }
 
     /// Ends a waiting exchange now. An exchange at a shard ends with the shard's reply.
-    private mutating func giveUp(
+    mutating func giveUp(
         _ handle: RawExchange.Handle, at now: Now, into effects: inout Effects
     ) {
         if let commit = exchanges[handle]?.commit {
             return stepCommit(commit, .abandoned, at: now, into: &effects)
+        }
+        if let coordinator = exchanges[handle]?.coordinator {
+            exchanges[handle]?.isExpired = true
+            switch coordinator {
+            case .run(let run): return abandonRun(run, at: now, into: &effects)
+            }
         }
         let isWaiting = exchanges[handle]?.deferredRun != nil || exchanges[handle]?.target == nil
         if isWaiting, var exchange = exchanges.remove(handle) {

@@ -16,17 +16,19 @@ extension Gateway {
         if place != .unknown { sendParked(at: now, into: &effects) }
     }
 
-    /// Sends every parked run to the current leader.
-    mutating func sendParked(at now: Now, into effects: inout Effects) {
-        retryAt = .distantFuture
+    /// Sends the parked runs of one region, or of all, to the current leader.
+    mutating func sendParked(for region: GroupID? = nil, at now: Now, into effects: inout Effects) {
+        if region == nil { retryAt = .distantFuture }
         var waiting: Deque<RawExchange.Handle> = []
         swap(&waiting, &parked)
         for handle in waiting {
             // nil: its deadline passed, or its client left.
             guard let exchange = exchanges[handle], exchange.target == nil else { continue }
-            send(
-                exchange.run, by: exchange.rule, of: handle, until: exchange.deadline,
-                into: &effects)
+            if region == nil || region == exchange.route.region {
+                send(exchange.run, of: handle, at: now, into: &effects)
+            } else {
+                parked.append(handle)
+            }
         }
     }
 
@@ -69,11 +71,7 @@ extension Gateway {
         _ refusal: Refusal, _ reply: RegionReply, _ handle: RawExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
-        if let rule = exchanges[handle]?.rule,
-            detours(refusal, rule, handle, from: store, into: &effects)
-        {
-            return true
-        }
+        if detours(refusal, handle, from: store, into: &effects) { return true }
         if case .staleRoute(let known) = refusal {
             return reroutes(reply, by: known, handle, from: store, at: now, into: &effects)
         }
@@ -87,34 +85,37 @@ extension Gateway {
         _ reply: RegionReply, by known: [RegionDescriptor], _ handle: RawExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
-        regions.learn(known)
+        learn(known, from: store)
         guard let exchange = exchanges[handle], exchange.target?.store == store,
             !exchange.isExpired, reply.outcomes.allSatisfy(\.letsSendAgain)
         else { return false }
-        guard regions.route(of: exchange.run[0]) != exchange.route else {
-            return parks(reply, handle, from: store, at: now)
+        guard regions.route(ofAll: exchange.run) != exchange.route else {
+            return detours(.noLeader, handle, from: store, into: &effects)
+                || parks(reply, handle, from: store, at: now)
         }
-        send(
-            exchange.run, by: exchange.rule, of: handle, until: exchange.deadline, into: &effects)
+        send(exchange.run, of: handle, at: now, into: &effects)
         return true
     }
 
     /// Redirects a read to a follower that the leader named, or to the leader if any replica is
     /// allowed and the local one cannot serve it.
     private mutating func detours(
-        _ refusal: Refusal, _ rule: ReadRule, _ handle: RawExchange.Handle, from store: StoreID?,
+        _ refusal: Refusal, _ handle: RawExchange.Handle, from store: StoreID?,
         into effects: inout Effects
     ) -> Bool {
         guard let exchange = exchanges[handle], let target = exchange.target,
             target.store == store, !exchange.isExpired, !exchange.run[0].isWrite,
-            exchange.detours < Limits.readDetours
+            exchange.detours < Limits.readDetours,
+            let rule = exchange.rule(in: exchange.route.region, by: regions)
         else { return false }
         let next: UnitAddress
         switch (refusal, rule.replica) {
         case (.notFollower(let other?), .follower):
             next = other == info.store ? shard : UnitAddress(core: 0, unit: .shard, store: other)
         case (.noLeader, .any), (.replicaTooStale, .any):
-            guard store == nil, case .store(let leading) = leader else { return false }
+            guard store == nil, case .store(let leading) = leader(of: exchange.route) else {
+                return false
+            }
             next = UnitAddress(core: 0, unit: .shard, store: leading)
         default: return false
         }
@@ -137,7 +138,8 @@ extension Gateway {
         // A follower read has already waited for a leader at the replica, so its wait is counted
         // from the start of the run.
         let mayAskFollower = exchange.rule.map { $0.replica != .leader } ?? false
-        let begin = mayAskFollower && leader != .here ? exchange.askedAt : now.instant
+        let begin =
+            mayAskFollower && leader(of: exchange.route) != .here ? exchange.askedAt : now.instant
         let since = exchange.leaderlessSince ?? begin
         guard now.instant < since + Limits.leaderWait else { return false }
         park(handle, since: since, at: now)
@@ -154,9 +156,9 @@ extension Gateway {
             exchanges[handle]?.target?.store == store, exchanges[handle]?.isExpired == false,
             let rest = exchanges[handle]?.batch.rest(after: reply.outcomes)
         else { return false }
-        if let stamp = reply.stamp { exchanges[handle]?.note(stamp, of: store ?? info.store) }
+        note(reply, handle, from: store)
         exchanges[handle]?.run = rest
-        for case .refused(.staleRoute(let known)) in reply.outcomes { regions.learn(known) }
+        for case .refused(.staleRoute(let known)) in reply.outcomes { learn(known, from: store) }
         park(handle, since: now.instant, at: now)
         return true
     }

@@ -38,7 +38,8 @@ extension Gateway {
 
     private mutating func sendStep(_ pending: PendingStep, into effects: inout Effects) {
         let command = RawCommand.step(pending.step)
-        let target = owner(of: [command], nil)
+        let route = regions.route(of: command)
+        let target = owner(of: [command], nil, in: route)
         var pending = pending
         pending.target = target
         pending.retryAt = .distantFuture
@@ -51,7 +52,7 @@ extension Gateway {
         }
         let request = RegionRequest(
             number: number, deadline: pending.deadline, commands: [command],
-            route: regions.route(of: command))
+            route: route)
         effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
     }
 
@@ -113,7 +114,7 @@ extension Gateway {
         guard case .refused(let refusal) = outcome, pending.step.isSentAgain(after: refusal),
             now.instant < since + Limits.leaderWait
         else { return endStep(pending, outcome, at: now, into: &effects) }
-        if case .staleRoute(let known) = refusal { regions.learn(known) }
+        if case .staleRoute(let known) = refusal { learn(known, from: pending.target?.store) }
         pending.refusedAt = since
         pending.target = nil
         pending.retryAt = now.instant + Limits.leaderRetry

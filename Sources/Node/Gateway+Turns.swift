@@ -16,20 +16,26 @@ extension Gateway {
         into effects: inout Effects
     ) {
         let name = exchange.context.exchange
-        let (deadline, rule) = (exchange.deadline, exchange.rule)
-        let isDeferred = turnWeight >= turnWeightLimit
+        let deadline = exchange.deadline
         exchange.askedAt = now.instant
         exchange.leaderlessSince = nil
         exchange.target = nil
-        exchange.deferredRun = isDeferred ? run : nil
+        exchange.coordinator = nil
         let handle = exchanges.insert(exchange)
         places[name] = .raw(handle)
         noteDeadline(deadline)
-        if isDeferred {
+        sendOrDefer(run, of: handle, at: now, into: &effects)
+    }
+
+    mutating func sendOrDefer(
+        _ run: [RawCommand], of handle: RawExchange.Handle, at now: Now, into effects: inout Effects
+    ) {
+        if turnWeight >= turnWeightLimit {
+            exchanges[handle]?.deferredRun = run
             deferred.append(handle)
             deferredAt = now.instant
         } else {
-            send(run, by: rule, of: handle, until: deadline, into: &effects)
+            send(run, of: handle, at: now, into: &effects)
         }
     }
 
@@ -73,14 +79,11 @@ extension Gateway {
     }
 
     /// Sends one run of each deferred batch, within this turn's budget.
-    mutating func sendDeferred(into effects: inout Effects) {
+    mutating func sendDeferred(at now: Now, into effects: inout Effects) {
         while turnWeight < turnWeightLimit, let handle = deferred.popFirst() {
             // nil: its deadline passed, or its client left.
-            guard let run = exchanges[handle]?.deferredRun.take(),
-                let deadline = exchanges[handle]?.deadline
-            else { continue }
-            let rule = exchanges[handle]?.rule
-            send(run, by: rule, of: handle, until: deadline, into: &effects)
+            guard let run = exchanges[handle]?.deferredRun.take() else { continue }
+            send(run, of: handle, at: now, into: &effects)
         }
     }
 }

@@ -22,8 +22,10 @@ package struct Gateway {
     let shard: UnitAddress
     /// Which region has a key.
     var regions = RegionMap()
-    /// Where the leader is.
+    /// Where the leader of region 1 is.
     var leader = LeaderPlace.here
+    /// Where the leaders of the other regions are.
+    var leaders: [GroupID: LeaderPlace] = [:]
     /// Runs that wait for a leader, oldest first. They are retried at `retryAt` at the latest.
     var parked: Deque<RawExchange.Handle> = []
     var retryAt = Instant.distantFuture
@@ -34,6 +36,7 @@ package struct Gateway {
 
     var exchanges = Slab<RawExchange>()
     var scrapes = Slab<ScrapeExchange>()
+    var runs = Slab<HostedRun>()
     var commits: Commits
     /// Finds a request in progress when its client leaves.
     var places: [ExchangeID: Place] = [:]
@@ -136,7 +139,7 @@ package struct Gateway {
             expireDue(at: now, into: &effects)
             continueDueCommits(at: now, into: &effects)
             if retryAt <= now.instant { sendParked(at: now, into: &effects) }
-            sendDeferred(into: &effects)
+            sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
         case .diskSpace(let disk): self.disk = disk.space
         case .storeFailed(let error): storeFailure = error
@@ -215,6 +218,7 @@ package struct Gateway {
         let name = question.context.exchange
         let plan = commitPlan(of: question.request)
         var exchange = RawExchange(question)
+        if rule != nil, regions.revision > 0 { exchange.mapRevision = regions.revision }
         let run = exchange.firstRun()
         let handle = exchanges.insert(exchange)
         places[name] = .raw(handle)
@@ -222,17 +226,19 @@ package struct Gateway {
         if let plan {
             beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
         } else {
-            send(run, by: rule, of: handle, until: deadline, into: &effects)
+            send(run, of: handle, at: now, into: &effects)
         }
     }
 
     mutating func send(
-        _ run: [RawCommand], by rule: ReadRule?, of handle: RawExchange.Handle,
-        until deadline: Instant, into effects: inout Effects
+        _ run: [RawCommand], of handle: RawExchange.Handle, at now: Now, into effects: inout Effects
     ) {
-        let rule = run[0].isWrite ? nil : rule
-        let target = owner(of: run, rule)
-        let route = regions.route(of: run[0])
+        guard let deadline = exchanges[handle]?.deadline else { return }
+        guard let route = regions.route(ofAll: run) else {
+            return sendAcrossRegions(run, of: handle, at: now, into: &effects)
+        }
+        let rule = run[0].isWrite ? nil : exchanges[handle]?.rule(in: route.region, by: regions)
+        let target = owner(of: run, rule, in: route)
         exchanges[handle]?.sent(run, to: target, by: route)
         guard let run = understood(run, route, by: target, of: handle, into: &effects) else {
             return
@@ -245,15 +251,14 @@ package struct Gateway {
 
     /// Chooses the shard for a run. Writes and reads with a consistency option need the replica.
     /// Other reads stay on this core, because all cores share the engine.
-    func owner(of run: [RawCommand], _ rule: ReadRule?) -> UnitAddress {
+    func owner(of run: [RawCommand], _ rule: ReadRule?, in route: RegionRoute) -> UnitAddress {
         if let rule, rule.replica != .leader { return shard }
-        if case .store(let store) = leader {
+        if case .store(let store) = leader(of: route) {
             return UnitAddress(core: 0, unit: .shard, store: store)
         }
         return run[0].isWrite || rule != nil ? shard : UnitAddress(core: address.core, unit: .shard)
     }
 
-    // Hot path: the exchange is moved out of the slab and back in, so that it is not copied.
     mutating func received(
         _ reply: RegionReply, from store: StoreID?, endsRequest: Bool = false, at now: Now,
         into effects: inout Effects
@@ -269,10 +274,25 @@ package struct Gateway {
         }
         if reply.outcomes.count > 1, parksRest(reply, handle, from: store, at: now) { return }
         // nil: the request has been answered already, or is with another store by now.
-        guard exchanges[handle]?.target?.store == store, var exchange = exchanges.remove(handle)
-        else { return }
-        if let stamp = reply.stamp { exchange.note(stamp, of: store ?? info.store) }
-        turnWeight += exchange.batch.received(reply.outcomes)
+        guard exchanges[handle]?.target?.store == store else { return }
+        note(reply, handle, from: store)
+        proceed(handle, with: reply.outcomes, endsRequest: endsRequest, at: now, into: &effects)
+    }
+
+    mutating func note(_ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?) {
+        guard let stamp = reply.stamp, let region = exchanges[handle]?.route.region else { return }
+        exchanges[handle]?.note(stamp, of: store ?? info.store, in: region)
+    }
+
+    /// Takes the final outcomes of a run, and sends the next run or the response.
+    // Hot path: the exchange is moved out of the slab and back in, so that it is not copied.
+    mutating func proceed(
+        _ handle: RawExchange.Handle, with outcomes: [RawOutcome], endsRequest: Bool = false,
+        at now: Now, into effects: inout Effects
+    ) {
+        guard var exchange = exchanges.remove(handle) else { return }
+        turnWeight += exchange.batch.received(outcomes)
+        exchange.isCutShort = endsRequest
         if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
         if endsRequest { exchange.batch.abandon(.noLeader) }
         if let run = exchange.batch.nextRun() {
@@ -287,6 +307,7 @@ package struct Gateway {
     mutating func finish(
         _ exchange: consuming RawExchange, at now: Now, into effects: inout Effects
     ) {
+        guard exchange.parent == nil else { return finishPart(exchange, at: now, into: &effects) }
         places[exchange.context.exchange] = nil
         unansweredBytes -= exchange.answerBytes
         guard !exchange.isCancelled else {

@@ -54,9 +54,9 @@ package struct Units: ~Copyable {
         clock: () -> Instant, _ execute: (consuming Effect) -> Void
     ) {
         if let question = gateway.begin(request, exchange, at: now, into: &effects) {
-            if gateway.asksHere(question),
+            if let route = gateway.localRoute(of: question),
                 let found = shard.readAtOnce(
-                    question.request.commands[0], in: gateway.route(of: question), at: now)
+                    question.request.commands[0], in: route, at: now)
             {
                 let now = Now(instant: clock(), wall: now.wall)
                 gateway.answer(question, found, at: now, into: &effects)

@@ -7,7 +7,6 @@
 /// (2) the region has given the keys from `m` on to another region, which has a later write of `z`,
 /// (3) the first region takes the write, and no reader will ever find it.
 package import Base
-internal import Transactions
 
 /// A region at one epoch, as a request names it.
 package struct RegionRoute: Hashable, Sendable, CustomStringConvertible {
@@ -47,31 +46,72 @@ package struct RegionMap: Hashable, Sendable {
     /// In the order of their ranges, which cover all keys without gaps and overlaps.
     package private(set) var regions: [RegionDescriptor] = [.whole]
 
+    /// Rises with every change of the map.
+    package private(set) var revision = 0
+
     package init() {}
 
-    /// The region that has the least key of a command.
+    /// The region that has the least key of a command. Region 1 has all keys that are not raw.
     // Hot path: every request. While there is one region, no stored key is computed.
     package func route(of command: RawCommand) -> RegionRoute {
-        regions.count == 1 ? regions[0].route : route(ofStored: command.firstStoredKey)
+        guard regions.count > 1 else { return regions[0].route }
+        return command.firstRawKey.map { route(ofStored: RawSpace.key($0)) } ?? .first
     }
 
-    package func route(ofStored key: Key) -> RegionRoute {
-        let next = regions.firstIndex { $0.range.start > key } ?? regions.count
-        return regions[next - 1].route
+    /// The region that has all keys of a command; nil if the command spans regions.
+    package func route(ofAll command: RawCommand) -> RegionRoute? {
+        if regions.count > 1, let range = command.rawRange, firstPiece(of: range) != range {
+            return nil
+        }
+        return route(of: command)
     }
 
-    /// Takes in what a store says of its regions. Of two regions that overlap, the one with the
-    /// higher epoch is the newer one. What it leaves of an older region keeps the older route until
-    /// a store says more.
+    /// The region that has all keys of a run; nil if the run spans regions.
+    package func route(ofAll run: [RawCommand]) -> RegionRoute? {
+        guard regions.count > 1 else { return regions[0].route }
+        let first = route(ofAll: run[0])
+        return run.dropFirst().allSatisfy { route(ofAll: $0) == first } ? first : nil
+    }
+
+    package func route(ofStored key: Key) -> RegionRoute { regions[index(of: key)].route }
+
+    /// The part of a range of raw keys that lies in the first region which a scan visits.
+    package func firstPiece(of range: KeyRange, reverse: Bool = false) -> KeyRange {
+        guard !range.isEmpty else { return range }
+        let found = indices(of: RawSpace.range(range))
+        guard found.count > 1 else { return range }
+        let stored = regions[reverse ? found.upperBound : found.lowerBound + 1].range.start
+        let border = Key(Bytes(stored.bytes.dropFirst()))
+        return reverse
+            ? KeyRange(start: border, end: range.end) : KeyRange(start: range.start, end: border)
+    }
+
+    /// Adds the regions that a store has reported. Of two regions that overlap, the one with the
+    /// higher epoch is newer. The remainder of the older one keeps its route until the next report.
     package mutating func learn(_ descriptors: [RegionDescriptor]) {
         for new in descriptors where !new.range.isEmpty {
-            let isNews = regions.allSatisfy {
-                !$0.range.overlaps(new.range) || $0.route.epoch < new.route.epoch
-            }
-            guard isNews else { continue }
-            regions = regions.flatMap { $0.parts(outside: new.range) } + [new]
-            regions.sort { $0.range.start < $1.range.start }
+            let old = indices(of: new.range)
+            guard regions[old].allSatisfy({ $0.route.epoch < new.route.epoch }) else { continue }
+            let parts = regions[old].flatMap { $0.parts(outside: new.range) } + [new]
+            regions.replaceSubrange(old, with: parts.sorted { $0.range.start < $1.range.start })
+            revision += 1
         }
+    }
+
+    /// The regions that overlap a range which is not empty.
+    private func indices(of range: KeyRange) -> ClosedRange<Int> {
+        var last = range.end.map { index(of: $0) } ?? regions.count - 1
+        if regions[last].range.start == range.end { last -= 1 }
+        return index(of: range.start)...last
+    }
+
+    private func index(of key: Key) -> Int {
+        var (low, high) = (0, regions.count)
+        while high - low > 1 {
+            let middle = (low + high) / 2
+            if regions[middle].range.start <= key { low = middle } else { high = middle }
+        }
+        return low
     }
 }
 
@@ -86,23 +126,16 @@ extension RegionDescriptor {
 }
 
 extension RawCommand {
-    /// The least stored key that the command names.
-    fileprivate var firstStoredKey: Key {
+    /// The keys of a command on a range of raw keys.
+    package var rawRange: KeyRange? {
         switch self {
-        case .get(let key): RawSpace.key(key)
-        case .put, .delete, .compareAndSwap, .touch, .increment:
-            RawSpace.key(writtenKey ?? .least)
-        case .scan(let scan): RawSpace.key(scan.range.start)
-        case .count(let range), .deleteRange(let range, _): RawSpace.key(range.start)
-        case .transaction(let transaction):
-            Key(VersionedSpace.prefix(of: transaction.footprint.least))
-        // The region that has the bound of timestamps issues them.
-        case .step(let step):
-            step.lock.map { Key(VersionedSpace.prefix(of: $0.anchor)) } ?? TimeRecord.key
+        case .scan(let scan): scan.range
+        case .count(let range), .deleteRange(let range, _): range
+        case .get, .put, .delete, .compareAndSwap, .touch, .increment, .transaction, .step: nil
         }
     }
-}
 
-extension Transaction.Footprint {
-    fileprivate var least: Key { (keys + ranges.map(\.start)).min() ?? .least }
+    fileprivate var firstRawKey: Key? {
+        if case .get(let key) = self { key } else { writtenKey ?? rawRange?.start }
+    }
 }

@@ -36,9 +36,18 @@ import Transactions
         #expect(map.route(of: .put(RawPut(key: high, value: []))) == child)
         #expect(map.route(of: .count(KeyRange(start: low, end: high))) == parent)
         #expect(map.route(of: .deleteRange(KeyRange(start: high), dryRun: false)) == child)
-        // The versioned keys stand behind all raw ones.
+        // Region 1 has the versioned keys at every epoch.
         let transaction = Transaction(then: [.get(low)])
-        #expect(map.route(of: .transaction(transaction)) == child)
+        #expect(map.route(of: .transaction(transaction)) == .first)
+    }
+
+    @Test func tenThousandRegionsAreLearnedInAnyOrder() {
+        let all = (10_000..<20_000).map { region($0, epoch: 2, "r\($0)", to: "r\($0 + 1)") }
+        var generator = SeededGenerator(seed: 1)
+        var map = RegionMap()
+        map.learn(all.shuffled(using: &generator))
+        #expect(map.regions.count == all.count + 2)
+        #expect(all.allSatisfy { map.route(ofStored: $0.range.start) == $0.route })
     }
 
     /// News of a child may come before news of its parent.

@@ -1,0 +1,116 @@
+/// Cuts a run of commands (`BatchCoordinator`) into parts for single regions, and joins their
+/// outcomes.
+///
+/// Writes go to their regions in parallel. All writes of a key are in one part, so they keep their
+/// order. Reads go to one region after the other. History that this prevents: (1) a batch reads `z`
+/// and then `a`, and `a` is read first, (2) a client writes `a` and then `z`, (3) the batch returns
+/// the new `z` and the old `a`.
+///
+/// A part is cut when it is sent, by the map of that moment. If its region has split meanwhile, the
+/// part is returned and cut again.
+internal import Base
+package import Regions
+
+package struct CrossRegionRun: Sendable {
+    package struct Part: Sendable {
+        /// Commands for one region, or a single range delete, which may span regions.
+        package var commands: [RawCommand]
+        /// The positions of the commands in the run.
+        fileprivate var indices: [Int]
+        /// The keys of the part, if it belongs to a `RangeRead`.
+        fileprivate var piece: KeyRange?
+    }
+
+    private let commands: [RawCommand]
+    private var known: [RawOutcome?]
+    /// Groups of commands that are not sent yet. The last group is next.
+    private var waiting: [[Int]]
+    /// The scan or count in progress, if it spans regions.
+    private var read: (index: Int, progress: RangeRead)?
+    private var partsInFlight = 0
+    private var isAbandoned = false
+
+    package init(_ commands: [RawCommand]) {
+        self.commands = commands
+        known = Array(repeating: nil, count: commands.count)
+        waiting = [Array(commands.indices)]
+    }
+
+    /// The outcomes in the order of the commands; nil until the run has ended.
+    package var outcomes: [RawOutcome]? {
+        guard partsInFlight == 0, isAbandoned || waiting.isEmpty && read == nil else { return nil }
+        return known.map { $0 ?? .refused(.deadlineExceeded) }
+    }
+
+    /// Returns a part that may be sent now.
+    package mutating func nextPart(by map: RegionMap) -> Part? {
+        guard !isAbandoned, let part = commands[0].isWrite ? nextWrites(map) : nextReads(map)
+        else { return nil }
+        partsInFlight += 1
+        return part
+    }
+
+    /// - Parameter isReturned: the part no longer fits into one region. Its commands that no region
+    ///   has taken are sent again.
+    package mutating func receive(_ outcomes: [RawOutcome], of part: Part, isReturned: Bool) {
+        partsInFlight -= 1
+        if let piece = part.piece {
+            read?.progress.receive(isReturned ? nil : outcomes, of: piece)
+            if let outcome = read?.progress.outcome {
+                known[part.indices[0]] = outcome
+                read = nil
+            }
+            return
+        }
+        var again: [Int] = []
+        for (index, outcome) in zip(part.indices, outcomes) {
+            if isReturned, outcome.letsSendAgain {
+                again.append(index)
+            } else {
+                known[index] = outcome
+            }
+        }
+        if !again.isEmpty { waiting.append(again) }
+    }
+
+    /// Sends no further part. The run ends when the parts in flight have ended.
+    package mutating func abandon() { isAbandoned = true }
+
+    private mutating func nextWrites(_ map: RegionMap) -> Part? {
+        guard partsInFlight < Limits.regionsWrittenAtOnce, let indices = waiting.popLast() else {
+            return nil
+        }
+        var groups: [[Int]] = []
+        var places: [RegionRoute: Int] = [:]
+        for index in indices {
+            let route = map.route(ofAll: commands[index])
+            if let route, let place = places[route] {
+                groups[place].append(index)
+            } else {
+                if let route { places[route] = groups.count }
+                groups.append([index])
+            }
+        }
+        waiting += groups.dropFirst().reversed()
+        return part(of: groups[0])
+    }
+
+    private mutating func nextReads(_ map: RegionMap) -> Part? {
+        if let index = read?.index {
+            guard let next = read?.progress.nextPiece(by: map) else { return nil }
+            return Part(commands: next.commands, indices: [index], piece: next.piece)
+        }
+        guard partsInFlight == 0, let indices = waiting.popLast() else { return nil }
+        let route = map.route(ofAll: commands[indices[0]])
+        let count =
+            route == nil ? 1 : indices.prefix { map.route(ofAll: commands[$0]) == route }.count
+        if count < indices.count { waiting.append(Array(indices[count...])) }
+        guard route == nil else { return part(of: Array(indices[..<count])) }
+        read = (indices[0], RangeRead(commands[indices[0]]))
+        return nextReads(map)
+    }
+
+    private func part(of indices: [Int]) -> Part {
+        Part(commands: indices.map { commands[$0] }, indices: indices)
+    }
+}

@@ -1,0 +1,46 @@
+/// Hands out a range of raw keys in pieces, each of which lies in one region.
+internal import Base
+internal import Regions
+
+struct RangePieces: Sendable {
+    /// The ranges that are not handed out. The last one is next.
+    private var waiting: [KeyRange]
+    private(set) var inFlight = 0
+
+    init(_ ranges: [KeyRange]) { waiting = ranges.filter { !$0.isEmpty }.reversed() }
+
+    var isDone: Bool { waiting.isEmpty && inFlight == 0 }
+
+    /// Returns the next piece, unless `limit` pieces are in flight.
+    mutating func next(by map: RegionMap, limit: Int, reverse: Bool = false) -> KeyRange? {
+        guard inFlight < limit, let range = waiting.popLast() else { return nil }
+        let piece = map.firstPiece(of: range, reverse: reverse)
+        let rest = range.rest(after: piece, reverse: reverse)
+        if !rest.isEmpty { waiting.append(rest) }
+        inFlight += 1
+        return piece
+    }
+
+    mutating func finishPiece() { inFlight -= 1 }
+
+    /// Takes back a piece whose region has split.
+    mutating func putBack(_ piece: KeyRange) {
+        inFlight -= 1
+        waiting.append(piece)
+    }
+
+    /// Hands out only keys of this range from now on.
+    mutating func restrict(to range: KeyRange) {
+        waiting = waiting.map { $0.intersection(range) }.filter { !$0.isEmpty }
+    }
+}
+
+extension KeyRange {
+    static let empty = KeyRange(end: .least)
+
+    /// The keys of this range that a scan in that direction reaches after the other range.
+    func rest(after other: KeyRange, reverse: Bool = false) -> KeyRange {
+        if reverse { return intersection(KeyRange(end: other.start)) }
+        return other.end.map { intersection(KeyRange(start: $0)) } ?? .empty
+    }
+}

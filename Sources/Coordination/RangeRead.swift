@@ -1,0 +1,50 @@
+/// A scan or a count that spans regions. A scan reads one region after the other until its page is
+/// full; a count reads several at a time. If one region refuses, the whole read is refused.
+internal import Base
+internal import Regions
+
+struct RangeRead: Sendable {
+    private let command: RawCommand
+    private var pieces: RangePieces
+    /// Nil for a count.
+    private var joined: JoinedPage?
+    private var count = 0
+    private var failure: RawOutcome?
+
+    init(_ command: RawCommand) {
+        self.command = command
+        pieces = RangePieces([command.rawRange ?? .empty])
+        if case .scan(let scan) = command { joined = JoinedPage(scan) }
+    }
+
+    /// Nil until the read has ended.
+    var outcome: RawOutcome? {
+        guard pieces.isDone else { return nil }
+        if let failure { return failure }
+        if let joined { return .page(joined.page) }
+        if case .deleteRange = command { return .rangeDeleted(count: count, dryRun: true) }
+        return .counted(count)
+    }
+
+    mutating func nextPiece(by map: RegionMap) -> (piece: KeyRange, commands: [RawCommand])? {
+        let limit = joined == nil ? Limits.regionsCountedAtOnce : 1
+        guard let piece = pieces.next(by: map, limit: limit, reverse: joined?.scan.reverse == true)
+        else { return nil }
+        return (piece, [joined?.command(for: piece) ?? .count(piece)])
+    }
+
+    /// - Parameter outcomes: nil if the piece has to be cut again.
+    mutating func receive(_ outcomes: [RawOutcome]?, of piece: KeyRange) {
+        if outcomes == nil { pieces.putBack(piece) } else { pieces.finishPiece() }
+        for outcome in outcomes ?? [] {
+            if case .page(let page) = outcome {
+                joined?.append(page)
+            } else if case .counted(let found) = outcome {
+                count += found
+            } else {
+                failure = failure ?? outcome
+            }
+        }
+        pieces.restrict(to: failure == nil ? joined?.wanted ?? .all : .empty)
+    }
+}
