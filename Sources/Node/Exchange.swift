@@ -93,7 +93,7 @@ struct RawExchange: Sendable {
 
     /// The consistency option for reads in one region. The versions of other regions do not count,
     /// because a version that a region lacks turns a stale read into a linearizable one. After a
-    /// split they do count: the keys may have been written in the parent.
+    /// split they do count: the keys may have been read in the parent.
     func rule(in region: GroupID, by map: RegionMap) -> ReadRule? {
         guard var rule, mapRevision == map.revision else { return rule }
         rule.minVersion = max(request.rule?.minVersion ?? 0, versions[region] ?? 0)
