@@ -126,7 +126,8 @@ package struct Gateway {
             case .leader(let place): follow(place, at: now, into: &effects)
             case .overdueLock(let lock, let primary):
                 resolve(lock, primary: primary, at: now, into: &effects)
-            case .region(let notice): regions.learn([notice.descriptor])
+            case .region(let notice):
+                follow(notice.descriptor, ledFrom: notice.leader, at: now, into: &effects)
             case .caughtUp: hasCaughtUp = true
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow

@@ -241,7 +241,7 @@ struct StoreChangesTests {
         let cases: [(GroupChangeResult, ProblemCode)] = [
             (.notLeader(StoreID(2)), .notLeader), (.notLeader(nil), .noLeader),
             (.underWay, .changeInProgress), (.overloaded, .overloaded),
-            (.impossible("so"), .membershipConflict), (.timedOut, .deadlineExceeded),
+            (.impossible("so"), .membershipConflict), (.timedOut, .outcomeUnknown),
             (.unknown, .outcomeUnknown),
         ]
         let view = try Self.view([1, 2, 3])

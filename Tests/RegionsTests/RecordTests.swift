@@ -203,7 +203,9 @@ import Testing
 
     @Test(arguments: RecordForm.all.map(\.name)) func otherVersionsAreRefused(name: String) {
         let form = RecordForm.all.first { $0.name == name }!
-        for (bytes, found) in [([0x08, 2], "not 2"), ([0x08, 0], "not 0")] as [(Bytes, String)] {
+        // A command of version 2 is a split.
+        for version: UInt8 in [0, name == "Command" ? 3 : 2] {
+            let (bytes, found) = ([0x08, version], "not \(version)")
             let error = #expect(throws: DecodeError.self) { try form.rewritten(bytes) }
             #expect(error?.expected.hasSuffix(found) == true)
             #expect(error?.offset == 1)
