@@ -877,6 +877,7 @@ paths:
           headers:
             ETag: { $ref: '#/components/headers/VersionTag' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/KvTouchResult' }

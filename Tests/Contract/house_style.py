@@ -18,6 +18,12 @@ from check_exchanges import Contract, resolve
 
 RESERVED = {"if", "else", "default", "class", "self"}
 FORBIDDEN = {"oneOf", "anyOf", "allOf", "not", "discriminator", "nullable", "default", "const"}
+# The header fields that every success may have if the operation takes the parameter. Some appear so
+# rarely that only a few runs of schemathesis would notice a missing declaration.
+IMPLIED_HEADERS = {
+    "Idempotency-Key": {"Martlet-Replayed"},
+    "timeout_ms": {"Martlet-Served-By"},
+    "consistency": {"Martlet-Read-Version", "Martlet-Staleness-Ms"}}
 
 with open(sys.argv[1], encoding="utf-8") as file:
     document = yaml.safe_load(file)
@@ -99,6 +105,7 @@ for path, item in document["paths"].items():
                 wrong(where, f"{resolved(parameter)['name']} is required, after an optional one")
             optional = optional or not required
         examples = [resolved(each) for each in operation.get("parameters", [])]
+        implied = {field for each in examples for field in IMPLIED_HEADERS.get(each["name"], ())}
         if body := operation.get("requestBody"):
             if len(body["content"]) != 1:
                 wrong(where, "takes more than one media type")
@@ -107,6 +114,8 @@ for path, item in document["paths"].items():
         for status, response in operation["responses"].items():
             content = resolved(response).get("content", {})
             if status.startswith("2"):
+                for field in sorted(implied - resolved(response).get("headers", {}).keys()):
+                    wrong(where, f"{status} does not declare {field}")
                 types |= content.keys()
                 examples += content.values()
                 examples += [resolved(each["schema"]) for each in content.values()]
