@@ -66,6 +66,19 @@ import Testing
         }
     }
 
+    /// The third response, which is lost, is that of the committed transfer.
+    @Test func aTransferSurvivesALostResponse() throws {
+        try withNode("--failpoints", "http.answer=2*off->1*return(closed)") { _, url, folder in
+            try save(in: folder)
+            let text = try output(
+                """
+                martlet kv put a 100 > /dev/null; python3 transfer.py a b 30 > /dev/null
+                martlet kv scan; curl -s $MARTLET_URL/metrics | grep ^martlet_txn_replays_total
+                """, url, in: folder)
+            #expect(text == "a\t70\nb\t30\nmartlet_txn_replays_total 1\n")
+        }
+    }
+
     /// The file is read, and written a moment later: without the lock, steps would be lost.
     @Test func aLockHasOneHolder() throws {
         try withNode { _, url, folder in
