@@ -21,7 +21,7 @@ package enum CrossOrigin {
     package static func isOpen(_ method: Method, _ target: Bytes) -> Bool {
         if method.isSafe { return true }
         let route = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route
-        return route.isRaw || route.versioned != nil
+        return route.isRaw || (route.versioned != nil && route != .settings)
     }
 
     /// Whether a browser asks which requests a page may send.

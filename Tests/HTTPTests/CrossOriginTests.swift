@@ -61,6 +61,7 @@ import Testing
     @Test(arguments: [
         ("/v1/raw/kv/a", "PUT", 204), ("/v1/raw/entry?key=a", "DELETE", 204),
         ("/v1/raw/batch", "POST", 204), ("/v1/status", "GET", 204), ("/v1/stores", "POST", 403),
+        ("/v1/settings", "PATCH", 403),
         ("/v1/stores/3", "DELETE", 403), ("/v1/debug/failpoints/log.sync", "PUT", 403),
     ]) func preflights(path: String, method: String, status: Int) throws {
         let text = try ask(
