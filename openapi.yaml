@@ -769,6 +769,7 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/TxnResult' }
               example: { succeeded: true, results: [{ ok: true }], version: '464200000000000007' }
+        '413': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/commit:
     post:
@@ -804,6 +805,7 @@ paths:
               example: { version: '464200000000000009' }
         '409': { $ref: '#/components/responses/Problem' }
         '410': { $ref: '#/components/responses/Problem' }
+        '413': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/txns/{txn_id}:
     get:
@@ -813,7 +815,8 @@ paths:
       description: |
         A request with an Idempotency-Key whose outcome is unknown gets an id in `txn_id`. After
         `not_committed` the request is refused, even if a copy of it arrives later. To carry it out
-        instead, send it again with the same Idempotency-Key: that needs no id.
+        instead, send it again with the same Idempotency-Key: that needs no id. Ask within 24 hours:
+        after that the record is deleted, and a committed request appears as `not_committed`.
       parameters:
         - { $ref: '#/components/parameters/TxnId' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -927,12 +930,14 @@ paths:
         response contains `next`: send it as the body of the next request, until it is absent.
 
         A value returns only if its expiry time is still in the future. A request that is repeated
-        after a lost response also undoes what was written in between. To prevent this, set `until`
-        to the current version (of `getVersion` or a dry run) and repeat the request unchanged.
+        after a lost response also undoes what was written in between. To prevent this, send an
+        Idempotency-Key (a new one for each `next`), or set `until` to the current version (of
+        `getVersion` or a dry run) and repeat the request unchanged.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/IdempotencyKey' }
       requestBody:
         required: true
         content:
@@ -944,6 +949,7 @@ paths:
           description: What has changed, or with `dry_run` would change.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Undone' }
@@ -978,6 +984,7 @@ paths:
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/IdempotencyKey' }
       requestBody:
         required: true
         content:
@@ -989,6 +996,7 @@ paths:
           description: All settings after the change.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Settings' }
@@ -2012,7 +2020,7 @@ components:
         key: { type: string }
         key_base64: { type: string }
         change: { type: string, description: '`put`, `delete` or `expire`.' }
-        version: { type: string, description: Of the change; of an expired value its own. }
+        version: { type: string, description: The version of the change or of the expired value. }
       example: { key: seat/12, change: put, version: '464200000000000008' }
     TxnResult:
       type: object

@@ -51,19 +51,10 @@ extension Request {
 }
 
 extension VersionedRoute {
-    /// Whether the outcome of the request can be recorded.
-    private func takesIdempotencyKey(_ method: Method) -> Bool {
-        switch self {
-        case .value, .entry: method == .put || method == .delete
-        case .transaction, .commit, .deleteRange, .touch, .increment: true
-        case .scan, .count, .version, .batch, .outcome, .undo, .settings: false
-        }
-    }
-
+    /// Every write except a batch accepts the key.
     func refuseIdempotencyKey(_ request: Request) throws(Problem) {
-        guard request.headers[.idempotencyKey] != nil, !takesIdempotencyKey(request.method) else {
-            return
-        }
+        guard request.headers[.idempotencyKey] != nil, request.method.isSafe || self == .batch
+        else { return }
         throw .mistake(
             .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
             self == .batch

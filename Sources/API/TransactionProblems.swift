@@ -24,6 +24,17 @@ extension Problem {
         return problem
     }
 
+    /// The unknown outcome of a request without an `Idempotency-Key`, which has no record to query.
+    static func unrecordedOutcome(_ reason: String) -> Problem {
+        Problem(
+            .outcomeUnknown,
+            "The transaction may or may not have committed, but never in part: \(reason). There is "
+                + "no txn_id, because the request had no Idempotency-Key. Read a key that it "
+                + "writes. If the change is missing, it may still commit, so repeat the request "
+                + "only on the condition that the key is still as you have read it. Writes with an "
+                + "Idempotency-Key (all except /v1/batch) can be repeated unchanged.")
+    }
+
     static func readExpired(oldest: UInt64) -> Problem {
         var problem = Problem(
             .snapshotExpired,
@@ -50,8 +61,11 @@ func response(
     case .refused(.outcomeUnknown(let reason)):
         var problem = Problem(
             .outcomeUnknown,
-            "The request may or may not have taken effect: \(reason). Send it again with the same "
-                + "Idempotency-Key, and it takes effect once; or ask with GET /v1/txns/{txn_id}.")
+            identity.fingerprint == nil
+                ? "The outcome is still unknown: \(reason). Ask again."
+                : "The request may or may not have taken effect: \(reason). Send it again with the "
+                    + "same Idempotency-Key, and it takes effect once; or ask with "
+                    + "GET /v1/txns/{txn_id}.")
         problem.transactionID = String(decoding: identity.id, as: UTF8.self)
         problem.mayRepeat = true
         return Response(problem, requestID: requestID)

@@ -243,9 +243,10 @@ extension RawOutcome {
                     .invalidArgument,
                     at: transaction?.readSet != nil
                         ? "/read_version" : transaction?.pointerToSnapshot ?? FieldName.at.text,
-                    "No answer can have told this version: the newest is \(last)."))
+                    "This version does not exist yet: the newest is \(last)."))
         case .refused(.versionExpired(let oldest)) where transaction?.readSet != nil:
             .failure(.readExpired(oldest: oldest))
+        case .refused(.outcomeUnknown(let reason)): .failure(.unrecordedOutcome(reason))
         case .refused(let refusal): .failure(Problem(refusal))
         case .notIncremented(let number): .failure(.notIncremented(number))
         default: .failure(Problem(.internal, "The outcome does not fit the transaction."))

@@ -286,7 +286,11 @@ extension Router {
         guard list.count <= Limits.operationsPerBatch else {
             var problem = Problem.mistake(
                 .requestTooLarge, at: "/\(name.text)",
-                "Has at most \(Limits.operationsPerBatch) elements; this one has \(list.count).")
+                "Has at most \(Limits.operationsPerBatch) elements; this one has \(list.count). "
+                    + "Nothing was written. "
+                    + (name == .readKeys
+                        ? "Name neighbouring keys as one element of read_ranges."
+                        : "Divide the work into several requests, which commit separately."))
             problem.limit = Limits.operationsPerBatch
             problem.actual = list.count
             throw problem

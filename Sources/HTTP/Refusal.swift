@@ -17,16 +17,21 @@ enum Refusal {
             limit: Limits.headerBytes)
     }
 
+    private static let divisionAdvice =
+        "Nothing was written. Divide the data into several requests, which commit separately."
+
     static func bodyTooLarge(_ actual: Int) -> Problem {
         Problem(
-            .requestTooLarge, "The request body is larger than \(Limits.bodyBytes) bytes.",
+            .requestTooLarge,
+            "The request body is larger than \(Limits.bodyBytes) bytes. \(divisionAdvice)",
             limit: Limits.bodyBytes, actual: actual)
     }
 
     static func decodedBodyTooLarge() -> Problem {
         Problem(
             .requestTooLarge,
-            "The decompressed request body is larger than \(Limits.bodyBytes) bytes.",
+            "The decompressed request body is larger than \(Limits.bodyBytes) bytes. "
+                + divisionAdvice,
             limit: Limits.bodyBytes)
     }
 

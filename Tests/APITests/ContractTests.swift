@@ -126,4 +126,25 @@ import Testing
         #expect(text.contains("at \(Limits.bytesPerPage) bytes"))
         #expect(text.contains("response has at most \(Limits.batchAnswerBytes) bytes"))
     }
+
+    @Test func everyVersionedWriteButABatchTakesAnIdempotencyKey() throws {
+        let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
+        for route in Route.allCases where route.versioned != nil {
+            for method in route.methods where method != .head {
+                let isExpected = method != .get && route != .batch
+                let operation = paths[route.template]?[method.name.lowercased()]
+                let parameters = try #require(operation?["parameters"] as? [[String: String]])
+                let reference = ["$ref": "#/components/parameters/IdempotencyKey"]
+                #expect(parameters.contains(reference) == isExpected, "\(method) \(route)")
+
+                var request = Request(method: method, target: Bytes(route.template.utf8))
+                request.headers.append(.idempotencyKey, Bytes("k".utf8))
+                var isTaken = true
+                if case .failure(let problem) = Router().route(request, generatedID: []).result {
+                    isTaken = problem.code != .idempotencyUnsupported
+                }
+                #expect(isTaken == isExpected, "\(method) \(route)")
+            }
+        }
+    }
 }
