@@ -172,3 +172,53 @@ tests:
               summary: "more than half of all commits conflict"
               runbook: "Divide frequently written keys, read and commit in quicker succession, or use /v1/txn."
       - {eval_time: 2h, alertname: MartletCommitsConflict, exp_alerts: []}
+
+  # Locks exist all the time. Transactions commit for 20 minutes, and again after an hour.
+  - interval: 1m
+    input_series:
+      - series: 'martlet_txn_locks{job="martlet",instance="a"}'
+        values: "4x180"
+      - series: 'martlet_txn_two_phase_total{job="martlet",instance="b",result="committed"}'
+        values: "0+5x20 100x40 105+5x120"
+    alert_rule_test:
+      - {eval_time: 18m, alertname: MartletLocksStuck, exp_alerts: []}
+      - eval_time: 50m
+        alertname: MartletLocksStuck
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "keys stay locked, and no large transaction commits"
+              runbook: "Run martlet txn list, and see docs/transactions.md: If a key seems stuck."
+      - {eval_time: 2h, alertname: MartletLocksStuck, exp_alerts: []}
+
+  # One coordinator fails at first, which is no alert. Later they fail every minute.
+  - interval: 1m
+    input_series:
+      - series: 'martlet_txn_locks_resolved_total{job="martlet",instance="a"}'
+        values: "0 9x19 10+1x40 50x120"
+    alert_rule_test:
+      - {eval_time: 18m, alertname: MartletLocksAbandoned, exp_alerts: []}
+      - eval_time: 50m
+        alertname: MartletLocksAbandoned
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the leader keeps resolving overdue locks"
+              runbook: "Coordinators fail or stall. Look for nodes that restart, lack CPU or lose their connections."
+      - {eval_time: 2h, alertname: MartletLocksAbandoned, exp_alerts: []}
+
+  # A single expired snapshot at first, and later one every minute.
+  - interval: 1m
+    input_series:
+      - series: 'martlet_errors_total{job="martlet",instance="a",code="snapshot_expired"}'
+        values: "0 1x19 2+1x40 42x120"
+    alert_rule_test:
+      - {eval_time: 18m, alertname: MartletSnapshotsExpire, exp_alerts: []}
+      - eval_time: 50m
+        alertname: MartletSnapshotsExpire
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "clients keep asking for versions that are already deleted"
+              runbook: "Raise history_seconds with PATCH /v1/settings, or let the clients read newer versions."
+      - {eval_time: 2h, alertname: MartletSnapshotsExpire, exp_alerts: []}

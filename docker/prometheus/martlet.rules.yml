@@ -110,6 +110,34 @@ groups:
           summary: "more than half of all commits conflict"
           runbook: "Divide frequently written keys, read and commit in quicker succession, or use /v1/txn."
 
+      - alert: MartletLocksStuck
+        expr: >-
+          sum by (job) (min_over_time(martlet_txn_locks[2m])) > 0
+          unless sum by (job) (increase(martlet_txn_two_phase_total{result="committed"}[2m])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "keys stay locked, and no large transaction commits"
+          runbook: "Run martlet txn list, and see docs/transactions.md: If a key seems stuck."
+
+      - alert: MartletLocksAbandoned
+        expr: >-
+          sum by (job) (rate(martlet_txn_locks_resolved_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the leader keeps resolving overdue locks"
+          runbook: "Coordinators fail or stall. Look for nodes that restart, lack CPU or lose their connections."
+
+      - alert: MartletSnapshotsExpire
+        expr: >-
+          sum by (job) (rate(martlet_errors_total{code="snapshot_expired"}[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "clients keep asking for versions that are already deleted"
+          runbook: "Raise history_seconds with PATCH /v1/settings, or let the clients read newer versions."
+
       - alert: MartletFileDescriptorsLow
         expr: process_open_fds{job="martlet"} / process_max_fds{job="martlet"} > 0.8
         for: 10m
