@@ -20,7 +20,6 @@ import Testing
     static let pure = "Sources/Regions/File.swift"
     static let host = "Sources/Runtime/File.swift"
     static let test = "Tests/RegionsTests/File.swift"
-    static let revised = "Sources/Raft/File.swift"
 
     static let caught: [Plant] = [
         Plant(Shape.lineLength, pure, String(repeating: "é", count: 101)),
@@ -73,9 +72,9 @@ import Testing
         Plant(Words.documentsExist, test, "// As habits.md says."),
         Plant(Words.programsAreReaped, test, "let shell = Process()"),
         Plant(Words.bugsAreListed, pure, "/// Never twice (docs/bugs.md rows 1, 2 and 500)."),
-        Plant(Words.rolesAreNamed, revised, "/// Whoever leads."),
-        Plant(Words.rolesAreNamed, revised, "case nobodyNamed"),
-        Plant(Words.commentsAreComplete, revised, "    /// Of the newest broadcast."),
+        Plant(Words.rolesAreNamed, host, "/// Whoever leads."),
+        Plant(Words.rolesAreNamed, host, "case nobodyNamed"),
+        Plant(Words.commentsAreComplete, host, "    /// Of the newest broadcast."),
     ]
 
     static let spared: [Plant] = [
@@ -120,8 +119,8 @@ import Testing
         Plant(Words.programsAreReaped, test, "#expect(processExitsWith: .success)"),
         Plant(Words.documentsExist, test, "let name = \"none.md\""),
         Plant(Words.bugsAreListed, pure, "/// Never twice (rows 1, 2 and 4; row 73)."),
-        Plant(Words.rolesAreNamed, revised, "/// The leader."),
-        Plant(Words.commentsAreComplete, revised, "/// The round of the newest broadcast."),
+        Plant(Words.rolesAreNamed, host, "/// The leader."),
+        Plant(Words.commentsAreComplete, host, "/// The round of the newest broadcast."),
     ]
 
     @Test(arguments: caught) func catches(_ plant: Plant) {

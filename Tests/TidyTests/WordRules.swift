@@ -146,17 +146,10 @@ enum Words {
 }
 
 extension Words {
-    /// Targets whose comments, names and texts are in plain English. Add a target when it is
-    /// revised, so that it stays so.
-    static let revised: Set<String> = [
-        "Raft", "Failpoints", "Telemetry", "Base", "Settings", "Terminal", "HTTP", "Storage",
-        "RocksStorage", "Peers", "Coordination", "LoadGenerator", "Runtime", "Injection",
-        "Regions", "API",
-    ]
-
     static let rolesAreNamed = Rule(name: "a text names the role: client, leader, store") { file in
-        guard file.isSource, let target = file.target, revised.contains(target) else { return [] }
-        let pattern = /(?i)\b(?:whoever|nobody|somebody|anybody|everybody)/
+        guard file.isSource else { return [] }
+        // `nobody_lost` is a released error code.
+        let pattern = /(?i)\b(?:whoever|nobody(?!_lost)|somebody|anybody|everybody)/
         let words = ["hoever", "obody", "omebody", "nybody", "verybody"]
         return file.matches(pattern, in: file.lines, with: words).map {
             ($0, file.lines[$0 - 1])
@@ -164,7 +157,7 @@ extension Words {
     }
 
     static let commentsAreComplete = Rule(name: "a field's comment is complete by itself") { file in
-        guard file.isSource, let target = file.target, revised.contains(target) else { return [] }
+        guard file.isSource else { return [] }
         return file.matches(#/^\s*/// Of /#, in: file.comments, with: ["/// Of "]).map {
             ($0, file.lines[$0 - 1])
         }
