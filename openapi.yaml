@@ -831,6 +831,53 @@ paths:
               schema: { $ref: '#/components/schemas/TxnOutcome' }
               example: { txn_id: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU, state: committed, version: '464200000000000007' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/locks:
+    get:
+      operationId: listLocks
+      tags: [Transactions]
+      summary: List the locks of running transactions
+      description: |
+        A transaction of more than 1000 keys or 1 MiB is divided into parts, and holds a lock for
+        each part until it ends. This request never waits for a lock.
+      parameters:
+        - { $ref: '#/components/parameters/RecordLimit' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The oldest locks.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/LockList' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/debug/versions:
+    get:
+      operationId: listVersions
+      tags: [Transactions]
+      summary: List the stored versions of a key, and the lock on it
+      description: |
+        Needs `key` or `key_base64`. The list includes deletions and expiries that are not cleaned
+        up yet. It contains no values: read them with `at`. This request never waits for a lock,
+        and does not need `--enable-failpoints`.
+      parameters:
+        - { $ref: '#/components/parameters/Key' }
+        - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/RecordLimit' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The newest versions. The lists are empty for an unknown key.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/KeyVersions' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/delete-range:
     post:
       operationId: deleteRange
@@ -1362,6 +1409,12 @@ components:
       description: The maximum number of entries and common prefixes on a page; 1000 by default.
       schema: { type: integer, format: int32, minimum: 1, maximum: 10000 }
       example: 100
+    RecordLimit:
+      name: limit
+      in: query
+      description: The maximum number of locks or versions; 100 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 500 }
+      example: 20
     Cursor:
       name: cursor
       in: query
@@ -1960,6 +2013,69 @@ components:
       example:
         compare: [{ key: seat/12, exists: false }]
         then: [{ op: put, key: seat/12, value: ada }]
+    TxnLock:
+      type: object
+      description: The lock of one part of a transaction, on everything that the part reads or writes.
+      required: [start_version, age_seconds, part, key_count, range_count, write_count]
+      properties:
+        start_version: { type: string, description: The same in all locks of a transaction. }
+        age_seconds:
+          type: integer
+          format: int64
+          description: The time since `start_version`. It may be up to two seconds too low.
+        primary_key: { type: string, description: The first key of the primary part. }
+        primary_key_base64: { type: string }
+        part:
+          type: integer
+          format: int32
+          description: |
+            The number of the part. Part 0 is the primary, which decides the outcome. In a request
+            with an Idempotency-Key it locks only this name.
+        first_key: { type: string, description: The first key of this part. }
+        first_key_base64: { type: string }
+        key_count: { type: integer, format: int32, description: The number of locked keys. }
+        range_count: { type: integer, format: int32, description: The number of locked ranges. }
+        write_count: { type: integer, format: int32, description: The number of keys that it writes. }
+      example: { start_version: '464200000000000007', age_seconds: 1, primary_key: users/1000, part: 1, first_key: users/2000, key_count: 1000, range_count: 0, write_count: 1000 }
+    LockList:
+      type: object
+      required: [locks, truncated]
+      properties:
+        locks:
+          type: array
+          description: Sorted by `start_version` and `part`.
+          items: { $ref: '#/components/schemas/TxnLock' }
+        truncated: { type: boolean, description: Whether there are more locks than `limit`. }
+      example: { locks: [], truncated: false }
+    StoredVersion:
+      type: object
+      required: [version, time, change]
+      properties:
+        version: { type: string }
+        time: { type: string, format: date-time, description: When it was committed. }
+        change: { type: string, description: '`put`, `delete` or `expire`.' }
+        value_bytes: { type: integer, format: int32, description: The size of the value of a `put`. }
+        expires_at: { type: string, format: date-time }
+      example: { version: '471859200000000000', time: '2027-01-15T08:00:00.000Z', change: put, value_bytes: 3 }
+    KeyVersions:
+      type: object
+      required: [versions, pending_write, locks, truncated]
+      properties:
+        key: { type: string }
+        key_base64: { type: string }
+        versions:
+          type: array
+          description: The newest first.
+          items: { $ref: '#/components/schemas/StoredVersion' }
+        pending_write:
+          type: boolean
+          description: Whether the transaction that has locked the key writes it if it commits.
+        locks:
+          type: array
+          description: The locks on the key or on a range that contains it.
+          items: { $ref: '#/components/schemas/TxnLock' }
+        truncated: { type: boolean, description: Whether there are more versions than `limit`. }
+      example: { key: users/42, versions: [{ version: '471859200000000000', time: '2027-01-15T08:00:00.000Z', change: delete }], pending_write: false, locks: [], truncated: false }
     TxnOutcome:
       type: object
       required: [txn_id, state]

@@ -25,11 +25,11 @@ extension Router {
             case .rawCompareAndSwap: try alone(.compareAndSwap, request)
             case .rawTouch: try alone(.touch, request)
             case .rawIncrement: try alone(.increment, request)
-            case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-                .outcome, .deleteRange,
-                .touch, .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML,
-                .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-                .regions, .region, .transferLeader, .failpoints, .failpoint, .unknown:
+            case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+                .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
+                .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
+                .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
+                .failpoints, .failpoint, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -108,11 +108,11 @@ extension Router {
         // These responses contain neither keys nor values.
         case .rawDeleteRange, .rawTouch, .rawIncrement: return FieldNames(.pretty)
         case .rawBatch, .rawCompareAndSwap: return shown
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
-            .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
+            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .failpoints, .failpoint,
+            .unknown:
             return []
         }
     }

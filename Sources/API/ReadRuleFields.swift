@@ -54,11 +54,11 @@ extension Route {
         case .rawScan, .rawCount, .rawBatch: true
         case .rawValue, .rawEntry: method == .get || method == .head
         case .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement: false
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
-            .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
+            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .failpoints, .failpoint,
+            .unknown:
             false
         }
     }

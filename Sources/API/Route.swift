@@ -27,6 +27,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case increment
     case undo
     case settings
+    case locks
+    case storedVersions
     case limits
     case status
     case root
@@ -67,6 +69,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .increment: .increment
         case .undo: .undo
         case .settings: .settings
+        case .locks: .locks
+        case .storedVersions: .storedVersions
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
@@ -78,8 +82,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     package var template: String {
         switch self {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings:
+            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             versioned?.rawValue ?? ""
         case .rawValue: "/v1/raw/kv/{key}"
         case .rawEntry: "/v1/raw/entry"
@@ -114,8 +117,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     package var methods: [Method] {
         switch self {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings:
+            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
@@ -144,11 +146,11 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             true
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
-            .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
+            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .failpoints, .failpoint,
+            .unknown:
             false
         }
     }

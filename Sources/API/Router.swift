@@ -72,8 +72,7 @@ package struct Router: Sendable {
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             return .raw(try rawRequest(route, request, tail: tail, query: query))
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings:
+            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             guard let versioned = route.versioned else { throw Route.notFound(tail) }
             return .raw(try versionedRequest(versioned, request, tail: tail, query: query))
         case .limits: return .limits(pretty: try pretty(query))

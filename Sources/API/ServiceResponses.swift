@@ -31,6 +31,8 @@ extension Response {
             json.member("undo", VersionedRoute.undo.rawValue)
             json.member("settings", VersionedRoute.settings.rawValue)
             json.member("commit", VersionedRoute.commit.rawValue)
+            json.member("locks", VersionedRoute.locks.rawValue)
+            json.member("stored_versions", VersionedRoute.storedVersions.rawValue + "?key=")
             json.member("stores", Route.stores.template)
             json.member("regions", Route.regions.template)
             json.member("limits", Route.limits.template)

@@ -31,8 +31,9 @@ extension Problem {
             "The transaction may or may not have committed, but never in part: \(reason). There is "
                 + "no txn_id, because the request had no Idempotency-Key. Read a key that it "
                 + "writes. If the change is missing, it may still commit, so repeat the request "
-                + "only on the condition that the key is still as you have read it. Writes with an "
-                + "Idempotency-Key (all except /v1/batch) can be repeated unchanged.")
+                + "only if it has a condition that fails the second time (If-Match, compare, "
+                + "read_version). Next time send an Idempotency-Key, which every write except "
+                + "/v1/batch accepts.")
     }
 
     static func readExpired(oldest: UInt64) -> Problem {

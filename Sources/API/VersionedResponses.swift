@@ -15,6 +15,8 @@ package enum VersionedAnswer: Hashable, Sendable {
     case rangeDeleted
     case undone
     case settings
+    /// Stored locks and versions.
+    case inspection
     case version
     case transaction
     /// The version of an optimistic transaction.
@@ -55,6 +57,11 @@ private func respond(
         return Response(
             .preconditionFailed(mismatch, altered: request.answer.alteredVersions),
             requestID: requestID)
+    }
+    if case .missing? = outcome.results.first, case .version? = request.transaction?.snapshot {
+        let detail =
+            "The key had no value at this version. GET /v1/debug/versions?key= lists others."
+        return Response(Problem(.keyNotFound, detail), requestID: requestID)
     }
     switch answer {
     case .value(let preconditions):

@@ -16,11 +16,13 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     case increment = "/v1/increment"
     case undo = "/v1/undo"
     case settings = "/v1/settings"
+    case locks = "/v1/locks"
+    case storedVersions = "/v1/debug/versions"
 
     var methods: [Method] {
         switch self {
         case .value, .entry: [.get, .head, .put, .delete]
-        case .scan, .count, .version, .outcome: [.get, .head]
+        case .scan, .count, .version, .outcome, .locks, .storedVersions: [.get, .head]
         case .batch, .transaction, .commit, .deleteRange, .touch, .increment, .undo: [.post]
         case .settings: [.get, .head, .patch]
         }
@@ -44,6 +46,8 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
         case (.outcome, _), (.deleteRange, _), (.touch, _), (.increment, _), (.settings, _):
             FieldNames(.pretty, .timeout)
         case (.batch, _), (.transaction, _), (.commit, _), (.undo, _): shown
+        case (.locks, _): shown.union(FieldNames(.limit))
+        case (.storedVersions, _): shown.union(key).union(FieldNames(.limit))
         }
     }
 }

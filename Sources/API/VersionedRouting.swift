@@ -35,6 +35,8 @@ extension Router {
             case .increment: try alone(.increment, request)
             case .undo: try undo(request)
             case .settings: try settings(request)
+            case .locks: try inspection(of: nil, fields)
+            case .storedVersions: try inspection(of: fields.key(), fields)
             }
         made.answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
         try made.identify(by: request)

@@ -31,8 +31,8 @@ struct VersionedWriter {
             let operation = transaction?.then.first
         {
             writeMembers(of: result, operation, to: &json)
-            // An entry has the version at which it was written, and settings have none.
-            if kind == .entry || kind == .settings { return }
+            // An entry has the version at which it was written. The other two are no snapshots.
+            if kind == .entry || kind == .settings || kind == .inspection { return }
         }
         json.member("version", String(version.rawValue))
     }
@@ -74,12 +74,14 @@ struct VersionedWriter {
         case .undone(let result):
             if case .undo(let undo) = operation { write(result, of: undo, to: &json) }
         case .settings(let report): write(report, to: &json)
+        case .inspected(let report):
+            if case .inspect(let asked) = operation { write(report, of: asked, to: &json) }
         // Text, as every value: numbers of 64 bits are not exact in many readers of JSON.
         case .incremented(let number, let expiry):
             json.member("value", Bytes("\(number)".utf8))
             write(expiry, to: &json)
         case .touched(let expiry): write(expiry, to: &json)
-        case .written(nil), .deleted(nil), .missing, .page, .expired, .inspected: break
+        case .written(nil), .deleted(nil), .missing, .page, .expired: break
         }
     }
 

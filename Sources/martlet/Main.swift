@@ -35,6 +35,7 @@ struct Martlet: AsyncParsableCommand {
             ScanCommand<RawOptions>.self, CountCommand<RawOptions>.self,
             ExportCommand<RawOptions>.self,
             ImportCommand<RawOptions>.self, KvCommand.self,
+            TxnCommand.self,
             StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
             RecoverCommand.self,
             StatusCommand.self, HealthcheckCommand.self, DoctorCommand.self, ConfigCommand.self,

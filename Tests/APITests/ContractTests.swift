@@ -119,6 +119,7 @@ import Testing
         #expect(text.contains("1 to \(Limits.keyBytes)"))
         #expect(text.contains("maxItems: \(Limits.operationsPerBatch)"))
         #expect(text.contains("maximum: \(Limits.entriesPerPage)"))
+        #expect(text.contains("maximum: \(Limits.inspectedRecords) "))
         #expect(text.contains("maximum: \(Limits.timeToLiveSecondsMax)"))
         #expect(text.contains("minimum: \(Limits.historySeconds.lowerBound)\n"))
         #expect(text.contains("maximum: \(Limits.historySeconds.upperBound)"))

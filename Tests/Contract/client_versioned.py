@@ -171,8 +171,43 @@ def repetition():
           idempotency_key="late")
 
 
+def diagnostics():
+    """The stored versions of a key include its deletion. Small transactions leave no locks."""
+    written = kv.put_value("inspected", b"abc", ttl_seconds=3600)
+    deleted = kv.delete_value("inspected")
+    found = transactions.list_versions(key="inspected")
+    same([(each.version, each.change, each.value_bytes) for each in found.versions],
+         [(deleted.version, "delete", None), (written.version, "put", 3)])
+    same((found.pending_write, found.locks, found.truncated), (False, [], False))
+    same(transactions.list_versions(key="inspected", limit=1).truncated, True)
+    same(transactions.list_locks(limit=10).locks, [])
+
+
+def replays():
+    """Every write is replayed once, so that its recorded response is checked too."""
+    version = transactions.get_version().version
+    put = [op("put", key="r/1", value="1")]
+    for write, *arguments in [
+            (transactions.commit_writes, models.Commit(read_version=version, ops=put)),
+            (transactions.run_txn, models.Txn(then=put)),
+            (kv.put_value, "r/1", b"2"),
+            (kv.put_entry, models.KvWrite(key="r/2", value="1", if_absent=True)),
+            (kv.touch_key, models.KvTouch(key="r/1", ttl_seconds=600)),
+            (kv.increment_key, models.KvIncrement(key="r/1")),
+            (transactions.undo_changes, models.Undo(prefix="r/", version=version)),
+            (kv.delete_value, "r/1"),
+            (kv.delete_entry, "r/2"),
+            (kv.delete_range, models.RawRangeDeletion(prefix="r/")),
+            (ClusterApi(client).change_settings, models.SettingsChange(history_seconds=600))]:
+        send = getattr(write.__self__, f"{write.__name__}_with_http_info")
+        first, second = (send(*arguments, idempotency_key=write.__name__) for _ in range(2))
+        same((second.status_code, second.raw_data), (first.status_code, first.raw_data))
+        same([each.headers.get("martlet-replayed") for each in (first, second)], [None, "true"])
+
+
 if __name__ == "__main__":
     for part in [
-            values, entries, pages, numbers, optimism, repetition, transfers, settings, undo]:
+            values, entries, pages, numbers, optimism, repetition, replays, diagnostics,
+            transfers, settings, undo]:
         part()
         print(part.__name__, flush=True)

@@ -38,6 +38,7 @@ QUERIES = {
     ("GET", "/v1/raw/scan"): (RAW, "scan"), ("GET", "/v1/raw/count"): (RAW, "scan"),
     ("GET", "/v1/entry"): (KV, "get"), ("DELETE", "/v1/entry"): (KV, "delete"),
     ("GET", "/v1/scan"): (KV, "scan"), ("GET", "/v1/count"): (KV, "scan"),
+    ("GET", "/v1/debug/versions"): ({"get": {"key", "limit"}}, "get"),
 }
 # Lists of operations in a body, and what these take there.
 LISTS = {

@@ -13,7 +13,7 @@ import Testing
             let program = try Tool.python(
                 tool: "schemathesis", "--config-file", "Tests/Contract/schemathesis.toml", "run",
                 "openapi.yaml", "--url", node.url, "--checks", "all", "--no-color",
-                "--generation-database", "none", "--exclude-path-regex", "^/v1/debug/"
+                "--generation-database", "none", "--exclude-path-regex", "^/v1/debug/failpoints"
             ).with("PYTHONDONTWRITEBYTECODE", "1")
             let outcome = try program.run(within: .seconds(240))
             #expect(outcome.status == 0, "\(outcome.text.suffix(20_000))\(outcome.messages)")

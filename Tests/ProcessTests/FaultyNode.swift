@@ -8,8 +8,8 @@ struct FaultyNode {
     let url: String
 
     /// - Parameter failpoints: set from the start.
-    init(in folder: URL, failpoints: String = "", _ arguments: String...) throws {
-        program = try Self.serve(in: folder, failpoints, arguments).start()
+    init(in folder: URL, failpoints: String = "", port: UInt16 = 0, _ arguments: String...) throws {
+        program = try Self.serve(in: folder, failpoints, arguments, port: port).start()
         do {
             // In clear, which a node with a certificate takes over loopback as well.
             url = try program.readyURL().replacing("https:", with: "http:")
@@ -20,9 +20,9 @@ struct FaultyNode {
     }
 
     static func serve(
-        in folder: URL, _ failpoints: String, _ arguments: [String] = []
+        in folder: URL, _ failpoints: String, _ arguments: [String] = [], port: UInt16 = 0
     ) -> Program {
-        let words = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0"]
+        let words = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:\(port)"]
         // No test reads the backtrace, which takes seconds to write.
         return Program(
             arguments: words + ["--enable-failpoints", "--failpoints", failpoints] + arguments

@@ -1,0 +1,83 @@
+/// `martlet txn list`: the transactions that hold locks, from `GET /v1/locks`.
+///
+/// The node lists one lock for each part of a transaction. The table has a row per transaction.
+internal import API
+internal import ArgumentParser
+internal import Base
+internal import Glibc
+internal import HTTP
+internal import Settings
+internal import Terminal
+
+struct TxnCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "txn", abstract: "Inspect running transactions.",
+        subcommands: [TxnListCommand.self])
+}
+
+struct TxnListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List the transactions that hold locks, the oldest first.",
+        discussion: """
+            Only transactions of more than 1,000 keys or 1 MiB take locks. If the node that
+            runs one fails, the leader releases its locks within seconds.
+
+              martlet txn list
+              martlet txn list --json    # every lock, with its first key
+            """)
+
+    @Option(help: ArgumentHelp("Read at most this many locks.", valueName: "n"))
+    var limit = Limits.inspectedRecords
+
+    @OptionGroup var form: TextForm
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        guard 1...Limits.inspectedRecords ~= limit else {
+            throw ValidationError("--limit is from 1 to \(Limits.inspectedRecords).")
+        }
+    }
+
+    func run() async throws {
+        let server = try connection.connect(to: .versioned)
+        let target = server.target("locks", ["limit=\(limit)", form.query])
+        let body = try await server.call("GET", target, json: output.isJSON).body
+        if output.isDocument { return try output.emitDocument(body) }
+        let answer = try AnswerObject(body, of: server.origin)
+        let locks = answer.objects("locks")
+        if !locks.isEmpty {
+            emit(Bytes(table(of: locks).text(aligned: output.isAligned).utf8))
+        } else if output.isAligned {
+            writeLine("no transaction holds locks", to: STDERR_FILENO)
+        }
+        guard answer.flag("truncated") == true else { return }
+        report(
+            Diagnosis(
+                .warning, "list_truncated",
+                "there are more locks than \(limit); the table counts only the oldest",
+                advice: "the metric martlet_txn_locks of the leader counts all of them"),
+            format: .text)
+    }
+
+    /// - Parameter locks: sorted by the start version, which identifies a transaction.
+    private func table(of locks: [AnswerObject]) -> Table {
+        var table = Table(
+            "start version", "age", "locks", "keys", "ranges", "writes", "primary key")
+        var rest = locks[...]
+        while let first = rest.first {
+            let start = first.text("start_version")
+            let parts = rest.prefix { $0.text("start_version") == start }
+            rest = rest.dropFirst(parts.count)
+            func sum(_ name: String) -> String {
+                "\(parts.compactMap { $0.number(name) }.reduce(0, +))"
+            }
+            table.addPrintable(
+                Table.printable(start ?? "-"), "\(first.number("age_seconds") ?? 0)s",
+                "\(parts.count)", sum("key_count"), sum("range_count"), sum("write_count"),
+                Table.printable(form.text(first.bytes("primary_key") ?? [])))
+        }
+        return table
+    }
+}
