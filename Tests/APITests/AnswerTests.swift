@@ -61,8 +61,8 @@ import Testing
         #expect(text.hasSuffix("],\"failed\":997}\n"))
     }
 
-    // What is stored is no measure of what is written: a control character becomes six bytes, and
-    // what is no text a third more.
+    // A response is larger than the stored data: a control character becomes six bytes, and base64
+    // adds a third.
     @Test(arguments: [0x01, 0xFF] as Bytes) func aBatchKeepsToItsBoundsWhateverItHolds(
         byte: UInt8
     ) throws {
@@ -78,7 +78,7 @@ import Testing
         #expect(text.hasSuffix("],\"failed\":\(40 - done)}\n"), "\(text)")
     }
 
-    /// What happened is told, whatever does not fit.
+    /// Every write is reported, even if the previous values do not fit.
     @Test func aBatchOfWritesIsReportedWithoutWhatWasThere() throws {
         let ops = Array(
             repeating: "{\"op\":\"delete\",\"key\":\"a\",\"return_previous\":true}", count: 10

@@ -31,7 +31,7 @@ import Testing
         try Tool.succeed(check, within: .seconds(60))
     }
 
-    /// What 404 sends people to `GET /` for.
+    /// A 404 response refers to these links.
     @Test func theRootLinksToWhateverCanBeRead() throws {
         let root = Response.root(version: "1", pretty: false, requestID: [])
         let object = try JSONSerialization.jsonObject(with: Data(root.body)) as? [String: Any]

@@ -43,8 +43,8 @@ import Transactions
         #expect(transaction.then == [.get(Key(utf8: "k"))])
     }
 
-    /// A read that says nothing but its key is not asked for what it might have said. An empty
-    /// query says nothing either, and takes the longer way.
+    /// A read without a query takes the fast path. An empty query takes the general path, with the
+    /// same result.
     @Test(arguments: [
         "", "a", "a%2Fb", "%", "%zz", "..", "a/", String(repeating: "k", count: 5000),
     ])

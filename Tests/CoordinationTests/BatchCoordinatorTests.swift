@@ -76,8 +76,7 @@ import Testing
         #expect(rest == nil)
     }
 
-    /// A put that stands behind a range delete must not reach the shard before that is over, nor
-    /// one that stands before it after.
+    /// Puts and a range deletion reach the shard strictly in the order of the batch.
     @Test func aRangeDeleteGoesAlone() {
         let range = RawCommand.deleteRange(.all, dryRun: false)
         let put = RawCommand.put(RawPut(key: Key(utf8: "k"), value: []))

@@ -138,7 +138,7 @@ import Testing
             try await open(20)
             let before = node.residentBytes
             try await open(count)
-            // Where much else is to be done, the first have been idle for too long by now.
+            // On a busy machine the first connections have reached the idle timeout by now.
             let kept = try Self.metric("martlet_http_connections", node) - 21
             try #require(kept >= count / 2)
             let growth = node.residentBytes - before

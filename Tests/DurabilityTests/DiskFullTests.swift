@@ -34,8 +34,8 @@ import Testing
         }
     }
 
-    /// Other programs have every byte, again and again: a start works by what was set aside, and
-    /// it is set aside anew once there is room.
+    /// Other programs repeatedly fill the disk. The node starts by releasing its reserve, and
+    /// creates the reserve again when there is space.
     @Test func aNodeStartsOnADiskWithoutAByte() throws {
         try withSmallDisk { disk in
             let ledger = Ledger()
@@ -89,7 +89,7 @@ import Testing
                 try #require(answer.isSuccess, "\(answer.text)")
                 ledger.acknowledged(nil, key)
             }
-            // As much room as that, and not only enough for one small write.
+            // The freed space suffices for many writes.
             for number in first..<first + first / 4 {
                 try expectWritesAgain(node, "full-\(number)", size: 128 << 10)
             }
@@ -123,7 +123,7 @@ import Testing
         _ node: LiveNode, _ ledger: Ledger, from start: Int, query: String = ""
     ) throws -> Int {
         let wire = try node.connect()
-        // Twice what the largest disk here takes; what compresses would take for ever.
+        // This is twice the size of the largest test disk. Compressible values would never fill it.
         for number in start..<start + 2_048 {
             let key = "full-\(number)"
             let value = Ledger.value(key, size: 128 << 10)

@@ -7,9 +7,9 @@ import Testing
 @Suite(.serialized) struct FloodTests {
     struct Flood: Sendable, CustomTestStringConvertible {
         var testDescription: String
-        /// What may take the last token, as `martlet_http_floods_total` calls it: reset streams
-        /// still count as open, so that those past the limit are reset by the server. None if the
-        /// connection is only held back.
+        /// The labels of `martlet_http_floods_total` that may exhaust the budget; empty if the
+        /// connection is only throttled. Reset streams still count as open, so the server resets
+        /// those past the limit.
         var kinds: [String] = []
         /// Once, after the preface.
         var first: [UInt8] = []
@@ -51,7 +51,7 @@ import Testing
             // 200 frames a time, 100,000 in all.
             for turn in UInt32(0)..<500 where !isOver {
                 let frames = (0..<200).flatMap { flood.frames(3 + 2 * (turn * 200 + $0)) }
-                // Not taken for three seconds is held back.
+                // A send that blocks for three seconds counts as throttled.
                 isOver = !wire.send(frames)
                 while isReading, !isOver {
                     let reading = wire.receive(isWaiting: false)

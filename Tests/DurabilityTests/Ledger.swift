@@ -47,7 +47,7 @@ final class Ledger: Sendable {
         state.withLock { $0.entries[key, default: Entry()].unanswered = nil }
     }
 
-    /// What is wrong with `found`, or nil; from here on it is what the key holds.
+    /// Returns why `found` is invalid, or nil. Afterwards it is the expected value of the key.
     func judge(_ key: String, found: Value) -> String? {
         state.withLock { state in
             let entry = state.entries[key] ?? Entry()

@@ -52,7 +52,7 @@ final class LiveNode {
 
     func send(_ signal: Int32) { program.send(signal) }
 
-    /// Ends it as a power switch would, as far as a process can be told to.
+    /// Kills the process without a shutdown.
     func kill() {
         if let signal = program.wait(.zero)?.signal, signal != SIGKILL {
             Issue.record("the node was ended by signal \(signal): \(messages.suffix(2000))")
@@ -84,7 +84,7 @@ final class LiveNode {
     }
 }
 
-/// As many descriptors for this process as it may have, up to 65,536; returns how many.
+/// Raises this process's descriptor limit, up to 65,536, and returns it.
 func raiseDescriptors() throws -> Int {
     let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
     var limit = rlimit()

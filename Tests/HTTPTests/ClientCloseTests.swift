@@ -1,5 +1,5 @@
-// Connections that their receiver closes while it is being told something: nothing more is asked of
-// nghttp2 from within its own callbacks, and each exchange still ends once.
+// A receiver closes its connection from a callback: nghttp2 is not called reentrantly, and each
+// exchange still ends once.
 import Base
 import HTTP
 import NIOCore

@@ -249,8 +249,8 @@ import Testing
         #expect(refused.statuses.first == "413" && refused.held == 0)
     }
 
-    /// What has come out is what is in memory, and counts until the answer; while the body
-    /// arrives, so does the state.
+    /// The decompressed bytes count until the response, and the decoder's state while the body
+    /// arrives.
     @Test func decodedBytesAreCounted() throws {
         let harness = FrontHarness()
         let client = try harness.connect()

@@ -135,8 +135,7 @@ final class FrameReader {
         return frames
     }
 
-    /// Who asked, and how, its test knows; a refusal keeps to the contract whatever it was. Errors
-    /// of another type are made up by tests.
+    /// Records a refusal for the contract check, without its request. Other errors come from tests.
     private func note(_ frame: Frame) {
         if frame.fields.contains(where: { $0.value == "application/problem+json" }) {
             refusals[frame.stream] = (frame.fields, [])

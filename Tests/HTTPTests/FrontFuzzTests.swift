@@ -101,7 +101,7 @@ import Testing
             }
         }
         client.setWritable(true)
-        // What waits behind a write comes only when that is answered.
+        // Requests that are pipelined behind a write are released when it is answered.
         var released = 0
         while released < harness.core.held.count {
             released = harness.core.held.count

@@ -92,8 +92,8 @@ import Testing
         try front.drain()
     }
 
-    /// What it sends after its GOAWAY, as for its window, must not meet a socket that is closed:
-    /// the reset that comes back throws away what it has not read yet.
+    /// A client sends window updates after its GOAWAY. A closed socket would answer with a reset,
+    /// which discards the unread part of the response.
     @Test func aClientThatSaidGoodbyeReadsItsAnswerInPeace() throws {
         let front = try LiveFront()
         let client = try RawSocket(port: front.port)

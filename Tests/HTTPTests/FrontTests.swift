@@ -201,7 +201,7 @@ import Testing
         #expect(harness.front.counters.requestBytesHeld == 0)
     }
 
-    /// What is not body moves the clock of the body no more than nothing does.
+    /// Chunk extensions and trailers do not extend the timeout of the body.
     @Test(arguments: ["1;", "0\r\nA: "])
     func chunkExtensionsAndTrailersThatGoOnForEverAreCutOff(start: String) throws {
         let harness = FrontHarness()

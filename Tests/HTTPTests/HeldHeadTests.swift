@@ -1,5 +1,4 @@
-// What is kept of request heads: counted while it is there, gone when it is not needed; and the
-// clock of a head that the server itself keeps waiting.
+// The memory accounting of request heads, and their timeout while the server itself delays them.
 import API
 import Base
 import HTTP
@@ -41,7 +40,7 @@ import Testing
         }
     }
 
-    /// As bodies are: one more is refused when too much is there already.
+    /// Like a body, a head is refused when the memory limit is reached.
     @Test func tooManyPartsAreRefused() throws {
         let harness = FrontHarness(FrontSettings(connections: 100_000))
         let part = "GET /a HTTP/1.1\r\nHost: localhost\r\n" + Self.field + "\r\n" + Self.field

@@ -1,5 +1,5 @@
-// Certificates between stores, without sockets: who is believed by whom, what a server makes of a
-// client that shows none or a wrong one, and what is found before a node starts.
+// Certificates between stores, without sockets: mutual trust, missing and invalid client
+// certificates, and the checks before a start.
 import Base
 import COpenSSL
 import Foundation
@@ -87,7 +87,7 @@ struct PeerCertificateTests {
         #expect(server.peerCertificate == .unasked)
     }
 
-    // The connection stands, so that the request can be told why it is refused.
+    // The handshake succeeds, so that the response can contain the reason for the refusal.
     @Test func aForeignOneIsNamedAndServed() throws {
         let one = try acceptor("1", TestCertificate(issuer: authority), believing: authorityPath)
         let stranger = try acceptor("f", TestCertificate(issuer: foreign), believing: bothPath)
@@ -210,7 +210,7 @@ struct PeerCertificateTests {
             believing: authorityPath)
     }
 
-    // Through an authority in between, whose certificate stands in the chain.
+    // The chain contains an intermediate authority.
     @Test func aChainIsFollowed() throws {
         let between = TestCertificate(
             issuer: authority, isAuthority: true, title: "authority in between")

@@ -105,7 +105,7 @@ struct PeerStreamTests {
         #expect(pair.session.unsent(0) == 0)
     }
 
-    // History: who asked for much and read little had all of the answers wait here.
+    // History: a peer requested much and read little, and all its responses were buffered.
     @Test func whatIsNotReadHasALimit() throws {
         let pair = try Pair()
         try pair.open(0)
@@ -214,7 +214,7 @@ struct PeerStreamTests {
         #expect(pair.counters.connectionsOfPeers == 0)
     }
 
-    // What is in flight may need other stores to the last.
+    // Requests in flight may need other stores until the drain ends.
     @Test func aDrainWaitsForClientsAndNotForStores() throws {
         let pair = try Pair()
         try pair.open(0)

@@ -69,8 +69,8 @@ import Testing
             + "GET /x HTTP/1.1\r\nHost: smuggled\r\n\r\n",
     ]
 
-    /// What sits where readers have differed before. Without the tab, which the other one does not
-    /// take for white space behind a number (RFC 9110 §5.6.3 does).
+    /// Inputs on which HTTP parsers are known to differ. The tab is omitted, because the other
+    /// parser does not accept it after a number although RFC 9110 §5.6.3 does.
     private static let barbs = [
         "\r\n", "\n", "\r", " ", "\0", ":", ";", ",", "0", "\r\n ", "\r\n\r\n", "chunked",
         "Content-Length: 4\r\n", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: x\r\n", "+",

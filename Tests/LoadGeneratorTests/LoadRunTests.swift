@@ -9,7 +9,7 @@ import NIOPosix
 import Synchronization
 import Testing
 
-/// Answers each request without a body it can tell apart by its first line; knows no pipelining.
+/// A minimal server that recognises requests by their first line. It does not support pipelining.
 private final class CountingServer: Sendable {
     private let channel: any Channel
     private let lines: Tally

@@ -57,7 +57,7 @@ struct LoneGateway: ~Copyable {
         receive(.reply(reply), from: from)
     }
 
-    /// Until the next deadline, so many times.
+    /// Advances the time to the next deadline, `times` times.
     mutating func wait(_ times: Int = 1) {
         for _ in 0..<times {
             now.instant = max(now.instant, gateway.nextDeadline ?? now.instant)
@@ -81,7 +81,7 @@ struct LoneGateway: ~Copyable {
 
     var isIdle: Bool { gateway.isIdle }
 
-    /// What they said of who answers, and how fresh.
+    /// The consistency options of the requests.
     var rules: [ReadRule?] {
         sent.compactMap { envelope -> ReadRule?? in
             if case .request(let request) = envelope.body { .some(request.rule) } else { nil }

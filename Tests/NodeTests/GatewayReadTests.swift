@@ -1,5 +1,4 @@
-// Where a gateway sends reads that say whose data they want, and what it does when those whom it
-// asks cannot answer.
+// Where a gateway sends reads with a consistency option, and its fallback if a replica refuses.
 import API
 import Base
 import Node
@@ -53,7 +52,7 @@ import Testing
         host.answer(one, from: other, stamp: ReplicaStamp(role: .leader, version: 3))
         #expect(host.targets == [nil, other])
         #expect(host.statuses == [200])
-        // Who wants a follower gets no leader.
+        // A follower read is not served by the leader.
         host.ask(.get, "/v1/raw/kv/a?consistency=stale&replica=follower")
         host.answer(stale)
         #expect(host.statuses == [200, 503])
@@ -73,7 +72,7 @@ import Testing
         #expect(host.responses.last?.problem == .noFollower)
     }
 
-    /// A leadership that wanders is not followed for ever.
+    /// The number of redirections is limited.
     @Test func detoursEnd() {
         var host = LoneGateway()
         host.ask(.get, "/v1/raw/kv/a?replica=follower")
@@ -88,8 +87,8 @@ import Testing
         #expect(isIdle)
     }
 
-    /// History: the followers of a store stood still, so that it led no longer, and who wanted to
-    /// read from one was told so after six seconds: three for the follower, three for a leader.
+    /// History: a leader lost its paused followers, and a follower read failed only after six
+    /// seconds: it waited three for a follower and three for a leader.
     @Test func whoWaitedForAFollowerHasWaitedForALeader() {
         var host = LoneGateway()
         for _ in 0..<2 {

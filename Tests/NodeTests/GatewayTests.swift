@@ -170,7 +170,7 @@ import Testing
         let removed = host.run(.get, "/readyz?verbose=true")
         #expect(removed?.status == 503)
         #expect(removed?.text.contains("Move its directory away.") == true)
-        // Not after it has waited for a leader that it will never hear of.
+        // The request is refused without waiting for a leader.
         for method in [Method.get, .put] {
             let answer = host.run(method, "/v1/raw/kv/k", "v")
             #expect(answer?.problem == .notReady)

@@ -62,7 +62,7 @@ import Testing
         #expect(exchanges.dropLast().allSatisfy { host.responses[$0]?.count == 1 })
     }
 
-    // What is there is told, late as it is.
+    // A complete result is sent even after the deadline.
     @Test func aDeadlineChangesNothing() {
         var host = Self.host()
         let exchanges = (0..<40).map { _ in host.send(.get, "/v1/raw/entry?key=large") }

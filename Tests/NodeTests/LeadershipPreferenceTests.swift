@@ -30,7 +30,7 @@ import Testing
         #expect(group.leader != nil)
     }
 
-    // History: the lead was offered to one that lacked much, and all writes waited for it in vain.
+    // History: the transfer target lagged far behind, and all writes waited for the transfer.
     @Test func theLeadGoesToOneThatHasRoomAndEverything() throws {
         var group = try GroupHost(1...3)
         let leader = try #require(group.leader)

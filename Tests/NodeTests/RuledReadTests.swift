@@ -122,8 +122,8 @@ import Testing
         #expect(host[follower].outcomes.last == Self.found("2"))
     }
 
-    /// History: a leader that could not be reached for a while told the index at last, and the
-    /// answer was as old as the read had waited. (Found by a simulated world.)
+    /// History: a leader that had been unreachable finally sent the read index, and the response
+    /// was stale by the whole waiting time.
     @Test func whatHasWaitedIsWithinItsBoundAllTheSame() throws {
         var (host, _, follower) = try three()
         host.cut = [follower]
@@ -147,8 +147,8 @@ import Testing
         #expect(host[leader].stamps.last??.role == .leader)
     }
 
-    /// History: while a reader thread counted, the lead went elsewhere, and the answer to who had
-    /// asked for the leader said that a follower had served it. (Found by a simulated world.)
+    /// History: the leader changed while a reader thread counted, and the response to a leader read
+    /// named a follower.
     @Test func theServingRoleIsThatAtTheTimeOfTheRead() throws {
         var (host, leader, follower) = try three()
         host[leader].send(.count(.all), ReadRule(replica: .leader))

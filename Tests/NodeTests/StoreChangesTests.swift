@@ -154,7 +154,7 @@ struct StoreChangesTests {
         let problem = try #require(Self.refusal(step(.asked(join, Self.asker(1), view))))
         #expect(problem.code == .membershipConflict)
         #expect(problem.detail.contains("--advertise"))
-        // What it was told before a restart still holds.
+        // Addresses from before a restart are still valid.
         view.table[StoreID(1)] = "http://known"
         guard case .change(_, _, _, let table?) = step(.asked(join, Self.asker(2), view)).last
         else {
@@ -182,7 +182,7 @@ struct StoreChangesTests {
             again == [
                 .learn(StoreID(3), address: "http://x"), .done(Self.asker(2), about: StoreID(3)),
             ])
-        // It has a directory that says who it is, so this is another one.
+        // A store that has connected has an identity, so this request comes from another node.
         var called = view
         called.called = [StoreID(3)]
         var voting = try Self.view([1, 2, 3])
@@ -226,8 +226,7 @@ struct StoreChangesTests {
         _ = try Self.id(step(.asked(.remove(StoreID(3)), Self.asker(2), three)))
     }
 
-    /// History: who asked a store that does not lead was told to send the same again, and did so
-    /// for ever.
+    /// History: a follower advised repeating the request, and the client did so forever.
     @Test mutating func whoAsksTheWrongStoreIsToldTheRightOne() throws {
         let view = try Self.view([1, 2, 3], leads: false)
         let answer = step(.asked(.remove(StoreID(3)), Self.asker(1), view))
@@ -249,12 +248,12 @@ struct StoreChangesTests {
             let change = try Self.id(step(.asked(.remove(StoreID(3)), Self.asker(4), view)))
             let answered = step(.told(change, result))
             #expect(Self.refusal(answered)?.code == code)
-            // Twice said, once answered.
+            // A result that is reported twice is answered once.
             expect(.told(change, result), makes: [])
         }
     }
 
-    /// What is in the way of the node's end is waited for, and not for ever; changes go on beside.
+    /// A shutdown waits for obstacles only for a limited time, and other changes continue.
     @Test mutating func theEndAsksAgainAndNotForEver() throws {
         let view = try Self.view([1, 2, 3])
         let other = try Self.id(step(.asked(.remove(StoreID(3)), Self.asker(1), view)))

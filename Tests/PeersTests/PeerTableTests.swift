@@ -89,7 +89,7 @@ import Testing
         #expect(silent == .welcome(ending: []), "silence is not held against it")
     }
 
-    // History: a store that was removed and started again was welcome, and waited for ever.
+    // History: a removed store restarted, was accepted, and waited forever.
     @Test func whoWasRemovedIsToldSo() {
         var table = PeerTable(own: Self.own)
         let verdict = table.open(
@@ -139,7 +139,7 @@ import Testing
         #expect(comes(1, 7) == .welcome(ending: []))
         #expect(comes(2, 8) == .refused(.duplicate(StoreID(2))))
         #expect(comes(3, 7) == .welcome(ending: [Self.name(1)]))
-        // It ends, and is started anew; or the copy is, and ends in its turn.
+        // Either the store or its copy stops and restarts.
         _ = table.close(Self.name(3))
         #expect(comes(4, 8) == .welcome(ending: []))
         #expect(comes(5, 7) == .refused(.duplicate(StoreID(2))))

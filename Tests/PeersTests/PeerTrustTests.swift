@@ -1,4 +1,4 @@
-// Who is believed to be a store, for each way of being started and each way of coming.
+// Which connections are trusted as stores, for each TLS configuration and kind of connection.
 import Peers
 import Testing
 

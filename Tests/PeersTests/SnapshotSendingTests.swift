@@ -32,7 +32,7 @@ import Testing
             return step(.deadlineReached)
         }
 
-        /// What was read goes, now or when the limit lets it.
+        /// Sends the chunk that was read, as soon as the rate limit allows.
         mutating func send() {
             if read(1) != [.send] { #expect(wait() == [.send]) }
         }
@@ -134,7 +134,7 @@ import Testing
         #expect(host.answer(1) == [.read(1)])
     }
 
-    // What goes further than ever before is worth going on for, however often it broke.
+    // New progress resets the count of failures.
     @Test func progressForgivesLosses() {
         var host = Host()
         _ = host.wait()

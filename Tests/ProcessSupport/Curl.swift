@@ -8,7 +8,7 @@ extension Program {
         writing format: String = "", within limit: Duration = .seconds(30)
     ) throws -> Outcome {
         var program = self
-        // What is asked for by hand comes later and wins.
+        // The test's own options come later and take precedence.
         program.arguments = ["--write-out", format + CurlReport.format] + arguments
         var outcome = try program.run(within: limit)
         let parts = outcome.messages.components(separatedBy: CurlReport.mark)

@@ -1,9 +1,8 @@
-// What was answered in tests that look at something else. `make test` holds all of it against
-// openapi.yaml when the tests have ended (Tests/Contract/check_exchanges.py).
+// Records the responses of all tests. Afterwards `make test` checks them against openapi.yaml
+// (Tests/Contract/check_exchanges.py).
 //
-// Noted where tests get their answers, whatever made them: a node's process, a gateway in memory,
-// or the front, of which only the refusals are the contract's where it has no node behind it.
-// Left out are answers to what was broken at random, and those that the simulator checks itself.
+// They come from a node's process, a gateway in memory, or a front without a node, of which only
+// refusals are checked. Responses to fuzzed requests and those of the simulator are not recorded.
 package import Foundation
 private import Synchronization
 private import Testing

@@ -134,7 +134,7 @@ package final class RunningProgram {
         return try #require(object as? [String: Any])
     }
 
-    /// Where it serves.
+    /// Waits until the node is ready, and returns its URL.
     package func readyURL() throws -> String { try #require(ready()["base"] as? String) }
 
     /// Until a line of standard error has `text`; nil if the program ends or time runs out first.
@@ -159,8 +159,8 @@ private func glibc<Function>(_ name: String, as type: Function.Type) throws -> F
     return unsafeBitCast(found, to: type)
 }
 
-/// Not by Foundation's Process: that one takes a program for ended when a socket of its own is
-/// closed, and programs started at the same moment by other tests hold copies of it.
+/// Foundation's Process is not used. It detects the end of a program by a closed socket, and
+/// programs that other tests start at the same moment inherit that socket.
 private func spawn(_ program: Program, streams: URL) throws -> pid_t {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)

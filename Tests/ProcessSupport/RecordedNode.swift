@@ -1,12 +1,11 @@
-// A node as a program, with a wire before it that keeps all that was said.
+// A node process behind a recording proxy (Tests/Contract/tap.py).
 //
-// At its end every answer that went over the wire is held against openapi.yaml, whatever the test
-// itself looked at: Tests/Contract/tap.py records, check_exchanges.py judges.
+// At the end of the test, check_exchanges.py checks every response against openapi.yaml.
 package import Foundation
 private import Testing
 
 package struct RecordedNode {
-    /// By way of the wire.
+    /// The URL of the proxy.
     package let url: String
     package let folder: URL
     private let node: RunningProgram

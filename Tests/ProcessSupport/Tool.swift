@@ -65,7 +65,7 @@ package enum Tool {
         return program.with("PYTHONDONTWRITEBYTECODE", "1")
     }
 
-    /// What it says, if it succeeds.
+    /// Runs a program that must succeed, and returns its output.
     @discardableResult
     package static func succeed(
         _ program: Program, within limit: Duration,

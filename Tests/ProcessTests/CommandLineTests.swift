@@ -81,7 +81,7 @@ import Testing
                      try: martlet doctor --help
 
                 """)
-        // What serve says away from a terminal are lines for a log.
+        // Without a terminal, `serve` prints log lines.
         let serve = try Program("serve", "--lisen", "x").run()
         #expect(serve.status == 64)
         let line = try #require(

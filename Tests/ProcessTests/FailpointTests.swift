@@ -32,7 +32,7 @@ import Testing
                 #expect(answer.contains(#""code":"route_not_found""#), "\(answer)")
                 #expect(answer.contains("start the node with --enable-failpoints"), "\(answer)")
             }
-            // What was set by the environment holds all the same.
+            // Failpoints from the environment still apply.
             func put() throws -> String {
                 try Tool.curl("-X", "PUT", "-d", "v", "\(base)/v1/raw/kv/k").text
             }
@@ -192,7 +192,7 @@ import Testing
     ])
     func connectionsEndWithoutAnAnswer(name: String, isWritten: Bool) throws {
         try withNode { node in
-            // Its own answer passes first, where it stands behind the point.
+            // If the point follows the write, the response to this request reaches it first.
             try node.set(name, isWritten ? "1*off->1*return(closed)" : "1*return(closed)")
             #expect(try node.put("k", "v") == nil)
             #expect(try node.value("k") == (isWritten ? "v" : nil))

@@ -1,4 +1,4 @@
-// Who knows another store's command line finds the right command and option here.
+// Commands and options of other databases lead to a suggestion of the right ones.
 import Foundation
 import ProcessSupport
 import Testing

@@ -1,4 +1,4 @@
-// A node that is told to fail, as a program of its own that may be started again on the same data.
+// A node process with failpoints, which may be restarted on the same data.
 import Foundation
 import ProcessSupport
 import Testing
@@ -104,12 +104,12 @@ struct FaultyNode {
     func waitForHit(of name: String, after count: Int = 0) throws {
         let before = program.messages.count
         let isHit = try poll(.seconds(20)) { try hits(of: name) > count }
-        // What was asked while waiting hides what came before.
+        // Shows the log from before the polling, whose own requests would hide it.
         let said = program.messages.dropFirst(max(0, before - 3_000)).prefix(6_000)
         try #require(isHit, "\(name) was not reached: \(said)")
     }
 
-    /// Names of points in the log, where `print` and `panic` are told.
+    /// The failpoints that `print` and `panic` have logged.
     var reached: Set<String> {
         Set(
             program.messages.split(separator: "\n").compactMap { line in

@@ -1,12 +1,11 @@
-// Which names a node answers to: those it was told of, and over TLS all.
+// The host names that a node accepts: the configured ones, and with TLS all.
 import Foundation
 import ProcessSupport
 import Testing
 
 @Suite struct HostNameTests {
-    /// History: a node with a certificate for its name, asked by that name, refused everyone who
-    /// did not know of --allow-host; so did a first node those who joined by the name it
-    /// advertised.
+    /// History: without --allow-host, a node refused the name in its own certificate, and nodes
+    /// that joined by its advertised name.
     @Test(arguments: ["DNS:localhost", "DNS:*.example.org"])
     func aNodeAnswersToItsNames(certified: String) throws {
         try withFolder { folder in

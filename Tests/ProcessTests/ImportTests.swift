@@ -29,7 +29,7 @@ import Testing
                 try all.output.write(to: file)
                 let outcome = try Program("import", file.path, "--url", other).run()
                 #expect(outcome.text == "8 entries imported\n", "\(outcome.messages)")
-                // But for the hour, which is told to the millisecond.
+                // Ignores the entry with an expiry, whose milliseconds differ.
                 func lasting(_ text: Data) -> [Data] {
                     text.split(separator: 0x0A).filter {
                         !$0.starts(with: Data("{\"key\":\"lock".utf8))
@@ -92,7 +92,7 @@ import Testing
                 ("key,value", "it is not well-formed"),
             ] {
                 let text = "{\"key\":\"ok\",\"value\":\"1\"}\n\(line)\n"
-                // What stands before the mistake is written.
+                // The entries before the mistake are written.
                 let outcome = try `import`(Data(text.utf8), url)
                 #expect(outcome.status == 65)
                 #expect(outcome.messages.hasPrefix(start + fact), "\(outcome.messages)")

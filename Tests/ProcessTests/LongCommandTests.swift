@@ -41,7 +41,7 @@ import Testing
         try withNode(keys: Array(keys[..<2_100])) { node in
             try put(keys[2_100...] + ["p", "q"], node)
             let delete = Program("delete", "--prefix", "p/", "--yes", "--url", node.url)
-            // All at once, the first part, and then no more.
+            // The request for the whole range and the first part pass. Later parts are refused.
             try node.set("shard.write", "2*off->return(overloaded)")
             let half = try delete.run()
             #expect(half.status == 75)

@@ -8,8 +8,8 @@ import Testing
         FileManager.default.fileExists(atPath: "/sys/kernel/mm/transparent_hugepage")
     }
 
-    /// A linker that kept `operator new[]` to the program would undo it, and nothing else would
-    /// tell. A machine with less memory has smaller memtables, without huge pages.
+    /// Only this test notices if the linker does not export `operator new[]`. A machine with less
+    /// memory has smaller memtables, without huge pages.
     @Test(
         .enabled(if: kernelHasHugePages && ProcessInfo.processInfo.physicalMemory >= 4 << 30)
     ) func aMemtableAsksForHugePages() throws {

@@ -21,7 +21,7 @@ import Testing
         }
     }
 
-    // Told before the start, at it, and by the node that runs: one number, and the cache is in it.
+    // The memory bound includes the cache, and is the same before, during and after the start.
     @Test func memoryIsBoundedAsToldEverywhere() throws {
         try withNode("--cache-size", "64MiB") { node, url, folder in
             let bound = try #require(node.ready()["memory_bound_bytes"] as? Int)
@@ -98,7 +98,7 @@ import Testing
             try #expect(Program("put", "k 1", "v", "--url", url).run().status == 0)
             let put = try Program("put", "k 1", "v", "--if-absent", "--url", url).run()
             #expect(put.status == 1)
-            // With the way to the same node, and pasted as it stands.
+            // The advice names the same node and works when it is pasted.
             let advice = "martlet get --json --url \(url) 'k 1'   # shows the tag that it has now"
             #expect(put.messages.contains("try: \(advice)\n"), "\(put.messages)")
             let dashed = try Program("get", "--url", url, "--", "-k").run()

@@ -1,4 +1,4 @@
-// What a service manager hears of a node, and whether the unit that is shipped is one.
+// The notifications of a node to its service manager, and the validity of the systemd unit.
 import Foundation
 import Glibc
 import ProcessSupport
@@ -80,7 +80,7 @@ import Testing
             #expect(
                 warning?.contains("NOTIFY_SOCKET: it is full and no process reads it") == true,
                 "\(node.messages)")
-            // Once it reads again, it hears the pulse: what it missed did not end it.
+            // Watchdog notifications continue after some were lost.
             #expect(manager.next { $0 != ManagerSocket.filling } == "WATCHDOG=1")
             try manager.fill()
             node.send(SIGTERM)
@@ -162,7 +162,7 @@ private final class ManagerSocket {
         }
     }
 
-    /// Until it takes no more: what is sent from then on waits or fails.
+    /// Fills the socket's queue, so that further sends block or fail.
     func fill() throws {
         let sender = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue), 0)
         defer { close(sender) }

@@ -1,4 +1,4 @@
-// What is to happen, by time: a binary heap. Equal times keep the order in which they were added.
+// The event queue: a binary heap by time. Equal times keep the order in which they were added.
 
 struct Agenda<What> {
     private struct Item {

@@ -35,7 +35,7 @@ struct Checks {
         }
     }
 
-    /// Log matching: an entry's place and term tell what is before it, and by induction all.
+    /// Log matching: an entry's index and term determine its predecessor, and by induction all.
     mutating func written(_ write: LogWrite, _ group: RaftGroup) {
         var index = write.firstIndex
         for entry in write.entries {

@@ -40,7 +40,7 @@ import Testing
         Row(
             from: members([1, 2, 3]), changes: [voter(4), remove(1)],
             to: members([2, 3, 4], out: [1, 2, 3])),
-        // Who votes in the old half becomes a learner only afterwards.
+        // A voter of the outgoing configuration becomes a learner only after the joint phase.
         Row(
             from: members([1, 2, 3]), changes: [voter(4), learner(1)],
             to: members([2, 3, 4], out: [1, 2, 3], next: [1])),

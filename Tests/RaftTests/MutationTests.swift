@@ -1,4 +1,4 @@
-// Known bugs, switched on one by one: random runs or a story tell each from the right thing.
+// Known bugs, switched on one by one: a random run or a scenario detects each.
 #if MARTLET_MUTATIONS
     import Foundation
     import Raft
@@ -11,7 +11,7 @@
             .neverProbes, .claimsUnconfirmedViews, .datesViewsByArrival,
         ]
 
-        /// What needs a rare order of things: the story that takes another turn with the bug.
+        /// Bugs that need a rare order of events, each with the scenario whose output it changes.
         static let foundByStories: [(RaftMutation, String)] = [
             (.commitsOldTerms, "figure-8"), (.asksForVotesEarly, "elections"),
             (.forgetsPromises, "elections"), (.ignoresOutgoingVoters, "membership"),

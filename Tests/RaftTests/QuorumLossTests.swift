@@ -21,7 +21,7 @@ struct QuorumLossTests {
         return nil
     }
 
-    // What is left is a majority or it is not, and in the second case one of it may go on.
+    // A remaining replica may continue alone exactly if no majority remains.
     @Test func everyLossOfUpToFive() throws {
         for count in 2...5 as ClosedRange<UInt64> {
             let all = Array(1...count)

@@ -40,7 +40,7 @@ private import class Foundation.ProcessInfo
                 if failures == 5 { return }
             }
         }
-        // What runs never reach is not tested by them.
+        // The runs must reach the situations that they are meant to test.
         #expect(elections > Self.seeds.count / 2)
         #expect(applied > Self.seeds.count * 10)
         #expect(reads > Self.seeds.count)

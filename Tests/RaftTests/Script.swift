@@ -26,7 +26,7 @@ struct Script {
         return settings
     }
 
-    /// The chapter anew: its commands and remarks, and under each command what came of it.
+    /// Runs a scenario, and returns its commands and comments with the output of each command.
     static func play(_ chapter: String, _ mutations: RaftMutations = RaftMutations()) -> String {
         var script = Script()
         script.cluster.settings.mutations = mutations

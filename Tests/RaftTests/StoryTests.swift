@@ -1,8 +1,8 @@
-// Stories: what a few replicas are told, and below it everything that they say and do.
+// Scenarios: commands for a few replicas, each followed by their messages and state changes.
 //
-// Lines at the margin are commands and remarks; an empty line begins a chapter with a cluster of
-// its own. Heartbeats are left out. `REWRITE_SCENARIOS=1 swift test --filter StoryTests` writes the
-// stories anew, to be reviewed as a diff. A story never holds a violation of Raft's properties.
+// Lines at the margin are commands and comments; an empty line begins a scenario with a new
+// cluster. Heartbeats are omitted. `REWRITE_SCENARIOS=1 swift test --filter StoryTests` rewrites
+// the outputs for review. No scenario may violate Raft's properties.
 import Foundation
 import Testing
 

@@ -1,4 +1,4 @@
-// What happens, in the words of the stories.
+// The text of events in scenarios.
 import Base
 import Raft
 

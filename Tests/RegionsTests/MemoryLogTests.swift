@@ -116,7 +116,7 @@ private final class MemorySubject: LogSubject {
         #expect((extent.base, extent.last) == (7, 10))
     }
 
-    /// What lies between was never there: deleting it would cost as much as if it had been.
+    /// The skipped entries never existed, so no time is spent on deleting them.
     @Test func aLeapLeavesAGap() {
         var extent = LogExtent(base: 0)
         extent.append(1)

@@ -64,7 +64,7 @@ struct QuorumRecoveryTests {
         #expect(throws: QuorumLoss.Refusal.isAlone) { _ = try recovery(log) }
     }
 
-    // Also numbers that only an entry of the log tells of.
+    // This includes numbers that occur only in a log entry.
     @Test func numbersOfStoresStayGiven() throws {
         var table = StoreTable()
         table.next = 9

@@ -1,4 +1,4 @@
-// What is left of an outcome where its keys and values find no room.
+// The reduced form of an outcome whose keys and values do not fit into a response.
 import Base
 import Regions
 import Testing

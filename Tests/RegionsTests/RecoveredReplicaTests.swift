@@ -39,8 +39,8 @@ import Testing
         #expect(what.contains("it was lost"))
     }
 
-    /// Who decides when the log is to be cut counts on from there, not from nothing: a node that
-    /// is restarted often would never cut it.
+    /// The size of the log survives a restart. Otherwise a node that restarts often would never
+    /// truncate it.
     @Test func whatTheLogHoldsIsCounted() throws {
         let log = MemoryLog()
         var generator = SeededGenerator(seed: 1)
@@ -84,7 +84,7 @@ import Testing
         try data.write(batch, sync: true)
         let error = #expect(throws: StorageError.self) { _ = try open(log, data) }
         #expect("\(String(describing: error))".contains("another entry there"))
-        // So it is between the two parts of a snapshot.
+        // This is the state between the two steps of installing a snapshot.
         batch.put(.meta, AppliedRecord.stagedKey(of: Self.group), fact(2).encoded)
         try data.write(batch, sync: true)
         #expect(try open(log, data).applied == 2)

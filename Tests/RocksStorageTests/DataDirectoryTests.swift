@@ -52,8 +52,8 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: path + "/JOINING"))
     }
 
-    // History: killed between its identity and the removal of what it had asked with, a store kept
-    // that for ever; and once wiped but for that file it would have got its old number again.
+    // History: (1) a store was killed after writing its identity and kept its join nonce, (2) all
+    // other files were deleted, (3) it would have joined with its old number.
     @Test func whatAStoreAskedWithGoesWithItsNextStartAtTheLatest() throws {
         _ = try take()
         var generator = SeededGenerator(seed: 1)

@@ -1,4 +1,4 @@
-// What was read last may be answered again only while it is what the store has.
+// The cache returns a record only while it equals the stored one.
 import Base
 import Dispatch
 import Foundation
@@ -71,7 +71,7 @@ import Testing
         }
     }
 
-    /// The newest version of a versioned key stands under what all its versions share.
+    /// The newest version of a key is cached under the common prefix of its versions.
     @Test func aNewVersionTakesOutTheNewestOne() throws {
         let group = Bytes([VersionGroup.prefix] + "group".utf8)
         func searches() throws -> Bool {

@@ -1,5 +1,4 @@
-// What is gone from the end of a log, where nothing in the log itself shows it: missed below the
-// place up to which it was synced, and only there.
+// The synced mark detects records that are missing at the end of a log, if they had been synced.
 import Base
 import Foundation
 import LogSuite
@@ -69,8 +68,7 @@ import Testing
         }
     }
 
-    /// Nor does a manifest hide it that was written behind the records that are gone, by an opening
-    /// or a flush.
+    /// A manifest that a later opening or flush has written does not hide the loss.
     @Test(arguments: [5, 900] as [UInt64]) func whatCameLaterHidesNothing(count: UInt64) throws {
         let history = NumberedLogs(seed: 9)
         do {
@@ -105,7 +103,7 @@ import Testing
         #expect(try open().recover() == expected)
     }
 
-    /// What a person does who has nothing better; and what others tell of a log holds for good.
+    /// Deleting the mark is the operator's last resort. A loss that a leader reports is permanent.
     @Test func withoutTheMarkTheLogIsTakenAsItIs() throws {
         let history = NumberedLogs(seed: 9)
         do {

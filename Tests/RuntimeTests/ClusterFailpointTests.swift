@@ -98,7 +98,7 @@ import Testing
             let next = try other(than: first, cluster)
             let path = "/v1/regions/1/transfer-leader"
             let body = #"{"store_id":"\#(next)"}"#
-            // For good: the leader leads on, and takes writes.
+            // If every offer is lost, the leader stays and accepts writes.
             try cluster.set("lead.offer=return", at: first)
             let late = try await cluster.send("POST", path, body, at: first)
             #expect(late.status == 504 && has("deadline_exceeded", late), "\(late.text)")
@@ -114,7 +114,7 @@ import Testing
         }
     }
 
-    /// It ends all the same, and the others find out by themselves.
+    /// The leader still stops, and the others elect a new one.
     @Test func aLeaderThatEndsWithoutNotice() async throws {
         try await LocalCluster.with(3) { cluster in
             let first = try await cluster.leader()

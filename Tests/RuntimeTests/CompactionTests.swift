@@ -33,7 +33,7 @@ import Testing
         try body(engine, registry)
     }
 
-    /// What a compaction that is told to keep leaves behind, the next one takes.
+    /// The next compaction drops the values that a failpoint has kept.
     @Test func expiredValuesGoUnlessKept() throws {
         try withEngine("compaction.expired=1*return(kept);compaction.begin=yield") {
             engine, failpoints in
@@ -79,7 +79,7 @@ import Testing
         }
     }
 
-    /// Before it failed nothing is on disk, after it all is; what is told is the same.
+    /// The error is the same whether the flush fails before or after it has written the data.
     @Test(arguments: [("flush.begin", false), ("flush.done", true)])
     func aFlushFails(name: String, isOnDisk: Bool) throws {
         try withEngine("\(name)=1*return(io_error)") { engine, _ in

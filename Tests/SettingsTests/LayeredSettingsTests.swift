@@ -57,7 +57,7 @@ import Testing
         #expect(layered.warnings == [])
     }
 
-    /// Who is told that URL asks for its host.
+    /// Clients of the advertised URL send its host name.
     @Test(arguments: [
         ("http://DB1:7171", "db1"), ("https://db1", "db1"), ("http://[::1]:7171", "[::1]"),
         ("http://[::1]", "[::1]"),

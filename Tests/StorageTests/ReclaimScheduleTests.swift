@@ -83,7 +83,7 @@ import Testing
         #expect(schedule.start(at: at(6), isFull: false) == both, "it is still wanted")
     }
 
-    /// What had room is compacted anew each time: that must not become all that the disk does.
+    /// Each retry compacts some ranges again, so retries must not saturate the disk.
     @Test func aLongFailureRestsLonger() {
         var schedule = ReclaimSchedule()
         #expect(schedule.start(at: at(1), isFull: true) == .all)

@@ -1,4 +1,4 @@
-// The house plan: which target stands above which, checked in the manifest itself.
+// The layering of the targets, checked in the manifest.
 
 struct Manifest {
     struct Target: Hashable {

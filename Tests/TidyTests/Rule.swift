@@ -51,7 +51,7 @@ extension SourceText {
 }
 
 extension String {
-    /// By bytes, for there are a hundred of them to look for in every line of the house.
+    /// Compares bytes for speed: about a hundred words are searched in every line.
     func hasOne(of needles: [[UInt8]]) -> Bool {
         var text = self
         return text.withUTF8 { bytes in needles.contains { bytes.contains($0) } }

@@ -35,7 +35,7 @@ import Testing
         #expect(manifest.unused(in: SourceTree.swift) == [])
     }
 
-    // A test's target is named by what it tests, and one that others share stands with them.
+    // Test targets and their shared support targets need not be listed.
     @Test func theArchitectureNamesEveryTarget() throws {
         let manifest = Manifest(try SourceTree.text("Package.swift"))
         let targets = Set(manifest.targets.filter { !$0.isTest }.map(\.name))
