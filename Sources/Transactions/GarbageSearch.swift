@@ -1,6 +1,6 @@
 /// Finds versions that no read can see any more.
 ///
-/// Of each key, reads at the safe point or above see its newest version up to the safe point and
+/// For each key, reads at the safe point or above see its newest version up to the safe point and
 /// the later ones. Everything older can go; the newest one too, if it is a deletion or has expired
 /// by then, but never before the values that it hides.
 package import Base
