@@ -18,7 +18,7 @@ struct RecoverCommand: ParsableCommand {
         commandName: "recover",
         abstract: "Continue with one store after a majority is lost permanently.",
         discussion: """
-            Stop the store first. Without --confirm the command only prints the store's last
+            Stop the store first. Without --confirm the command only prints its last
             entry and what may be lost. Run it on every remaining store, and
             take the one with the greatest last entry.
 
