@@ -17,6 +17,7 @@ struct HostedCommit: Sendable {
 
 struct Commits: Sendable {
     let limits: CommitLimits
+    let mutations: Mutations
     var hosted = Slab<HostedCommit>()
     var steps = Slab<PendingStep>()
     /// The locks for which a step of the resolver is pending.

@@ -73,8 +73,16 @@ extension Gateway {
     /// The connection to that store is gone.
     mutating func loseSteps(at store: StoreID, at now: Now, into effects: inout Effects) {
         for handle in commits.steps.handles where commits.steps[handle]?.target?.store == store {
-            retryOrEndStep(handle, Self.unanswered, at: now, into: &effects)
+            retryOrEndStep(handle, outcomeOfLost(handle), at: now, into: &effects)
         }
+    }
+
+    /// A step whose reply was lost may have taken effect.
+    private func outcomeOfLost(_ handle: PendingStep.Handle) -> RawOutcome {
+        guard commits.mutations.has(.lostCommitIsRollback),
+            case .finish? = commits.steps[handle]?.step
+        else { return Self.unanswered }
+        return .stepped(.finished(.rolledBack))
     }
 
     mutating func continueDueSteps(at now: Now, into effects: inout Effects) {

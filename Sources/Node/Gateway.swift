@@ -79,11 +79,11 @@ package struct Gateway {
     package init(
         address: UnitAddress, shard: UnitAddress, info: NodeInfo,
         turnWeightLimit: Int = Limits.batchWeightPerTurn,
-        commitLimits: CommitLimits = CommitLimits(),
+        commitLimits: CommitLimits = CommitLimits(), mutations: Mutations = Mutations(),
         generator: inout SeededGenerator
     ) {
         self.turnWeightLimit = turnWeightLimit
-        commits = Commits(limits: commitLimits)
+        commits = Commits(limits: commitLimits, mutations: mutations)
         self.address = address
         self.shard = shard
         self.info = info

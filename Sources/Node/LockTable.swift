@@ -22,6 +22,7 @@ struct LockTable: Sendable {
 
     typealias Handle = Slab<Entry>.Handle
 
+    var timeToLive = Limits.lockTimeToLive
     private var entries = Slab<Entry>()
     private var byID: [LockID: Handle] = [:]
     private var byKey: [Key: Handle] = [:]
@@ -116,7 +117,7 @@ struct LockTable: Sendable {
 
     mutating func extend(_ id: LockID, at now: Instant) {
         guard let handle = byID[id], entries[handle]?.claimant == nil else { return }
-        let end = now + Limits.lockTimeToLive
+        let end = now + timeToLive
         entries[handle]?.expiresAt = end
         entries[handle]?.checkAt = end
         nextCheck = min(nextCheck, end)
@@ -133,7 +134,7 @@ struct LockTable: Sendable {
         for handle in entries.handles {
             if let entry = entries[handle], entry.checkAt <= now {
                 due.append(entry.lock)
-                entries[handle]?.checkAt = now + Limits.lockHeartbeat
+                entries[handle]?.checkAt = now + min(Limits.lockHeartbeat, timeToLive)
             }
             nextCheck = min(nextCheck, entries[handle]?.checkAt ?? nextCheck)
         }

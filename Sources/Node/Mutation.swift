@@ -137,6 +137,26 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case statusWritesNoRollback
     /// A commit succeeds although its primary was rolled back.
     case commitIgnoresRollback
+    /// The verdict of a part is deleted together with its lock.
+    case verdictIsNotKept
+    /// A coordinator treats a lost reply to its commit as a rollback.
+    case lostCommitIsRollback
+    /// A reverse scan ignores locks.
+    case reverseScansSkipLocks
+    /// A two-phase commit relies on a value that has expired since its prewrite.
+    case lockedValuesDoNotExpire
+    /// The safe point passes a transaction that still has locks.
+    case safePointPassesLocks
+    /// An optimistic transaction writes in spite of a conflict.
+    case conflictsAreIgnored
+    /// The read ranges of an optimistic transaction are not checked.
+    case phantomsAreIgnored
+    /// An optimistic transaction commits although the history since its read is gone.
+    case commitPassesSafePoint
+    /// The outcome of a request with an `Idempotency-Key` is not recorded.
+    case outcomeIsNotRecorded
+    /// A request is reported as not committed without a record that refuses it later.
+    case questionIsNotRecorded
 
     /// Whether the bug needs several stores to show.
     package var isOfCluster: Bool {
@@ -144,7 +164,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .failedConditionIsNotAsked, .staleReadsHaveNoBound, .ignoresMinVersion,
             .leaderReadsBehind, .decidesBeforeServing, .decidedOutlivesTerm,
             .refusedChangeStays, .readersKeepTheirLease, .leaderGoesByItsClock, .timeIsNotHeard,
-            .timestampsWithoutLead:
+            .timestampsWithoutLead, .lostCommitIsRollback:
             true
         default: false
         }
@@ -157,7 +177,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .expiredIsPresent, .expiredIsShown, .expiredIsShownFromDisk, .timeStartsAnew,
             .expiryIsNotRecorded, .expiryIsNoConflict, .boundIsNotRecorded, .boundIsForgotten,
             .holdsAreForgotten, .cleanupStartsAtOnce, .safePointIsNotRecorded,
-            .cleanupPassesSafePoint, .cleanupNeedsSpace:
+            .cleanupPassesSafePoint, .cleanupNeedsSpace, .commitPassesSafePoint:
             true
         default: false
         }
@@ -168,11 +188,23 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .readKeysAreNotReserved, .rangesAreNotReserved, .expiryIsNoConflict,
             .timestampsWithoutLead, .boundIsNotRecorded, .boundIsForgotten, .snapshotsAreForgotten,
-            .futureIsRead, .locksAreForgotten, .writesPassLocks, .readsSkipLocks,
-            .latestReadSkipsIntent, .readKeysAreNotLocked, .rangesAreNotLocked, .nameIsNotLocked,
-            .locksNeverExpire, .resolverAsksWrongPart, .finishNeedsSpace, .statusWritesNoRollback,
-            .commitIgnoresRollback, .snapshotsDoNotWait, .holdsAreForgotten, .cleanupStartsAtOnce,
+            .futureIsRead, .conflictsAreIgnored, .phantomsAreIgnored, .commitPassesSafePoint,
+            .outcomeIsNotRecorded, .questionIsNotRecorded, .snapshotsDoNotWait, .holdsAreForgotten,
+            .cleanupStartsAtOnce,
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace:
+            true
+        default: needsTwoPhases
+        }
+    }
+
+    /// Whether it shows only where transactions commit in two phases.
+    package var needsTwoPhases: Bool {
+        switch self {
+        case .locksAreForgotten, .writesPassLocks, .readsSkipLocks, .latestReadSkipsIntent,
+            .readKeysAreNotLocked, .rangesAreNotLocked, .nameIsNotLocked, .locksNeverExpire,
+            .resolverAsksWrongPart, .finishNeedsSpace, .statusWritesNoRollback,
+            .commitIgnoresRollback, .verdictIsNotKept, .lostCommitIsRollback,
+            .reverseScansSkipLocks, .lockedValuesDoNotExpire, .safePointPassesLocks:
             true
         default: false
         }
@@ -183,7 +215,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .answeredBeforeDurable: 2
         case .firstCompletionForAll: 20
-        case .timeoutMeansNotDone: 95
+        case .timeoutMeansNotDone, .lostCommitIsRollback: 95
         case .refusedChangeStays: 33
         case .readersKeepTheirLease: 44
         case .failureIsSuccess: 69
@@ -193,9 +225,16 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .timestampsWithoutLead: 76
         case .boundIsForgotten, .timeStartsAnew: 80
         case .leaderGoesByItsClock: 81
-        case .readKeysAreNotReserved: 94
+        case .commitIgnoresRollback: 83
+        case .statusWritesNoRollback, .questionIsNotRecorded: 85
+        case .verdictIsNotKept: 86
+        case .resolverAsksWrongPart: 87
+        case .reverseScansSkipLocks: 90
+        case .readKeysAreNotReserved, .readKeysAreNotLocked: 94
+        case .outcomeIsNotRecorded: 96
+        case .conflictsAreIgnored: 97
         case .holdsAreForgotten: 98
-        case .safePointIsNotRecorded: 99
+        case .safePointIsNotRecorded, .commitPassesSafePoint: 99
         default: nil
         }
     }

@@ -99,6 +99,7 @@ extension Region {
             if !isRecorded(version) { raiseBound(for: version) }
         }
         nextBatch.append(decision.batch)
+        if !rules.keepsVerdicts { nextBatch.delete(.raw, id.verdictKey) }
         shard.writes[write]?.hold?.expiries = decision.expiries
         shard.writes[write]?.state = .atDisk
         joinNext(write, at: now)
@@ -130,8 +131,15 @@ extension Region {
         return !decision.batch.isEmpty
     }
 
-    /// A coordinator learns the recorded verdict, whichever it has asked for.
+    /// A coordinator learns the recorded verdict, whichever it has asked for, and when the values
+    /// expire that a prewrite has read.
     private func reportedOutcome(of step: CommitStep, _ decision: StepDecision) -> StepOutcome {
+        if settings.mutations.has(.lockedValuesDoNotExpire),
+            case .prepared(var part) = decision.outcome
+        {
+            part.validUntil = nil
+            return .prepared(part)
+        }
         guard settings.mutations.has(.commitIgnoresRollback), case .finish(_, let wanted, _) = step
         else { return decision.outcome }
         return .finished(wanted)

@@ -148,8 +148,7 @@ extension Region {
         // No later snapshot is older than the last timestamp, and no later leader issues one that
         // is not above the record.
         let issued = min(timestamps.last, .last(of: time.record.start))
-        // A locked transaction commits above its start, and so above the safe point.
-        let safePoint = min(Timestamp(wall), issued, held, locks.oldestStart ?? .newest)
+        let safePoint = min(Timestamp(wall), issued, held, safePointLimitOfLocks)
         let isUnfinished = garbage.settledAt == nil && safePoint == garbage.safePoint
         guard safePoint > garbage.safePoint || isUnfinished else { return }
         garbage.phase = .recording(entry: entriesProposed + 1, before: garbage.safePoint)

@@ -63,6 +63,26 @@ extension Region {
         return isApplied(read.entry) || settings.mutations.has(.snapshotsDoNotWait)
     }
 
+    // MARK: Optimistic transactions and repeated requests
+
+    /// All reads of an optimistic transaction are checked, back to its read version.
+    func checkedReads(of transaction: Transaction) -> Transaction.ReadSet? {
+        guard var reads = transaction.readSet, !settings.mutations.has(.conflictsAreIgnored) else {
+            return nil
+        }
+        if settings.mutations.has(.phantomsAreIgnored) { reads.ranges = [] }
+        if settings.mutations.has(.commitPassesSafePoint) {
+            reads.version = max(reads.version, garbage.safePoint)
+        }
+        return reads
+    }
+
+    /// The outcome of a named request is recorded, and so is the answer that it has not committed.
+    func recordsOutcome(of identity: TransactionIdentity) -> Bool {
+        !settings.mutations.has(
+            identity.fingerprint == nil ? .questionIsNotRecorded : .outcomeIsNotRecorded)
+    }
+
     // MARK: Cleanup
 
     /// Versions that clients read are kept.

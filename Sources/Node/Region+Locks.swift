@@ -17,6 +17,7 @@ extension Region {
             stored = try PartLock.all(in: shard.engine.latest, tier: .cached)
             if stored == nil { stored = try PartLock.all(in: shard.engine.latest, tier: .disk) }
         }
+        locks.timeToLive = settings.lockTimeToLive
         shard.admitAgain(locks.reset(to: stored ?? [], at: now.instant))
         shard.disk?.charge(locks.reservedBytes)
     }
@@ -51,10 +52,23 @@ extension Region {
     func locksAwaited(by request: RegionRequest, at issued: Timestamp) -> [LockTable.Handle] {
         guard !locks.isEmpty, !settings.mutations.has(.readsSkipLocks) else { return [] }
         return request.commands.flatMap { command -> [LockTable.Handle] in
-            guard case .transaction(let read) = command else { return [] }
+            guard case .transaction(let read) = command, waitsForLocks(read) else { return [] }
             let version = if case .version(let named) = read.snapshot { named } else { issued }
             return locks.holders(of: read.footprint).filter { locks.mayCommit($0, upTo: version) }
         }
+    }
+
+    /// Scans wait for locks in both directions.
+    private func waitsForLocks(_ read: Transaction) -> Bool {
+        guard settings.mutations.has(.reverseScansSkipLocks),
+            case .scan(let scan)? = read.then.first
+        else { return true }
+        return !scan.reverse
+    }
+
+    /// A locked transaction commits above its start, and so above the safe point.
+    var safePointLimitOfLocks: Timestamp {
+        settings.mutations.has(.safePointPassesLocks) ? .newest : locks.oldestStart ?? .newest
     }
 
     /// A latest read never skips an intent. Its gateway repeats it as a snapshot read.

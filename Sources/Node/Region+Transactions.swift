@@ -140,7 +140,8 @@ extension Region {
         }
         shard.writes[write]?.state = .reading
         if case .step(let step) = task.command { return decide(step, write, at: now, on: &shard) }
-        guard case .transaction(let transaction) = task.command else { return }
+        guard case .transaction(var transaction) = task.command else { return }
+        transaction.readSet = checkedReads(of: transaction)
         let usual = transaction.isExpiry ? commitTime(at: now) : decisionTime(at: now)
         let wall = wall ?? usual
         shard.writes[write]?.hold?.decidedAt = wall
@@ -278,7 +279,7 @@ extension Region {
         if let first = expiries?.lowerBound { self.expiries.note(first, at: now) }
         if decision.writes.settings != nil { garbage.settingsEntry = entriesProposed + 1 }
         decision.writes.store(at: version, into: &nextBatch)
-        if let identity {
+        if let identity, recordsOutcome(of: identity) {
             nextBatch.put(.raw, OutcomeSpace.key(identity, at: version), record)
             garbage.noteOutcome(at: now.instant)
         }

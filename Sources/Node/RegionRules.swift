@@ -14,6 +14,7 @@ struct RegionRules {
     var reportsUnknownOutcomes: Bool { !mutations.has(.timeoutMeansNotDone) }
     var reportsStorageFailures: Bool { !mutations.has(.failureIsSuccess) }
     var boundsUnsyncedBytes: Bool { !mutations.has(.unsyncedIsUnbounded) }
+    var keepsVerdicts: Bool { !mutations.has(.verdictIsNotKept) }
     var completesCommandsOnce: Bool { dropsRefusedWrites && settlesEachProposal }
 
     // MARK: Latches and ranges

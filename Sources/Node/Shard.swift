@@ -153,6 +153,8 @@ package struct ShardSettings: Sendable {
     package var historyKept = Limits.historyKept
     /// How often old versions are collected.
     package var garbageRoundPause = Limits.garbageRoundPause
+    /// The simulator shortens it, so that a run resolves many locks.
+    package var lockTimeToLive = Limits.lockTimeToLive
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.
