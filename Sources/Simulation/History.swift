@@ -169,7 +169,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case snapshots, electionSafety, logMatching, leaderCompleteness, stateMachineSafety,
         replicasEqual
     case monotonicProgress, commitment, resends, determinism
-    case serializability, timestamps, versionCleanup
+    case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
 }
 
 /// A property that does not hold.

@@ -56,6 +56,10 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    private var needsTwoPhases: Bool {
+        if case .node(let mutation) = self { mutation.needsTwoPhases } else { false }
+    }
+
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
@@ -64,10 +68,12 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
             isOfExpiry = mutation.isOfExpiry
             isOfVersions = mutation.isOfVersions
         }
-        let seconds: Int64 = isOfCluster ? 4 : isOfExpiry ? 3 : 1
+        let seconds: Int64 = isOfCluster ? 4 : isOfExpiry || needsTwoPhases ? 3 : 1
         var options = WorldOptions(seed: seed, duration: .seconds(seconds))
         // Enough clients for frequent conflicts.
         if isOfVersions { options.versionedClients = 12 }
+        // Stopped coordinators would only delay the search for other bugs.
+        if !needsTwoPhases { options.keysPerPart = Limits.keysPerPart }
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
         switchOn(in: &options)
         return options

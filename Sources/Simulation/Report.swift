@@ -17,6 +17,8 @@ package struct Report: Sendable {
     package var syncs: Int
     package var acknowledgedWrites: Int
     package var undecided: Int
+    package var twoPhaseCommits: Int
+    package var coordinatorStops: Int
     /// This count and the next three describe clusters of several nodes.
     package var partitions: Int
     package var leaders: Int
@@ -43,6 +45,8 @@ package struct Report: Sendable {
         acknowledgedWrites =
             world.history.calls.filter { $0.isAcknowledged && $0.mayHaveWritten }.count
         undecided = world.undecidedCount
+        twoPhaseCommits = world.twoPhaseCommitCount
+        coordinatorStops = world.commits.stopCount
         partitions = world.partitionCount
         leaders = world.elections.leaderCount
         snapshots = world.snapshotCount

@@ -1,6 +1,6 @@
-// A scenario controls a simulated cluster with one command per line. Each command is followed by
-// its observable results: leader changes, responses and membership changes.
-//
+/// A scenario controls a simulated cluster with one command per line. Each command is followed by
+/// its observable results: leader changes, responses and membership changes.
+///
 ///     cluster 3 spare 1      stores 1 to 3 begin, 4 is empty; `set NAME N` before it
 ///     lead 2                 leadership is handed on until store 2 has it
 ///     await leader 2 3       until one of those serves; without numbers: any
@@ -14,6 +14,12 @@
 ///     keep V                 V is the version that a client was told last
 ///     past V get a at 2      reads at that version; `ahead 500 get a at 2`: at one that is so many
 ///                            milliseconds ahead of it
+///     commit V a=1 at 2      an optimistic transaction that has read at version V
+///     outcome K at 2         asks for the outcome of the request that ended with `as K`
+///     await step commit 0    until a coordinator sends `timestamp`, or `prewrite`, `commit` or
+///                            `rollback` for a part (0 is the primary; `set part-keys 1`). After
+///                            `crash` a forwarded step is lost, and after `pause` it arrives.
+///     locks                  how many parts are locked
 ///     versions               how many versions of each key the log has left
 ///     partition 1 | 2 3      nothing passes from one side to another
 ///     cut 1 > 2 / cut 1 2    nothing passes that way, or between them; `heal` ends all cuts
@@ -59,7 +65,7 @@ package struct Scenario {
     /// The names of the scenario files.
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
-        "disks", "clocks", "transactions", "versions",
+        "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -109,7 +115,9 @@ package struct Scenario {
                 world.submit(asked.commands, at: asked.node)
                 return true
             }
-            if ["txn", "past", "ahead"].contains(verb) { return world.submit(verb, words) }
+            if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
+                return world.submit(verb, words)
+            }
             return play(verb, words, in: world)
         default: return false
         }
@@ -124,6 +132,7 @@ package struct Scenario {
         case "window-entries": shape.windowEntries = value
         case "apply": shape.applyMicroseconds = UInt64(value)
         case "targeted-faults": shape.targetedFaultsOfTen = UInt64(value)
+        case "part-keys": shape.commits.keysPerPart = value
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)
         case "network": shape.networkMicroseconds = UInt64(value)
@@ -173,6 +182,9 @@ package struct Scenario {
             node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
         case "keep": world.versioned.named[words[0]] = world.versioned.lastVersion
         case "versions": world.output.append(world.shownVersions)
+        case "locks": world.output.append("locks: \(world.commits.locks.count)")
+        case "await" where words[0] == "step":
+            world.waitForStep(words.dropFirst().joined(separator: " "))
         case "run": world.advance(ScenarioSyntax.nanoseconds(words[0]))
         case "await" where words[0] == "leader": world.waitForLeader(numbers.map { $0 - 1 })
         case "await" where words[0] == "candidate": world.waitForCandidate()

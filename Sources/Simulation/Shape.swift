@@ -136,6 +136,7 @@ package struct Shape: Sendable {
     /// Whether each client always uses the same node.
     package var clientsStay = false
     package var failpoints: [FailpointSetting] = []
+    var commits = CommitShape()
 
     package init() {}
 
@@ -276,6 +277,8 @@ package struct Shape: Sendable {
             \(cores) cores, \(clients) clients, \(keys) keys, sync \(syncMicroseconds) µs, \
             cold \(coldOfTen)/10, ttl \(timeToLiveOfTen)/10, \
             short time-outs 1/\(shortTimeoutEvery), leaves 1/\(leavesEvery), \
+            \(commits.keysPerPart) keys per part, locks \(commits.lockTimeToLive), \
+            stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
             faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]

@@ -6,6 +6,7 @@ internal import Node
 internal import Raft
 internal import Regions
 internal import Storage
+internal import Transactions
 
 final class SimNode {
     static let group = GroupID(1)
@@ -104,7 +105,7 @@ final class SimNode {
 
     func start(
         cores count: Int, settings: ShardSettings, raft: RaftSettings,
-        logBytesKept: LogBytesKept, bug: HostBug?, at instant: Instant,
+        logBytesKept: LogBytesKept, keysPerPart: Int, bug: HostBug?, at instant: Instant,
         generator: inout SeededGenerator
     ) throws(StorageError) {
         incarnation += 1
@@ -129,7 +130,9 @@ final class SimNode {
         for index in 0..<count {
             let gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), shard: owner, info: info,
-                turnWeightLimit: Self.turnWeightLimit, generator: &generator)
+                turnWeightLimit: Self.turnWeightLimit,
+                commitLimits: CommitLimits(keys: keysPerPart), mutations: settings.mutations,
+                generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: disk.engine,
                 replica: index == 0 ? replica : nil, settings: settings)

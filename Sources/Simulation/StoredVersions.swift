@@ -16,8 +16,15 @@ extension VersionedChange {
             if stored == SafePoint.key.bytes, operation.kind == .put {
                 safePoint = try Self.safePoint(Bytes(batch.arena[operation.value]))
             }
+            if let record = try Self.commitRecord(
+                stored, operation.kind == .put ? batch.arena[operation.value] : nil)
+            {
+                commitRecords.append(record)
+            }
             guard stored.first == UInt8(ascii: "t") else { continue }
             let (key, version) = try Self.name(stored)
+            // An intent is stored as the highest version, and is not committed.
+            guard version != .max else { continue }
             switch operation.kind {
             case .put:
                 writes.append(try Self.write(key, version, Bytes(batch.arena[operation.value])))
@@ -26,7 +33,26 @@ extension VersionedChange {
                 throw UnreadableResponse(reason: "a range of versions was deleted blindly")
             }
         }
-        if writes.isEmpty, removals.isEmpty, safePoint == nil { return nil }
+        if writes.isEmpty, removals.isEmpty, commitRecords.isEmpty, safePoint == nil { return nil }
+    }
+
+    /// A lock or verdict key: the prefix, the anchor in groups, one group with 0x00 and the
+    /// part's number, and the inverted start timestamp. `value` is nil for a deletion.
+    private static func commitRecord(_ stored: Bytes, _ value: ArraySlice<UInt8>?)
+        throws(UnreadableResponse) -> CommitRecord?
+    {
+        let isLock = stored.first == UInt8(ascii: "l")
+        guard isLock || stored.first == UInt8(ascii: "o") else { return nil }
+        let anchorEnd = stride(from: 9, to: stored.count, by: 9).first { stored[$0] != 0xFF }
+        guard let anchorEnd, stored.count >= anchorEnd + 18 else {
+            throw UnreadableResponse(reason: "a lock or outcome key has \(stored.count) bytes")
+        }
+        guard stored[anchorEnd + 1] == 0 else { return nil }
+        let part = CommitPart(start: ~number(stored.suffix(8)), number: Int(stored[anchorEnd + 2]))
+        if isLock { return value == nil ? .unlocked(part) : .locked(part) }
+        return value.map {
+            .verdict(part, version: $0.first == 1 ? number($0.dropFirst().prefix(8)) : nil)
+        }
     }
 
     private static func safePoint(_ record: Bytes) throws(UnreadableResponse) -> UInt64 {

@@ -9,6 +9,8 @@ package struct Totals: Sendable {
     private var calls = 0
     private var crashes = 0
     private var undecided = 0
+    private var twoPhaseCommits = 0
+    private var coordinatorStops = 0
     private var partitions = 0
     private var leaders = 0
     private var snapshots = 0
@@ -28,6 +30,8 @@ package struct Totals: Sendable {
         calls += report.calls
         crashes += report.crashes
         undecided += report.undecided
+        twoPhaseCommits += report.twoPhaseCommits
+        coordinatorStops += report.coordinatorStops
         partitions += report.partitions
         leaders += report.leaders
         snapshots += report.snapshots
@@ -57,6 +61,7 @@ package struct Totals: Sendable {
                 + "\(undecided) undecided",
             "\(leaders) leaders, \(partitions) partitions, \(snapshots) snapshots, members: "
                 + (members.isEmpty ? "no changes" : members),
+            "\(twoPhaseCommits) two-phase commits, \(coordinatorStops) coordinators stopped",
             "\(simulated) simulated in \(time) of one core: "
                 + "\(Int(simulated / time)) times real time",
             "final draws: \(finalDraws.hex)",

@@ -142,7 +142,7 @@ extension RawRead {
         case .newest(let key): "newest \(key.shown)"
         case .snapshot(_, let version): "snapshot at \(version.rawValue)"
         case .decide: "decide a transaction"
-        case .step: "decide a step of a commit"
+        case .step(let step, _): "decide \(RawCommand.step(step).shown)"
         case .garbage(let safePoint, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end): "look for values that expire until \(end.milliseconds)"
         }
@@ -193,7 +193,8 @@ extension RawCommand {
             return "touch \(touch.key.shown) \(ttl)\(touch.condition.shown)"
         case .increment(let increment):
             return "increment \(increment.key.shown) by \(increment.delta)"
-        case .step(let step): return "\(step)"
+        case .step(let step):
+            return step.scenarioName + (step.lock.map { " of \($0.start.rawValue)" } ?? "")
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
         }
@@ -220,6 +221,8 @@ extension RawOutcome {
         case .expiryUnrecorded: "an expiry is not recorded"
         case .transacted(let outcome): "transacted at \(outcome.version.rawValue)"
         case .ruled: "ruled"
+        case .stepped(.prepared): "prepared"
+        case .stepped(.recorded): "already recorded"
         case .stepped(let outcome): "\(outcome)"
         case .refused(let refusal): "refused: \(refusal)"
         }

@@ -24,6 +24,10 @@ struct VersionedClients {
         /// The index of the client's current call.
         var call = 0
         var scan: Scan?
+        /// The optimistic transaction for which the client is reading.
+        var workload: OptimisticWorkload?
+        /// The request that follows from the last response.
+        var next: VersionedRequest?
         /// The next request, if a scenario has set one.
         var given: (request: VersionedRequest, node: Int)?
     }
@@ -40,6 +44,8 @@ struct VersionedClients {
     /// The versions that a scenario has named with `keep`.
     var named: [String: UInt64] = [:]
     private var valueCount = 0
+    /// The last request with an `Idempotency-Key`, which may still be in progress.
+    private var lastNamed: VersionedRequest?
 
     init(count: Int, generator: SeededGenerator) {
         self.generator = generator
@@ -55,7 +61,9 @@ struct VersionedClients {
     mutating func begin(_ client: Int, at instant: Instant) -> (VersionedRequest, cursor: Bytes?) {
         let scan = clients[client].scan.take()
         let given = clients[client].given.take()
-        let request = given?.request ?? scan?.rest ?? draw()
+        let next = clients[client].next.take()
+        let request = given?.request ?? scan?.rest ?? next ?? drawWork(of: client)
+        if request.name != nil { lastNamed = request }
         clients[client].call = calls.count
         calls.append(VersionedCall(request, from: instant))
         return (request, given == nil ? scan?.cursor : nil)
@@ -63,6 +71,39 @@ struct VersionedClients {
 
     private mutating func pick<T>(_ items: [T]) -> T {
         items[Int(generator.next() % UInt64(items.count))]
+    }
+
+    private mutating func drawWork(of client: Int) -> VersionedRequest {
+        if generator.chance(1, in: 4) {
+            clients[client].workload = pick(OptimisticWorkload.allCases)
+            return VersionedRequest(then: [])
+        }
+        if let lastNamed, generator.chance(1, in: 8) { return repeated(lastNamed) }
+        return sometimesNamed(draw(), client)
+    }
+
+    /// A named request also puts its name under a key of its client, which shows in the log how
+    /// often it took effect.
+    private mutating func sometimesNamed(_ request: VersionedRequest, _ client: Int)
+        -> VersionedRequest
+    {
+        guard request.isWrite, generator.chance(1, in: 3) else { return request }
+        valueCount += 1
+        let name = "n\(valueCount)"
+        let mark = VersionedRequest.Operation.put(
+            Key(utf8: "w/\(client)"), Bytes(name.utf8), seconds: nil)
+        var request = request
+        request.name = name
+        request.then.append(mark)
+        if !request.comparisons.isEmpty { request.otherwise.append(mark) }
+        return request
+    }
+
+    /// The same request again, or the question for its outcome.
+    private mutating func repeated(_ request: VersionedRequest) -> VersionedRequest {
+        var request = request
+        request.isQuestion = generator.chance(1, in: 2)
+        return request
     }
 
     private mutating func draw() -> VersionedRequest {
@@ -136,13 +177,20 @@ struct VersionedClients {
     // MARK: Answers
 
     mutating func answered(
-        _ client: Int, _ reply: VersionedReply, cursor: Bytes?, at instant: Instant
+        _ client: Int, _ reply: VersionedReply, cursor: Bytes?, isReplayed: Bool = false,
+        at instant: Instant
     ) {
         let call = clients[client].call
         calls[call].answeredAt = instant
         calls[call].reply = reply
         clients[client].exchange = nil
+        calls[call].isReplayed = isReplayed
+        let workload = clients[client].workload.take()
+        if calls[call].request.name != nil, reply.outcome == nil || generator.chance(1, in: 4) {
+            clients[client].next = repeated(calls[call].request)
+        }
         guard case .done(let version, _, let results) = reply else { return }
+        if let workload { advance(workload, client, results, at: version) }
         if !calls[call].request.isPointRead {
             versions.append(version)
             if versions.count > Self.versionsKnown { versions.removeFirst() }
@@ -155,6 +203,21 @@ struct VersionedClients {
             }
         }
         if let cursor { goOn(client, calls[call].request, results, cursor, version) }
+    }
+
+    private mutating func advance(
+        _ workload: OptimisticWorkload, _ client: Int, _ results: [VersionedResult],
+        at version: UInt64
+    ) {
+        guard case .page(let entries, _)? = results.first else {
+            clients[client].workload = workload
+            clients[client].next = workload.read(at: version)
+            return
+        }
+        valueCount += 1
+        let commit = workload.commit(
+            Bytes("e\(valueCount)".utf8), after: entries, at: version, &generator)
+        clients[client].next = sometimesNamed(commit, client)
     }
 
     /// The next page begins behind the last entry and shows the same version.
@@ -173,8 +236,6 @@ struct VersionedClients {
 
     /// Ends the client's call with an unknown outcome.
     mutating func lost(_ client: Int, at instant: Instant) {
-        calls[clients[client].call].answeredAt = instant
-        calls[clients[client].call].reply = .unknown("connection broken")
-        clients[client].exchange = nil
+        answered(client, .unknown("connection broken"), cursor: nil, at: instant)
     }
 }

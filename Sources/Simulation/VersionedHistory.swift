@@ -39,11 +39,30 @@ package struct VersionedRequest: Hashable, Sendable {
         }
     }
 
+    /// The reads of an optimistic transaction. Without keys and ranges its isolation is snapshot.
+    package struct ReadSet: Hashable, Sendable {
+        var version: UInt64
+        var keys: [Key]
+        var ranges: [KeyRange]
+
+        package init(version: UInt64, keys: [Key] = [], ranges: [KeyRange] = []) {
+            self.version = version
+            self.keys = keys
+            self.ranges = ranges
+        }
+    }
+
     package var comparisons: [Comparison]
     package var then: [Operation]
     package var otherwise: [Operation]
     /// The version that a read names; nil: the newest state.
     package var version: UInt64?
+    /// Set for `POST /v1/commit`.
+    package var readSet: ReadSet?
+    /// The `Idempotency-Key`.
+    package var name: String?
+    /// True to ask `GET /v1/txns` for the outcome of the named request instead of sending it.
+    package var isQuestion = false
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],
@@ -56,6 +75,22 @@ package struct VersionedRequest: Hashable, Sendable {
     }
 
     var isWrite: Bool { (then + otherwise).contains(where: \.isWrite) }
+
+    /// Everything that the request names, in the order of its text.
+    var footprint: (keys: [Key], ranges: [KeyRange]) {
+        var keys = comparisons.map(\.key)
+        var ranges: [KeyRange] = []
+        for operation in then + otherwise {
+            switch operation {
+            case .get(let key), .put(let key, _, _), .delete(let key), .increment(let key, _),
+                .touch(let key, _):
+                keys.append(key)
+            case .scan(let range, _, _), .count(let range), .deleteRange(let range):
+                ranges.append(range)
+            }
+        }
+        return (keys + (readSet?.keys ?? []), ranges + (readSet?.ranges ?? []))
+    }
 
     /// A read of the newest version of one key, whose answer names no version of its own.
     var isPointRead: Bool {
@@ -98,6 +133,11 @@ package enum VersionedReply: Hashable, Sendable {
     case refused(String)
     /// The request may have taken effect.
     case unknown(String)
+    /// An optimistic transaction was refused because these keys have changed.
+    case conflict([Key])
+    /// The two replies of `GET /v1/txns`.
+    case committed(version: UInt64)
+    case notCommitted
 }
 
 package struct VersionedCall: Sendable {
@@ -106,6 +146,8 @@ package struct VersionedCall: Sendable {
     package var answeredAt: Instant
     /// nil while the client waits.
     package var reply: VersionedReply?
+    /// Whether the response had `Martlet-Replayed`.
+    package var isReplayed = false
 
     package init(
         _ request: VersionedRequest, from askedAt: Instant, to answeredAt: Instant = .distantFuture,
@@ -160,6 +202,12 @@ package struct VersionedChange: Hashable, Sendable {
     package var writes: [Write]
     package var removals: [Removal]
     package var safePoint: UInt64?
+    package var commitRecords: [CommitRecord] = []
+
+    /// The versions of the two-phase transactions of which this entry commits a part.
+    var twoPhaseVersions: [UInt64] {
+        commitRecords.compactMap { if case .verdict(_, let version) = $0 { version } else { nil } }
+    }
 
     package init(
         writes: [Write] = [], removals: [Removal] = [], safePoint: UInt64? = nil
@@ -183,9 +231,14 @@ package struct VersionedHistory: Sendable {
     /// - Parameter historyKept: how long a version remains readable after its last use.
     package func violations(historyKept: Duration) -> [Violation] {
         let replay = VersionReplay(changes)
-        return SnapshotReads(calls: calls, replay: replay).violations()
-            + Serializability(calls: calls, replay: replay).violations()
-            + TimestampOrder(history: self, replay: replay).violations()
-            + VersionCleanup(history: self, historyKept: historyKept).violations()
+        let once = ExactlyOnce(calls)
+        let merged = VersionedHistory(calls: once.merged, changes: changes)
+        var found = AtomicCommit(changes: changes).violations() + once.violations(replay)
+        found += SnapshotReads(calls: merged.calls, replay: replay).violations()
+        found += Serializability(calls: merged.calls, replay: replay).violations()
+        found += OptimisticCommits(calls: merged.calls, replay: replay).violations()
+        found += OptimisticWorkload.violations(in: replay)
+        found += TimestampOrder(history: merged, replay: replay).violations()
+        return found + VersionCleanup(history: merged, historyKept: historyKept).violations()
     }
 }

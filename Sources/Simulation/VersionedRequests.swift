@@ -3,8 +3,56 @@ internal import API
 internal import Base
 
 extension VersionedRequest {
-    /// A single read or put uses its own route. Every other request uses `/v1/txn`.
     func http(cursor: Bytes? = nil) -> Request {
+        if let name, isQuestion { return question(about: name) }
+        var request = readSet.map(commit) ?? unnamed(cursor: cursor)
+        if let name { request.headers.append(.idempotencyKey, Bytes(name.utf8)) }
+        return request
+    }
+
+    /// A real client gets the id with `outcome_unknown`. This one computes it, so that it can ask
+    /// at any step of the transaction.
+    private func question(about name: String) -> Request {
+        var id = Bytes()
+        id.appendPrefixed((footprint.keys.first ?? footprint.ranges.first?.start ?? .least).bytes)
+        id.appendPrefixed(Bytes(name.utf8))
+        id.appendUInt64(Fingerprint(of: id).low)
+        return Request(method: .get, target: Bytes("/v1/txns/".utf8) + Base64.encodeForURL(id))
+    }
+
+    private func commit(_ readSet: ReadSet) -> Request {
+        var json = JSONWriter()
+        json.beginObject()
+        json.member("read_version", "\(readSet.version)")
+        json.name("ops")
+        json.beginArray()
+        for operation in then { operation.write(to: &json) }
+        json.endArray()
+        json.name("read_keys")
+        json.beginArray()
+        for key in readSet.keys {
+            json.beginObject()
+            json.member("key", key.bytes)
+            json.endObject()
+        }
+        json.endArray()
+        json.name("read_ranges")
+        json.beginArray()
+        for range in readSet.ranges {
+            json.beginObject()
+            if range.start != .least { json.member("start", range.start.bytes) }
+            if let end = range.end { json.member("end", end.bytes) }
+            json.endObject()
+        }
+        json.endArray()
+        json.endObject()
+        return Self.post("/v1/commit", json.bytes)
+    }
+
+    /// A single read or put uses its own route, and a request without operations asks for the
+    /// current version. Every other request uses `/v1/txn`.
+    private func unnamed(cursor: Bytes?) -> Request {
+        if then.isEmpty { return Self.get("/v1/version", []) }
         if let cursor {
             var target = Bytes("/v1/scan?cursor=".utf8) + cursor
             if case .scan(_, _, let limit)? = then.first { target += Bytes("&limit=\(limit)".utf8) }
@@ -59,10 +107,14 @@ extension VersionedRequest {
         for operation in otherwise { operation.write(to: &json) }
         json.endArray()
         json.endObject()
+        return Self.post("/v1/txn", json.bytes)
+    }
+
+    private static func post(_ path: String, _ body: Bytes) -> Request {
         var headers = RequestHeaders()
         headers.append(.contentType, Bytes("application/json".utf8))
         return Request(
-            method: .post, target: Bytes("/v1/txn".utf8), headers: headers, body: json.bytes)
+            method: .post, target: Bytes(path.utf8), headers: headers, body: body)
     }
 }
 
@@ -149,6 +201,11 @@ extension VersionedReply {
                 self = .done(version: request.version ?? 0, mismatch: nil, [.entry(nil)])
             } else if code == "outcome_unknown" {
                 self = .unknown(code)
+            } else if code == "txn_conflict", request.readSet != nil {
+                let keys = (object.arrays["conflicts"] ?? []).compactMap { $0.texts["key"] }
+                self = .conflict(keys.map { Key($0) })
+            } else if code == "txn_aborted", request.name != nil {
+                self = .refused(code)
             } else if Self.refusals.contains(code) || isFuture {
                 self = .refused(code)
             } else {
@@ -157,8 +214,20 @@ extension VersionedReply {
             }
             return
         }
+        if request.isQuestion, object.texts["state"] == Bytes("not_committed".utf8) {
+            self = .notCommitted
+            return
+        }
         guard let version = object.texts["version"].flatMap({ UInt64(decimal: $0) }) else {
             throw UnreadableResponse(reason: "\(request.shown) was answered without a version")
+        }
+        if request.isQuestion {
+            self = .committed(version: version)
+            return
+        }
+        if request.readSet != nil || request.then.isEmpty {
+            self = .done(version: version, mismatch: nil, request.then.map { _ in .written })
+            return
         }
         guard let results = object.arrays["results"] else {
             // A read with a route of its own; an entry has the version of its value.

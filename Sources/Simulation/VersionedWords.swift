@@ -4,12 +4,23 @@
 ///
 /// Conditions are `a=1`, `has a` and `no a`. Operations are `a=1` (put), `a+5`, `get a`, `erase a`,
 /// `erase a..c`, `count a..c`, `scan a..c`, `touch a` and `touch a 30`. `..` contains all keys.
+///
+/// An optimistic transaction may end with `reading a, c..f`, and any write with `as NAME`, which is
+/// its `Idempotency-Key`.
 internal import Base
 
 enum VersionedWords {
-    static func request(_ text: String) -> VersionedRequest? {
+    static func request(_ text: String, readAt version: UInt64? = nil) -> VersionedRequest? {
         var request = VersionedRequest(then: [])
         var rest = text
+        request.name = cutEnd(of: &rest, after: " as ")
+        if let version {
+            let reads = cutEnd(of: &rest, after: " reading ")?.components(", ") ?? []
+            let bounds = reads.map { $0.components("..").map { Key(utf8: $0) } }
+            request.readSet = VersionedRequest.ReadSet(
+                version: version, keys: bounds.filter { $0.count == 1 }.map { $0[0] },
+                ranges: bounds.filter { $0.count > 1 }.map { KeyRange(start: $0[0], end: $0[1]) })
+        }
         if let conditions = cut("if ", &rest, before: " then ") {
             let found = conditions.components(", ").map { comparison($0) }
             guard !found.contains(nil) else { return nil }
@@ -22,6 +33,13 @@ enum VersionedWords {
         request.then = branches[0].compactMap { $0 }
         request.otherwise = branches.count == 2 ? branches[1].compactMap { $0 } : []
         return request
+    }
+
+    private static func cutEnd(of text: inout String, after word: String) -> String? {
+        let parts = text.components(word)
+        guard parts.count == 2 else { return nil }
+        text = parts[0]
+        return parts[1]
     }
 
     private static func cut(
@@ -59,7 +77,7 @@ enum VersionedWords {
         case ("erase", 1): return .delete(key)
         case ("erase", 2): return .deleteRange(range)
         case ("count", 2): return .count(range)
-        case ("scan", 2): return .scan(range, reverse: false, limit: 100)
+        case ("scan", 2): return .scan(range, reverse: words.last == "backwards", limit: 100)
         case ("touch", 1): return .touch(key, seconds: words.count > 2 ? UInt64(words[2]) : nil)
         default: return nil
         }
@@ -106,7 +124,8 @@ extension KeyRange {
 
 extension VersionedRequest {
     var shown: String {
-        var text = ""
+        if let name, isQuestion { return "outcome of \(name)" }
+        var text = then.isEmpty ? "version" : readSet == nil ? "" : "commit "
         if !comparisons.isEmpty {
             text = "if " + comparisons.map(\.shown).joined(separator: ", ") + " then "
         }
@@ -114,6 +133,9 @@ extension VersionedRequest {
         if !otherwise.isEmpty {
             text += " else " + otherwise.map(\.shown).joined(separator: ", ")
         }
+        let reads = readSet.map { $0.keys.map(\.shown) + $0.ranges.map(\.shownBounds) } ?? []
+        if !reads.isEmpty { text += " reading " + reads.joined(separator: ", ") }
+        if let name { text += " as \(name)" }
         return text + (version == nil ? "" : ", at an earlier version")
     }
 }

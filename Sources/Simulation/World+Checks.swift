@@ -28,6 +28,7 @@ extension World {
             }
         }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
+        if commits.locks.count > 0 { found.append("\(commits.locks.count) parts are locked") }
         if network.underWay != 0 { found.append("\(network.underWay) messages are in flight") }
         for node in nodes {
             guard node.isUp, let status = node.status else {

@@ -133,7 +133,7 @@ extension World {
     func resumes(_ place: CorePlace) {
         guard let core = nodes[place.node].core(place) else { return }
         core.pausedUntil = nil
-        note(place.node, .core(core.index), "goes on")
+        note(place.node, .core(core.index), "resumes")
         core.turnIsScheduled = true
         events.schedule(.turn(place), after: 0)
     }

@@ -164,7 +164,7 @@ extension World {
             violate(.replicasEqual, "the data cannot be read: \(error)")
         }
         for node in nodes { checkRestart(node, crashedAt: nil) }
-        checkTimesAgree()
+        checkTimesAgree(of: nodes)
     }
 
     /// Sends an append message whose entries must be read from the log.

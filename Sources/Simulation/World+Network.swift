@@ -195,7 +195,7 @@ extension World {
         guard !links.isEmpty else { return }
         let shown = links.sorted { ($0.from, $0.to) < ($1.from, $1.to) }
             .map { "\($0.from)→\($0.to)" }.joined(separator: " ")
-        note(-1, .named("network"), (isStall ? "holds up " : "cuts ") + shown)
+        note(-1, .named("network"), (isStall ? "stalls " : "cuts ") + shown)
         partitionCount += 1
         if isStall {
             network.stall(links, as: partitionCount)
@@ -207,7 +207,7 @@ extension World {
 
     func healPartition(_ partition: Int) {
         guard let isWhole = network.heal(partition) else { return }
-        note(-1, .named("network"), isWhole ? "is whole" : "mends one of its cuts")
+        note(-1, .named("network"), isWhole ? "is healed" : "heals one partition")
         deliverStalled()
     }
 

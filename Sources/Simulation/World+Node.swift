@@ -18,6 +18,7 @@ extension World {
             entriesScannedInline: shape.entriesScannedInline, ownClockFor: World.ownClockFor,
             timeRecordedEvery: World.timeRecordedEvery)
         settings.mutations = options.mutations
+        settings.lockTimeToLive = shape.commits.lockTimeToLive
         settings.historyKept = World.historyKept
         settings.garbageRoundPause = World.garbageRoundPause
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)
@@ -27,7 +28,8 @@ extension World {
                 besideSnapshot: shape.logBytesKept + 1_000_000)
             try node.start(
                 cores: shape.cores, settings: settings, raft: raftSettings, logBytesKept: kept,
-                bug: options.hostBug, at: events.now, generator: &clockStream)
+                keysPerPart: shape.commits.keysPerPart, bug: options.hostBug, at: events.now,
+                generator: &clockStream)
         } catch {
             violate(.durability, "node \(node.id) cannot start: \(error)")
             return
@@ -78,6 +80,7 @@ extension World {
         let world = events.now
         let output = core.turn(taking: count, at: node.clock.now(at: world)) { unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
+            observeSteps(content, node)
         }
         leave(output, core, node)
         if place.core == 0 {

@@ -101,21 +101,30 @@ extension World {
         events.schedule(.clientActs(free), after: 0)
     }
 
-    /// `txn OPERATIONS at 2`, `past V OPERATION at 2`, `ahead MILLISECONDS OPERATION at 2`
-    func submit(_ verb: String, _ words: [String]) -> Bool {
-        let name = verb == "txn" ? nil : words.first
-        let text = words.dropFirst(verb == "txn" ? 0 : 1).dropLast(2).joined(separator: " ")
-        guard let node = words.last.flatMap({ Int($0) }), nodes.indices.contains(node - 1),
-            var request = VersionedWords.request(text)
-        else { return false }
+    /// Parses the words between the verb and `at NODE`.
+    private func versionedRequest(_ verb: String, _ words: [String]) -> VersionedRequest? {
+        guard let name = words.first else { return nil }
+        let text = words.dropFirst(verb == "txn" ? 0 : 1).joined(separator: " ")
+        var request = VersionedWords.request(text)
         switch verb {
-        case "past": request.version = name.flatMap { versioned.named[$0] }
-        case "ahead":
-            let milliseconds = name.flatMap { UInt64($0) } ?? 0
-            request.version = versioned.lastVersion + milliseconds << 18
+        case "commit":
+            return versioned.named[name].flatMap { VersionedWords.request(text, readAt: $0) }
+        case "outcome":
+            request = versioned.calls.last { $0.request.name == name }?.request
+            request?.isQuestion = true
+        case "past":
+            guard let version = versioned.named[name] else { return nil }
+            request?.version = version
+        case "ahead": request?.version = versioned.lastVersion + (UInt64(name) ?? 0) << 18
         default: break
         }
-        guard verb == "txn" || request.version != nil,
+        return request
+    }
+
+    /// Sends a request to the versioned key space. Returns false if the line is malformed.
+    func submit(_ verb: String, _ words: [String]) -> Bool {
+        guard let node = words.last.flatMap({ Int($0) }), nodes.indices.contains(node - 1),
+            let request = versionedRequest(verb, words.dropLast(2)),
             let free = versioned.clients.firstIndex(where: { $0.exchange == nil && $0.given == nil }
             )
         else { return false }
@@ -159,6 +168,8 @@ extension World {
         } catch {
             violate(.replicasEqual, "the data cannot be read: \(error)")
         }
+        advance(UInt64(shape.electionMilliseconds) * 1_000_000)
+        if hasSettled { checkTimesAgree(of: self.members) }
         for found in checkHistory() + checkVersions() { violate(found.checker, found.message) }
     }
 
@@ -169,7 +180,7 @@ extension World {
 
     private var hasSettled: Bool {
         guard let leader = presentLeader, let status = leader.status, status.isServing,
-            network.underWay == 0, clients.areDone, versioned.isIdle
+            network.underWay == 0, clients.areDone, versioned.isIdle, commits.locks.count == 0
         else { return false }
         return members.allSatisfy {
             $0.status?.applied == status.last && $0.status?.leader == leader.replica

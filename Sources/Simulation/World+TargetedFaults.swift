@@ -129,7 +129,7 @@ extension World {
     }
 
     func freeze(_ node: SimNode, nanoseconds: UInt64) {
-        note(node.id, .named("node"), "stands still")
+        note(node.id, .named("node"), "is paused")
         for core in node.cores where core.pausedUntil == nil {
             let until = events.now + .nanoseconds(Int64(nanoseconds))
             core.pausedUntil = until

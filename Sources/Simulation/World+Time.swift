@@ -70,9 +70,12 @@ extension World {
     }
 
     /// Checks that converged nodes agree on the group's time.
-    func checkTimesAgree() {
-        let times = nodes.compactMap { node in
-            node.cores.first?.groupTime(at: node.clock.now(at: events.now))?.milliseconds
+    /// A scenario has waited for a heartbeat, so a node without that time uses its wall clock.
+    func checkTimesAgree(of members: [SimNode]) {
+        let times = members.compactMap { node in
+            let now = node.clock.now(at: events.now)
+            let known = node.cores.first?.groupTime(at: now)
+            return (known ?? (options.script == nil ? nil : now.wall))?.milliseconds
         }
         guard let low = times.min(), let high = times.max(), high - low > TimeSample.slack else {
             return

@@ -40,9 +40,13 @@ extension World {
         var cursor: Bytes?
         do throws(UnreadableResponse) {
             let reply = try VersionedReply(response, to: request, cursor: &cursor)
-            versioned.answered(client, reply, cursor: cursor, at: events.now)
+            let isReplayed = response[.replayed] != nil
+            versioned.answered(
+                client, reply, cursor: cursor, isReplayed: isReplayed, at: events.now)
             let node = versioned.clients[client].node + 1
-            record("client \(client + 1) at \(node), \(request.shown): \(reply.shown)")
+            record(
+                "client \(client + 1) at \(node), \(request.shown): \(reply.shown)"
+                    + (isReplayed ? " (replayed)" : ""))
         } catch {
             versioned.lost(client, at: events.now)
             violate(.answers, error.reason)
@@ -77,7 +81,9 @@ extension World {
 
     func noteVersions(_ batch: WriteBatch) {
         do throws(UnreadableResponse) {
-            if let change = try VersionedChange(batch) { versionedChanges.append(change) }
+            guard let change = try VersionedChange(batch) else { return }
+            versionedChanges.append(change)
+            for record in change.commitRecords { commits.locks.apply(record, at: events.now) }
         } catch {
             violate(.atomicity, error.reason)
         }
@@ -118,11 +124,14 @@ extension World {
 }
 
 extension VersionedReply {
-    fileprivate var shown: String {
+    var shown: String {
         switch self {
         case .done(_, let mismatch, let results): VersionedWords.shown(mismatch, results)
         case .refused(let code): "refused: \(code)"
         case .unknown(let code): "unknown: \(code)"
+        case .conflict(let keys): "conflict on " + keys.map(\.shown).joined(separator: ", ")
+        case .committed: "committed"
+        case .notCommitted: "not committed"
         }
     }
 }

@@ -27,6 +27,8 @@ package struct WorldOptions: Sendable {
     package var hostBug: HostBug?
     /// nil: as the shape says.
     package var versionedClients: Int?
+    /// The most keys that commit in one phase; nil: drawn with the shape.
+    package var keysPerPart: Int?
     package var mutations = Mutations()
     package var raftMutations = RaftMutations()
     /// How many of the last lines of the trace are kept for a report.
@@ -55,6 +57,7 @@ package final class World {
     /// The last audit, with everything healed, is under way or has yet to begin.
     var bankHasLastAudit = false
     var versioned: VersionedClients
+    var commits: SimCommits
     /// The latest time in any entry that was applied.
     var recordedTime = WallTime(milliseconds: 0)
     /// The log's changes to the versioned key space.
@@ -122,6 +125,11 @@ package final class World {
             ?? .drawn(nodes: options.nodes, from: &shapeStream, duration: options.duration)
         shape.failpoints = options.failpoints ?? shape.failpoints
         shape.versionedClients = options.versionedClients ?? shape.versionedClients
+        if options.shape == nil { shape.commits = CommitShape(for: shape, from: &shapeStream) }
+        shape.commits.keysPerPart = options.keysPerPart ?? shape.commits.keysPerPart
+        commits = SimCommits(
+            generator: shapeStream.split(),
+            locks: LockLifetime(timeToLive: shape.commits.lockTimeToLive))
         self.shape = shape
         // A fixed workload runs without random clients.
         bank = Bank(tellers: options.script == nil ? 3 : 0, generator: bankStream.split())
@@ -202,6 +210,7 @@ package final class World {
     func runNextEvent() {
         guard let event = events.next() else { return }
         eventCount += 1
+        checkLocks()
         if mayHappen(event) { handle(event) }
     }
 
@@ -210,7 +219,7 @@ package final class World {
         guard events.now >= endsAt || options.script != nil else { return false }
         return clients.areDone && bank.isIdle && !bankHasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
-            && operation.asked == nil
+            && operation.asked == nil && commits.locks.count == 0
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.

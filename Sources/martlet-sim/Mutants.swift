@@ -35,7 +35,7 @@ struct Mutants: ParsableCommand {
         let minutes = (ContinuousClock.now - start) / .seconds(60)
         print(
             "\(count) bugs: \(random) (\(random * 100 / max(1, count)) %) found by random seeds, "
-                + "\(scripted) by fixed tests, \(survivors) survived; in \(Int(minutes.rounded(.up))) "
+                + "\(scripted) by scripts, \(survivors) survived; \(Int(minutes.rounded(.up))) "
                 + "minutes")
         if survivors > 0 { throw ExitCode(1) }
     }

@@ -27,11 +27,14 @@ struct Run: ParsableCommand {
     var failpoints: String?
     @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
     var versionedClients: Int?
+    @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
+    var partKeys: Int?
     @Option(help: "A known bug that is switched on, by its name in `mutants`.") var bug: String?
     @Flag(help: "Print every event and effect.") var trace = false
     @Flag(help: "Print how often each fault met each operation.") var coverage = false
 
     func validate() throws {
+        guard partKeys ?? 1 > 0 else { throw ValidationError("--part-keys is at least 1") }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
 
@@ -47,6 +50,7 @@ struct Run: ParsableCommand {
         let again =
             (failpoints.map { " --failpoints '\($0)'" } ?? "")
             + (versionedClients.map { " --versioned-clients \($0)" } ?? "")
+            + (partKeys.map { " --part-keys \($0)" } ?? "")
             + (bug.map { " --bug \($0)" } ?? "")
         CrashMessage.prepare()
         var totals = Totals()
@@ -57,6 +61,7 @@ struct Run: ParsableCommand {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
             options.nodes = nodes
             options.failpoints = set
+            options.keysPerPart = partKeys
             options.versionedClients = versionedClients
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""

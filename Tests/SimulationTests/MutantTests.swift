@@ -1,4 +1,5 @@
 // Known bugs, switched on: each is found, and by whom. `make mutants` prints the whole table.
+import Foundation
 import Simulation
 import Testing
 
@@ -12,8 +13,8 @@ import Testing
 
     /// Most are found by the first seeds, `flushReportedTooFar` by one in some hundred. The test
     /// ends with the first seed that finds the bug.
-    @Test(arguments: hostBugs) func aBugOfTheHostIsFound(bug: KnownBug) {
-        expectFound(bug, seeds: bug == .host(.flushReportedTooFar) ? 1...2_000 : 1...120)
+    @Test(arguments: hostBugs) func aBugOfTheHostIsFound(bug: KnownBug) throws {
+        try expectFound(bug, seeds: bug == .host(.flushReportedTooFar) ? 1...2_000 : 1...120)
     }
 
     @Test(
@@ -21,21 +22,27 @@ import Testing
             if: !nodeBugs.isEmpty,
             "this build has no bugs of the node: `make mutants` builds one that has"),
         arguments: nodeBugs)
-    func aBugOfTheNodeIsFound(bug: KnownBug) {
-        expectFound(bug, seeds: 1...500)
+    func aBugOfTheNodeIsFound(bug: KnownBug) throws {
+        try expectFound(bug, seeds: 1...500)
     }
 
     /// Over slow links; see `Resends`.
-    @Test func aProbeThatOvertakesIsFound() {
-        expectFound(.hostOfCluster(.probesOvertake), seeds: 1...60)
+    @Test func aProbeThatOvertakesIsFound() throws {
+        try expectFound(.hostOfCluster(.probesOvertake), seeds: 1...60)
     }
 
-    private func expectFound(_ bug: KnownBug, seeds: ClosedRange<UInt64>) {
+    private func expectFound(_ bug: KnownBug, seeds: ClosedRange<UInt64>) throws {
         var verdict = Verdict(of: bug)
         for seed in seeds where !verdict.isKilled {
             verdict.add(Trial.run(bug, seed: seed))
         }
         verdict.tryScripts()
+        for name in Scenario.names where !verdict.isKilled {
+            let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
+            for text in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
+                verdict.add(script: name, Scenario.play(text, bug: bug).checkers)
+            }
+        }
         #expect(verdict.isKilled, "\(verdict.row)")
     }
 

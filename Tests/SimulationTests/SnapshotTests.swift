@@ -91,7 +91,7 @@ import Testing
         #expect(try to.get(.meta, StoreTable.key, tier: .disk) == .missing)
     }
 
-    @Test func chunksOfTwoMakingsDoNotMix() throws {
+    @Test func chunksOfTwoBuildsDoNotMix() throws {
         let view = try engine(keys: 9).view()
         var first = try #require(
             try source(view, origin: 1, chunkBytes: 40))
@@ -113,8 +113,8 @@ import Testing
     }
 
     /// (1) a snapshot is put in place of the data, (2) the crash comes before the log's part of it:
-    /// the log begins anew behind it. Once something more was applied the same observation is a lost log.
-    @Test func aCrashBetweenDataAndLogIsMended() throws {
+    /// the log restarts after it. If more was applied, the same state means a lost log.
+    @Test func aCrashBetweenDataAndLogIsRepaired() throws {
         let log = MemoryLog()
         try RecoveredReplica.begin(
             Self.group, log, replica: ReplicaID(2),

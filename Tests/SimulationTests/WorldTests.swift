@@ -42,6 +42,7 @@ import Testing
 
     /// So many clients that their transactions meet.
     @Test(arguments: [1, 3]) func transactionsAreSerializable(nodes: Int) {
+        var (commits, stops) = (0, 0)
         for seed in UInt64(100)...105 {
             var options = WorldOptions(seed: seed, duration: .seconds(3))
             options.nodes = nodes
@@ -50,7 +51,10 @@ import Testing
             let again =
                 "martlet-sim --seed \(seed) --seconds 3 --nodes \(nodes) --versioned-clients 12"
             #expect(report.isGood, "\(report.text(replay: again))")
+            stops += report.coordinatorStops
+            commits += report.twoPhaseCommits
         }
+        #expect(commits > 30 && stops > 2, "\(commits) commits, \(stops) stops")
     }
 
     @Test(arguments: [1, 3]) func oneSeedHasOneTrace(nodes: Int) {

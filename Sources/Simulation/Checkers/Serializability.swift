@@ -9,23 +9,41 @@ package struct Serializability {
 
     package func violations() -> [Violation] {
         let values = Set(replay.writes.values.joined().compactMap(\.value))
+        let unique = UniqueValues(calls, replay)
         return calls.compactMap { call in
             guard call.request.isWrite else { return nil }
             switch call.reply {
-            case nil, .unknown: return nil
-            case .refused(let code):
+            case nil, .unknown:
+                return unique.versions(writtenBy: call.request).min().flatMap {
+                    violation(call.request, committedAt: $0)
+                }
+            case .committed(let version): return violation(call.request, committedAt: version)
+            case .refused, .conflict, .notCommitted:
                 // Each client writes its own values, so a value tells which request wrote it.
                 let found = call.request.ownValues.first { values.contains($0) }
                 return found.map { value in
                     Violation(
                         checker: .serializability,
-                        message: "\(call.request.shown) was refused with \(code), and "
+                        message: "\(call.request.shown) got \(call.reply?.shown ?? ""), and "
                             + "\(value.shownValue) was committed")
                 }
             case .done(let version, let mismatch, let results):
                 return violation(call.request, version, mismatch, results)
             }
         }
+    }
+
+    /// A request whose results were lost must still have written all of its keys.
+    private func violation(_ request: VersionedRequest, committedAt version: UInt64) -> Violation? {
+        let alone = replay.outcome(
+            of: request, reading: max(version, 1) - 1, at: version, goesOn: { _ in false })
+        let committed = Set(replay.committed(at: version))
+        guard Set(alone.writes.values) != committed else { return nil }
+        return Violation(
+            checker: .atomicity,
+            message: "\(request.shown) has written \(committed.count) keys at version "
+                + "\(version), which differ from the \(alone.writes.count) of a serial run"
+        )
     }
 
     private func violation(

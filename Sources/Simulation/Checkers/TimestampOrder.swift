@@ -1,5 +1,6 @@
-/// Timestamps are unique and increase in the order of the log, and none is lower than a version
-/// that any client was told before it was requested.
+/// Timestamps are unique, and none is lower than a version that any client received before it was
+/// requested. The versions of each key increase in log order, and so do all one-phase commits. The
+/// parts of a two-phase commit may follow entries with higher versions.
 ///
 /// A read of the newest version of one key gets no timestamp. It must fit at some version that is
 /// not lower than what was told before, and later requests must not get a lower one.
@@ -17,11 +18,15 @@ package struct TimestampOrder {
 
     private func inLog() -> [Violation] {
         var last: UInt64 = 0
+        var lastOfKey: [Key: UInt64] = [:]
         var found: [Violation] = []
         for change in history.changes {
             let before = last
+            let twoPhase = change.twoPhaseVersions
             for write in change.writes {
-                if write.version < last || write.version <= before {
+                let previous = lastOfKey.updateValue(write.version, forKey: write.key) ?? 0
+                let isLate = write.version < last || write.version <= before
+                if write.version <= previous || isLate && !twoPhase.contains(write.version) {
                     found.append(
                         violation(
                             "\(write.key.shown) was committed at version \(write.version), after "

@@ -19,6 +19,9 @@ package struct VersionCleanup {
         var found: [Violation] = []
         for change in history.changes {
             for write in change.writes {
+                if write.version <= safePoint {
+                    found.append(violation("\(write.key.shown) was committed below the safe point"))
+                }
                 all[write.key, default: []].append(write)
                 left[write.key, default: []].append(write)
             }

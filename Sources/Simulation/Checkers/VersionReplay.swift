@@ -29,7 +29,7 @@ package struct VersionReplay {
     }
 
     /// Worlds have hundreds of keys, and nearly every request reads a range of them.
-    private func keys(in range: KeyRange) -> ArraySlice<Key> {
+    func keys(in range: KeyRange) -> ArraySlice<Key> {
         var (low, high) = (0, keys.count)
         while low < high {
             let middle = (low + high) / 2

@@ -1,0 +1,61 @@
+/// All parts of a two-phase transaction end as its primary part did, with the same version. A
+/// verdict never changes, and a part is not locked after its verdict (docs/bugs.md rows 83 to 87).
+///
+/// This checker reads only the log, so it also covers transactions whose client got no response.
+/// `Serializability` checks that the versions of all parts together are those of the request.
+package struct CommitPart: Hashable, Sendable, CustomStringConvertible {
+    /// The start timestamp of the transaction.
+    var start: UInt64
+    /// 0 for the primary part.
+    var number: Int
+
+    package init(start: UInt64, number: Int) {
+        self.start = start
+        self.number = number
+    }
+
+    package var description: String { "part \(number) of transaction \(start)" }
+}
+
+/// A record of two-phase commit in the log.
+package enum CommitRecord: Hashable, Sendable {
+    case locked(CommitPart)
+    case unlocked(CommitPart)
+    /// The version is nil unless the part has committed.
+    case verdict(CommitPart, version: UInt64?)
+}
+
+struct AtomicCommit {
+    let changes: [VersionedChange]
+
+    func violations() -> [Violation] {
+        var messages: [String] = []
+        var finished: Set<CommitPart> = []
+        // The first verdict of any part, by start timestamp.
+        var verdicts: [UInt64: UInt64?] = [:]
+        for record in changes.flatMap(\.commitRecords) {
+            switch record {
+            case .locked(let part) where finished.contains(part):
+                messages.append("\(part) was locked after its verdict")
+            case .locked, .unlocked: break
+            case .verdict(let part, let version):
+                finished.insert(part)
+                guard let first = verdicts[part.start] else {
+                    verdicts[part.start] = .some(version)
+                    if version != nil, part.number != 0 {
+                        messages.append("\(part) was committed before its primary")
+                    }
+                    continue
+                }
+                guard first != version else { continue }
+                messages.append(
+                    "\(part) was \(Self.shown(version)) after a part was \(Self.shown(first))")
+            }
+        }
+        return messages.map { Violation(checker: .atomicity, message: $0) }
+    }
+
+    private static func shown(_ version: UInt64?) -> String {
+        version.map { "committed at \($0)" } ?? "rolled back"
+    }
+}

@@ -1,0 +1,148 @@
+/// Two-phase commit in a simulation: stops coordinators between their steps, and watches the locks.
+internal import Base
+internal import Failpoints
+internal import Node
+internal import Raft
+internal import Regions
+internal import Transactions
+
+/// The parameters of two-phase commit. The defaults are those of production, without faults.
+struct CommitShape: Sendable {
+    enum Stop: CaseIterable, Sendable {
+        case crash, pause, isolate
+    }
+
+    var keysPerPart = Limits.keysPerPart
+    var lockTimeToLive = Limits.lockTimeToLive
+    /// The ways in which coordinators are stopped.
+    var stops: [Stop] = []
+
+    init() {}
+
+    init(for shape: Shape, from generator: inout SeededGenerator) {
+        // With three keys most transactions commit in one phase, and meet the locks of the others.
+        keysPerPart = generator.chance(3, in: 4) ? 1 : 3
+        let possible: [Stop] = shape.nodes > 1 ? Stop.allCases : [.crash, .pause]
+        stops = Array(possible.shuffled(using: &generator).prefix(1 + Int(generator.next() % 2)))
+        guard generator.chance(3, in: 4) else { return }
+        // With the real time to live, one abandoned lock blocks its keys for most of a run. A short
+        // one also lets resolvers race with live coordinators. It covers a commit without waits.
+        let step =
+            shape.syncMicroseconds + shape.applyMicroseconds + shape.readMicroseconds
+            + 4 * shape.networkMicroseconds
+        lockTimeToLive = min(lockTimeToLive, .microseconds(50_000 + 15 * step))
+    }
+}
+
+struct SimCommits {
+    var generator: SeededGenerator
+    var locks: LockLifetime
+    /// No coordinator is stopped before this instant.
+    var nextStopAt = Instant.origin
+    var stopCount = 0
+    /// The steps that gateways have sent since a scenario began to wait for one.
+    var sentSteps: [String] = []
+    /// The leader's last entry at an instant, until that entry is applied.
+    var awaitedEntry: (index: LogIndex, since: Instant)?
+}
+
+extension World {
+    /// An entry that takes longer shows an outage: a slow disk, a slow link or a lost quorum.
+    private static let entryLatencyMax = Duration.milliseconds(250)
+    /// A stop hits one step in this many, which is about the number of steps in a transaction.
+    private static let stepsPerStop: UInt64 = 8
+
+    /// Sees every event and effect of a node.
+    func observeSteps(_ content: Trace.Content, _ node: SimNode) {
+        if case .event(.received(let envelope)) = content, case .heartbeat(let id)? = envelope.step
+        {
+            commits.locks.noteHeartbeat(of: id.start.rawValue, at: events.now)
+        } else if case .effect(.send(let envelope)) = content, let step = envelope.step {
+            if isRecording { commits.sentSteps.append(step.scenarioName) }
+            stopSometimes(node)
+        }
+    }
+
+    /// The node has just sent a step, as a coordinator or as a resolver. The step may still arrive.
+    private func stopSometimes(_ node: SimNode) {
+        guard commits.nextStopAt <= events.now, events.now < healsAt, commits.locks.count > 0,
+            commits.generator.chance(1, in: Self.stepsPerStop),
+            let stop = shape.commits.stops.randomElement(using: &commits.generator)
+        else { return }
+        commits.stopCount += 1
+        let length = commits.generator.next() % (3 * shape.commits.lockTimeToLive.wholeNanoseconds)
+        let gap = commits.generator.next() % shape.duration.wholeNanoseconds
+        commits.nextStopAt = events.now + .nanoseconds(length + gap)
+        switch stop {
+        case .crash:
+            let span = 1_000 * (shape.networkMicroseconds + shape.syncMicroseconds)
+            events.schedule(
+                .stops(node: node.id, incarnation: node.incarnation),
+                after: commits.generator.next() % span)
+        case .pause: freeze(node, nanoseconds: length)
+        case .isolate:
+            let links = nodes.indices.filter { $0 != node.id }.flatMap {
+                [Link(from: node.id, to: $0), Link(from: $0, to: node.id)]
+            }
+            cutTargeted(links, for: length)
+        }
+    }
+
+    /// Runs before each event.
+    func checkLocks() {
+        guard commits.locks.count > 0 else { return }
+        guard !detectOutage() else { return commits.locks.noteOutage(at: events.now) }
+        guard let found = commits.locks.violation(at: events.now) else { return }
+        violate(.lockLifetime, found)
+        // Otherwise every event would report the same lock.
+        commits.locks.noteOutage(at: events.now)
+    }
+
+    /// A full disk and a dead coordinator are no outage.
+    private func detectOutage() -> Bool {
+        guard let leader = presentLeader, let status = leader.status, status.isServing,
+            status.term == elections.lastTerm, leader.cores[0].pausedUntil == nil,
+            events.now >= healsAt || !shape.failpoints.contains(where: { $0.point == .readBegin })
+        else {
+            commits.awaitedEntry = nil
+            return true
+        }
+        if let entry = commits.awaitedEntry, status.applied < entry.index {
+            return entry.since + Self.entryLatencyMax < events.now
+        }
+        commits.awaitedEntry = (status.last, events.now)
+        return false
+    }
+
+    /// `await step commit 1`, or `await step 4` for the fourth step from now.
+    func waitForStep(_ name: String) {
+        commits.sentSteps = []
+        waitFor("step \(name)") {
+            commits.sentSteps.contains(name) || commits.sentSteps.count >= Int(name) ?? .max
+        }
+    }
+
+    /// How many two-phase transactions have committed.
+    var twoPhaseCommitCount: Int { Set(versionedChanges.flatMap(\.twoPhaseVersions)).count }
+}
+
+extension Envelope {
+    fileprivate var step: CommitStep? {
+        guard case .request(let request) = body, case .step(let step)? = request.commands.first
+        else { return nil }
+        return step
+    }
+}
+
+extension CommitStep {
+    var scenarioName: String {
+        switch self {
+        case .timestamp: "timestamp"
+        case .prewrite(let prewrite): "prewrite \(prewrite.id.part)"
+        case .heartbeat: "heartbeat"
+        case .status: "status"
+        case .finish(let id, .committed, _): "commit \(id.part)"
+        case .finish(let id, _, _): "rollback \(id.part)"
+        }
+    }
+}

@@ -1,0 +1,55 @@
+// Two-phase commit in whole clusters, with a coordinator that stops at each of its steps.
+import Foundation
+import Simulation
+import Testing
+
+@Suite struct TwoPhaseTests {
+    /// The steps of a named transaction with two keys: two timestamps, and two steps for each of
+    /// its three parts. The delays let the crash come before, during and after the step.
+    @Test(arguments: [(1, 1), (3, 1), (3, 2)])
+    func keysAreReadableSoonAfterACrashAtAnyStep(nodes: Int, coordinator: Int) {
+        var outcomes: Set<Bool> = []
+        for step in 1...8 {
+            for delay in ["0", "700us", "2"] {
+                let played = Scenario.play(
+                    """
+                    set part-keys 1
+                    set election 900
+                    cluster \(nodes)
+                    lead 1
+                    txn a+1, b+1 as K at \(coordinator)
+                    await step \(step)
+                    run \(delay)
+                    crash \(coordinator)
+                    start \(nodes)
+                    run 4500
+                    locks
+                    txn get a, get b at \(nodes)
+                    run 500
+                    # Five seconds have passed.
+                    txn a+1, b+1 as K at \(nodes)
+                    await answers
+                    txn scan .. at \(nodes)
+                    await answers
+                    """)
+                let text = played.text
+                let isCommitted = text.contains("get b: 1, 1\n# Five")
+                outcomes.insert(isCommitted)
+                #expect(isCommitted || text.contains("get b: nothing, nothing\n# Five"), "\(text)")
+                #expect(text.contains("(replayed)") == isCommitted, "\(text)")
+                #expect(text.contains("locks: 0") && text.hasSuffix("a=1 b=1"), "\(text)")
+                #expect(played.checkers.isEmpty && !text.contains("no step"), "\(text)")
+            }
+        }
+        #expect(outcomes == [true, false])
+    }
+
+    @Test(arguments: ["transactions", "isolation", "versions", "idempotency"])
+    func scenariosAlsoHoldInTwoPhases(_ name: String) throws {
+        let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
+        for scenario in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
+            let played = Scenario.play("set part-keys 1\n" + scenario)
+            #expect(played.checkers.isEmpty, "\(played.text)")
+        }
+    }
+}
