@@ -35,6 +35,8 @@ extension Router {
             case .increment: try alone(.increment, request)
             case .undo: try undo(request)
             case .settings: try settings(request)
+            case .locks: try inspection(of: nil, fields)
+            case .storedVersions: try inspection(of: fields.key(), fields)
             }
         made.answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
         try made.identify(by: request)
@@ -286,7 +288,11 @@ extension Router {
         guard list.count <= Limits.operationsPerBatch else {
             var problem = Problem.mistake(
                 .requestTooLarge, at: "/\(name.text)",
-                "Has at most \(Limits.operationsPerBatch) elements; this one has \(list.count).")
+                "Has at most \(Limits.operationsPerBatch) elements; this one has \(list.count). "
+                    + "Nothing was written. "
+                    + (name == .readKeys
+                        ? "Name neighbouring keys as one element of read_ranges."
+                        : "Divide the work into several requests, which commit separately."))
             problem.limit = Limits.operationsPerBatch
             problem.actual = list.count
             throw problem

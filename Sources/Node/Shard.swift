@@ -247,6 +247,8 @@ package struct ShardSettings: Sendable {
     package var garbageRoundPause = Limits.garbageRoundPause
     /// How long a replica leads before it may be moved for balance; nil disables balancing.
     package var leaderTenure: Duration? = Limits.leaderTenure
+    /// The simulator shortens it, so that a run resolves many locks.
+    package var lockTimeToLive = Limits.lockTimeToLive
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.

@@ -1,4 +1,4 @@
-// A node that is told to fail, as a program of its own that may be started again on the same data.
+// A node process with failpoints, which may be restarted on the same data.
 import Foundation
 import ProcessSupport
 import Testing
@@ -8,8 +8,8 @@ struct FaultyNode {
     let url: String
 
     /// - Parameter failpoints: set from the start.
-    init(in folder: URL, failpoints: String = "", _ arguments: String...) throws {
-        program = try Self.serve(in: folder, failpoints, arguments).start()
+    init(in folder: URL, failpoints: String = "", port: UInt16 = 0, _ arguments: String...) throws {
+        program = try Self.serve(in: folder, failpoints, arguments, port: port).start()
         do {
             // In clear, which a node with a certificate takes over loopback as well.
             url = try program.readyURL().replacing("https:", with: "http:")
@@ -20,9 +20,9 @@ struct FaultyNode {
     }
 
     static func serve(
-        in folder: URL, _ failpoints: String, _ arguments: [String] = []
+        in folder: URL, _ failpoints: String, _ arguments: [String] = [], port: UInt16 = 0
     ) -> Program {
-        let words = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0"]
+        let words = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:\(port)"]
         // No test reads the backtrace, which takes seconds to write.
         return Program(
             arguments: words + ["--enable-failpoints", "--failpoints", failpoints] + arguments
@@ -104,12 +104,12 @@ struct FaultyNode {
     func waitForHit(of name: String, after count: Int = 0) throws {
         let before = program.messages.count
         let isHit = try poll(.seconds(20)) { try hits(of: name) > count }
-        // What was asked while waiting hides what came before.
+        // Shows the log from before the polling, whose own requests would hide it.
         let said = program.messages.dropFirst(max(0, before - 3_000)).prefix(6_000)
         try #require(isHit, "\(name) was not reached: \(said)")
     }
 
-    /// Names of points in the log, where `print` and `panic` are told.
+    /// The failpoints that `print` and `panic` have logged.
     var reached: Set<String> {
         Set(
             program.messages.split(separator: "\n").compactMap { line in
