@@ -127,10 +127,12 @@ ifdef SEED
 	$(SIM) --seed $(SEED) --nodes $${NODES:-1} --seconds $${SECONDS:-2} --trace
 else
 	$(SIM) sweep
+	$(SIM) sweep --splits
 	$(SIM) --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 3 --seconds 4 --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 5 --seconds 4 --seeds $${SEEDS:-250} --coverage
 	$(SIM) scenario --count $${SCENARIOS:-2000}
+	$(SIM) scenario --splits --count $${SCENARIOS:-1000}
 endif
 
 soak: setup ## simulate new clusters of NODES=3 for MINUTES=60

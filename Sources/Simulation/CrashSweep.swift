@@ -25,11 +25,14 @@ package struct CrashSweep: Sendable {
     }
 
     /// Runs every world.
-    package static func run(seed: UInt64, bug: KnownBug? = nil) -> Result {
+    /// - Parameter hasSplits: whether regions split during the workload.
+    package static func run(seed: UInt64, hasSplits: Bool = false, bug: KnownBug? = nil) -> Result {
         var result = Result()
         var options = WorldOptions(seed: seed)
         options.shape = shape
         options.script = script
+        // The second split divides the child of the first.
+        if hasSplits { options.shape?.splits.keys = ["b/2", "b", "z"].map { Key(utf8: $0) } }
         bug?.switchOn(in: &options)
         let whole = Report.run(options)
         result.syncs = whole.syncs

@@ -29,7 +29,7 @@ enum WorldEvent: Sendable {
     case flushes(node: Int, incarnation: Int)
     case reads(CorePlace, SimCore.Read)
     /// The entries of an append message are read from the log and sent.
-    case readsLog(RaftMessage, node: Int, incarnation: Int)
+    case readsLog(GroupID, RaftMessage, node: Int, incarnation: Int)
     /// A response reaches its client.
     case answered(ExchangeID, Response, node: Int, incarnation: Int)
     case clientActs(Int)
@@ -49,6 +49,8 @@ enum WorldEvent: Sendable {
     case transfers(Int)
     /// The operator checks and repairs the membership.
     case operatorLooks
+    /// The operator splits a region, or a fault hits a single region.
+    case regionsChange
     /// The partition with this number ends.
     case partitionHeals(Int)
     /// One of these targeted faults hits a node.

@@ -111,13 +111,28 @@ package struct Call: Sendable {
 
 package struct History: Sendable {
     package private(set) var calls: [Call] = []
+    /// The raw keys at which regions have split, and when each split was first applied.
+    var borders: [(key: Key, at: Instant)] = []
     private var nextRequest = 0
     /// True after any command that can make other commands wait in the shard.
     private(set) var hasWaiters = false
 
     init() {}
 
-    init(calls: [Call]) { self.calls = calls }
+    init(calls: [Call], borders: [Key] = []) {
+        self.calls = calls
+        self.borders = borders.map { ($0, .origin) }
+    }
+
+    /// The raw keys of the region that had this key at the end of a call.
+    func region(of key: Key, during call: Call) -> KeyRange {
+        var range = KeyRange.all
+        for border in borders
+        where border.at <= call.endedAt ?? .distantFuture && range.contains(border.key) {
+            if border.key <= key { range.start = border.key } else { range.end = border.key }
+        }
+        return range
+    }
 
     mutating func begin(
         _ commands: [RawCommand], client: Int, node: Int, scan: Int?, ask: SimReadOptions? = nil,
@@ -168,6 +183,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case atomicity, expiry, scans, counts, answers, bounds, liveness
     case snapshots, electionSafety, logMatching, leaderCompleteness, stateMachineSafety,
         replicasEqual
+    case regionCoverage, singleServer, rangeDeletes, programLevels
     case monotonicProgress, commitment, resends, determinism
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
 }

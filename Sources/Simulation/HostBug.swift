@@ -54,13 +54,26 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case probesOvertake
     /// A response is sent twice.
     case respondedTwice
+    /// The installation of a snapshot also deletes the keys that a split has moved away (52).
+    case snapshotClearsOldRange
+    /// Messages are dropped until the receiver has applied the split of their region (53).
+    case unknownRegionIsIgnored
+    /// A member is reported with the current level although its program is older.
+    case levelIsAssumed
+
+    /// The bugs that need several nodes and a split.
+    static let ofRegions: [HostBug] = [
+        .snapshotClearsOldRange, .unknownRegionIsIgnored, .levelIsAssumed,
+    ]
 
     /// The bugs that need several nodes.
-    static let ofClusters: [HostBug] = [
-        .voteWrittenApart, .snapshotIsNotFlushed, .snapshotLeavesOldLog, .stagedCountsAsRestored,
-        .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
-        .probesOvertake,
-    ]
+    static let ofClusters: [HostBug] =
+        [
+            .voteWrittenApart, .snapshotIsNotFlushed, .snapshotLeavesOldLog,
+            .stagedCountsAsRestored,
+            .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
+            .probesOvertake,
+        ] + ofRegions
 
     /// Single-node bugs that replication could hide or spread.
     static let alsoInClusters: [HostBug] = [
@@ -89,7 +102,10 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
         case .syncSkipped: 70
         case .syncSometimesSkipped: 71
         case .logIsForgotten: 73
-        case .mergeLosesLast, .mergeReversed, .expiryStartsAnew, .tagChangesAtRestart,
+        case .snapshotClearsOldRange: 52
+        case .unknownRegionIsIgnored: 53
+        case .levelIsAssumed, .mergeLosesLast, .mergeReversed, .expiryStartsAnew,
+            .tagChangesAtRestart,
             .probesOvertake, .respondedTwice, .snapshotLacksTime:
             nil
         }

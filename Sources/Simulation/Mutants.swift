@@ -51,8 +51,17 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     package var isOfCluster: Bool {
         switch self {
         case .raft, .hostOfCluster: true
-        case .node(let mutation): mutation.isOfCluster
+        case .node(let mutation): mutation.isOfCluster || mutation.isOfRegions
         case .host: false
+        }
+    }
+
+    /// Whether the bug needs a split.
+    package var isOfRegions: Bool {
+        switch self {
+        case .node(let mutation): mutation.isOfRegions
+        case .hostOfCluster(let bug): HostBug.ofRegions.contains(bug)
+        case .raft, .host: false
         }
     }
 
@@ -74,6 +83,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         if isOfVersions { options.versionedClients = 12 }
         // Stopped coordinators would only delay the search for other bugs.
         if !needsTwoPhases { options.keysPerPart = Limits.keysPerPart }
+        options.splits = isOfRegions ? SplitShape.countMax : 0
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
         switchOn(in: &options)
         return options
@@ -118,7 +128,9 @@ package struct Trial: Sendable {
         var trial = Trial(seed: seed)
         if bug.isOfCluster {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
-                let scenario = GeneratedScenario.text(seed: number)
+                let scenario =
+                    bug.isOfRegions
+                    ? GeneratedSplits.text(seed: number) : GeneratedScenario.text(seed: number)
                 trial.checkers = Scenario.play(scenario, bug: bug, sink: sink).checkers
             }
             guard trial.checkers.isEmpty else { return trial }

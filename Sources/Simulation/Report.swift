@@ -48,7 +48,7 @@ package struct Report: Sendable {
         twoPhaseCommits = world.twoPhaseCommitCount
         coordinatorStops = world.commits.stopCount
         partitions = world.partitionCount
-        leaders = world.elections.leaderCount
+        leaders = world.groups.reduce(0) { $0 + $1.elections.leaderCount }
         snapshots = world.snapshotCount
         changes = world.operation.counts
         coverage = Coverage(of: world)

@@ -35,6 +35,8 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     status                 a line for each node
 ///
+/// `World+RegionScenario` has the commands for regions.
+///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
 internal import Base
@@ -48,6 +50,7 @@ package struct Scenario {
     private var seed: UInt64 = 1
     private var world: World?
     private var lines: [String] = []
+    private var trace: ((String) -> Void)?
     private let bug: KnownBug?
     private let sink: ((CheckerName) -> Void)?
     /// The checkers that reported a violation.
@@ -66,6 +69,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
+        "regions",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -84,9 +88,11 @@ package struct Scenario {
     /// Runs a scenario and returns its commands, each followed by its output.
     /// - Parameter sink: receives each violation immediately, in case the run ends in a trap.
     package static func play(
-        _ text: String, bug: KnownBug? = nil, sink: ((CheckerName) -> Void)? = nil
+        _ text: String, bug: KnownBug? = nil, trace: ((String) -> Void)? = nil,
+        sink: ((CheckerName) -> Void)? = nil
     ) -> (text: String, checkers: Set<CheckerName>) {
         var scenario = Scenario(bug: bug, sink: sink)
+        scenario.trace = trace
         for line in text.split(separator: "\n") where !line.hasPrefix(" ") {
             scenario.lines.append(String(line))
             let words = line.split(separator: " ").map(String.init)
@@ -118,7 +124,7 @@ package struct Scenario {
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
-            return play(verb, words, in: world)
+            return world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
         }
     }
@@ -126,6 +132,7 @@ package struct Scenario {
     private mutating func set(_ name: String, _ value: Int) -> Bool {
         switch name {
         case "seed": seed = UInt64(value)
+        case "outdated": shape.splits.outdatedNode = value - 1
         case "cores": shape.cores = value
         case "election": shape.electionMilliseconds = Int64(value)
         case "log-bytes": shape.logBytesKept = value
@@ -150,6 +157,7 @@ package struct Scenario {
         let world = World(options)
         world.isRecording = true
         world.violationSink = sink
+        world.trace.sink = trace
         world.begin()
         self.world = world
     }

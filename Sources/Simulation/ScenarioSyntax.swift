@@ -27,7 +27,9 @@ enum ScenarioSyntax {
         case "create": command = put(.absent)
         case "replace": command = put(.present)
         case "erase": command = .delete(RawDelete(key: Key(utf8: parts[0])))
-        case "read": command = .get(Key(utf8: parts[0]))
+        case "read": return (things.map { .get(Key(utf8: $0)) }, node - 1)
+        case "count": command = .count(.all)
+        case "erase-all": command = .deleteRange(.all, dryRun: false)
         case "swap":
             let value = RawCompareAndSwap.Replacement.put(Bytes(things[2].utf8), timeToLive: nil)
             command = .compareAndSwap(

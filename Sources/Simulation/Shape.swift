@@ -27,19 +27,23 @@ package enum Fault: String, CaseIterable, Hashable, Sendable {
     case rollingRestart
     /// The leader is isolated, paused or crashed.
     case targeted
+    /// A region splits. `SplitShape` decides when, and not `Shape.faults`.
+    case split
+
+    fileprivate static let periodic = allCases.filter { $0 != .split }
 
     /// Whether the fault needs several nodes.
     var isOfClusters: Bool {
         switch self {
         case .partition, .freeze, .transfer, .membership, .wipe, .rollingRestart, .targeted: true
-        case .crash, .pause, .wallJump, .diskFull, .diskFailure, .compaction: false
+        case .crash, .pause, .wallJump, .diskFull, .diskFailure, .compaction, .split: false
         }
     }
 
     /// The range of mean intervals between two such faults on a single node, in milliseconds.
     fileprivate var intervals: ClosedRange<UInt64> {
         switch self {
-        case .crash: 100...1_500
+        case .crash, .split: 100...1_500
         case .pause: 20...400
         case .wallJump: 100...800
         case .diskFull: 200...1_500
@@ -53,7 +57,7 @@ package enum Fault: String, CaseIterable, Hashable, Sendable {
     /// The intervals in a cluster are longer, because elections are slow.
     fileprivate var intervalsInCluster: ClosedRange<UInt64> {
         switch self {
-        case .crash, .wallJump: 500...4_000
+        case .crash, .wallJump, .split: 500...4_000
         case .pause: 100...1_000
         case .diskFull: 1_000...5_000
         case .diskFailure: 2_000...8_000
@@ -137,6 +141,7 @@ package struct Shape: Sendable {
     package var clientsStay = false
     package var failpoints: [FailpointSetting] = []
     var commits = CommitShape()
+    var splits = SplitShape()
 
     package init() {}
 
@@ -154,7 +159,7 @@ package struct Shape: Sendable {
         shape.cores = Int(pick(1...3))
         shape.clients = Int(pick(2...10))
         shape.keys = Int(pick(2...UInt64(SimKeys.all.count)))
-        for fault in Fault.allCases where !fault.isOfClusters && generator.chance(1, in: 2) {
+        for fault in Fault.periodic where !fault.isOfClusters && generator.chance(1, in: 2) {
             shape.faults.append((fault, pick(fault.intervals)))
         }
         shape.weights = OperationKind.allCases.map { kind in
@@ -208,7 +213,7 @@ package struct Shape: Sendable {
         shape.clients = Int(pick(3...10))
         shape.thinkMicroseconds = pick(1_000...40_000)
         shape.networkMicroseconds = pick(50...5_000)
-        shape.faults = Fault.allCases.filter { _ in generator.chance(1, in: 2) }
+        shape.faults = Fault.periodic.filter { _ in generator.chance(1, in: 2) }
             .map { ($0, pick($0.intervalsInCluster)) }
         func sometimes(_ value: UInt64) -> UInt64 { generator.chance(1, in: 2) ? value : 0 }
         shape.logBytesKept = Int(pick(0...6_000))
@@ -279,7 +284,7 @@ package struct Shape: Sendable {
             short time-outs 1/\(shortTimeoutEvery), leaves 1/\(leavesEvery), \
             \(commits.keysPerPart) keys per part, locks \(commits.lockTimeToLive), \
             stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
-            faults [\(faults.joined(separator: " "))], \
+            \(splits.keys.count) splits, faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]
             """

@@ -21,6 +21,7 @@ final class SimCore {
     }
 
     struct SnapshotWanted: Sendable {
+        var group: GroupID
         var to: ReplicaID
         var term: Term
         var beat: Beat
@@ -34,10 +35,10 @@ final class SimCore {
         var reads: [Read] = []
         var envelopes: [Envelope] = []
         /// Appends whose entries' bytes are in the log only.
-        var fromLog: [RaftMessage] = []
+        var fromLog: [(group: GroupID, message: RaftMessage)] = []
         var snapshots: [SnapshotWanted] = []
-        var stopsSnapshots = false
-        var discarded: [LogPosition] = []
+        var stoppedSnapshots: [GroupID] = []
+        var discarded: [(group: GroupID, position: LogPosition)] = []
         var changed: [(id: GroupChangeID, result: GroupChangeResult)] = []
         var responses: [(exchange: ExchangeID, response: Response)] = []
     }
@@ -69,7 +70,9 @@ final class SimCore {
     }
 
     /// The group's time; nil while the replica does not know it.
-    func groupTime(at now: Now) -> WallTime? { units.shard.shownTime(at: now) }
+    func time(of group: GroupID, at now: Now) -> WallTime? {
+        units.shard.shownTime(of: group, at: now)
+    }
 
     /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
@@ -124,14 +127,14 @@ final class SimCore {
             }
             output.responses.append((exchange, response))
             if bug == .respondedTwice { output.responses.append((exchange, response)) }
-        case .sendFromLog(_, let message): output.fromLog.append(message)
-        case .sendSnapshot(_, let id, let term, let beat, let least):
+        case .sendFromLog(let group, let message): output.fromLog.append((group, message))
+        case .sendSnapshot(let group, let id, let term, let beat, let least):
             output.snapshots.append(
-                SnapshotWanted(to: id, term: term, beat: beat, atLeast: least))
-        case .stopSnapshots:
-            output.snapshots = []
-            output.stopsSnapshots = true
-        case .discardSnapshot(_, let position): output.discarded.append(position)
+                SnapshotWanted(group: group, to: id, term: term, beat: beat, atLeast: least))
+        case .stopSnapshots(let group):
+            output.snapshots.removeAll { $0.group == group }
+            output.stoppedSnapshots.append(group)
+        case .discardSnapshot(let group, let position): output.discarded.append((group, position))
         case .changed(let id, let result): output.changed.append((id, result))
         case .stopRead(let token): stoppedReads.insert(token)
         case .released: break  // a simulated client holds no stream

@@ -10,28 +10,28 @@ extension SimDisk {
     func damage() throws(StorageError) {
         guard let found = try log.recover().first else { return }
         var batch = LogBatch()
-        let staged = stages.values.map(\.snapshot).max { $0.position < $1.position }
+        let staged = stages[.first]?.values.map(\.snapshot).max { $0.position < $1.position }
         if bug == .stagedCountsAsRestored, let staged {
-            let record = AppliedRecord(group: SimNode.group, snapshot: staged).encoded
+            let record = AppliedRecord(group: .first, snapshot: staged).encoded
             var facts = WriteBatch()
-            facts.put(.meta, AppliedRecord.key(of: SimNode.group), record)
-            facts.put(.meta, AppliedRecord.stagedKey(of: SimNode.group), record)
+            facts.put(.meta, AppliedRecord.key(of: .first), record)
+            facts.put(.meta, AppliedRecord.stagedKey(of: .first), record)
             try engine.write(facts, sync: true)
         }
         if bug == .writeGoesAstray, let last = found.entries.last, found.entries.count > 1 {
             let index = found.lastIndex
             let records = try log.entries(
-                of: SimNode.group, in: index - 1..<index, byteLimit: .max)
+                of: .first, in: index - 1..<index, byteLimit: .max)
             let write = LogWrite(
                 token: DurabilityToken(number: 0), firstIndex: index, entries: [last])
-            batch.add(write, of: SimNode.group, replica: replica) { _ in records[0] }
+            batch.add(write, of: .first, replica: replica) { _ in records[0] }
         }
         if bug == .snapshotLeavesOldLog,
-            let applied = try RecoveredReplica.applied(of: SimNode.group, in: engine),
+            let applied = try RecoveredReplica.applied(of: .first, in: engine),
             try found.recovered(applied: applied).repair != nil
         {
             batch.setBase(
-                GroupBase(replica: replica, snapshot: applied.snapshot), of: SimNode.group)
+                GroupBase(replica: replica, snapshot: applied.snapshot), of: .first)
         }
         if !batch.operations.isEmpty { try log.write(batch) }
     }
@@ -43,6 +43,11 @@ extension SimDisk {
         case .snapshotLacksTime:
             var batch = item.batch
             if case .install = item { batch.delete(.raw, TimeRecord.key) }
+            return batch
+        case .snapshotClearsOldRange:
+            var batch = WriteBatch()
+            if case .install = item { batch.deleteRange(.raw, RawSpace.range(.all)) }
+            batch.append(item.batch)
             return batch
         default: return item.batch
         }

@@ -49,9 +49,9 @@ struct SimDisk {
     private(set) var logQueue = SimQueue<LogItem>()
     private(set) var dataQueue = SimQueue<DataItem>()
     private var order = InstallOrder<LogItem>()
-    private var incoming = IncomingSnapshots(of: SimNode.group)
-    /// The content of each incoming snapshot.
-    private(set) var stages: [UInt64: SnapshotStage] = [:]
+    private var incoming: [GroupID: IncomingSnapshots] = [:]
+    /// The content of each incoming snapshot, by its group and number.
+    private(set) var stages: [GroupID: [UInt64: SnapshotStage]] = [:]
     /// Set by the first write that failed; none is tried after it.
     private(set) var failure: StorageError?
     /// The device refuses all writes, even if a known bug ignores the error.
@@ -86,10 +86,7 @@ struct SimDisk {
         var batch = LogBatch()
         for item in logQueue.underWay {
             switch item {
-            case .append(_, let append):
-                batch.add(append.write, of: append.group, replica: replica) { index in
-                    append.records[Int(index - append.write.firstIndex)]
-                }
+            case .append(_, let append): batch.add(append)
             case .compact(let group, let base): batch.setBase(base, of: group)
             }
         }
@@ -137,48 +134,47 @@ struct SimDisk {
             case .compact(let group, _): (group, nil)
             }
         }
-        guard let install = installs.first, case .append(let core, let append) = install.item else {
-            return (log, [])
+        var data: [DataItem] = []
+        for install in installs {
+            guard case .append(let core, let append) = install.item else { continue }
+            let effects = stepIncoming(.taken(install.snapshot), of: install.group, at: now)
+            for case .install(let number, _) in effects {
+                guard let stage = stages[install.group]?[number] else { continue }
+                data.append(.install(stage, core: core, append))
+            }
         }
-        for case .install(let number, _) in stepIncoming(.taken(install.snapshot), at: now) {
-            guard let stage = stages[number] else { break }
-            return (log, [.install(stage, core: core, append)])
-        }
-        invariant(false, "a snapshot that a replica takes was staged")
-        return (log, [])
+        invariant(data.count == installs.count, "a snapshot that a replica takes was staged")
+        return (log, data)
     }
 
     /// Passes an event to the incoming snapshots and executes the removals.
     @discardableResult
     mutating func stepIncoming(
-        _ event: IncomingSnapshots.Event, at now: Instant
+        _ event: IncomingSnapshots.Event, of group: GroupID, at now: Instant
     ) -> [IncomingSnapshots.Effect] {
         var effects: [IncomingSnapshots.Effect] = []
-        incoming.step(event, at: now, into: &effects)
-        for case .remove(let number) in effects { stages[number] = nil }
+        incoming[group, default: IncomingSnapshots(of: group)].step(event, at: now, into: &effects)
+        for case .remove(let number) in effects { stages[group]?[number] = nil }
         return effects
-    }
-
-    mutating func discard(_ position: LogPosition, at now: Instant) {
-        stepIncoming(.discarded(position), at: now)
     }
 
     /// Stores a chunk. Returns nil if it is refused.
     mutating func take(
         _ chunk: SnapshotChunk, at now: Instant
     ) throws(DecodeError) -> SnapshotAnswer? {
-        stepIncoming(.deadlineReached, at: now)
-        var effects = stepIncoming(.came(chunk), at: now)
+        let group = chunk.group
+        stepIncoming(.deadlineReached, of: group, at: now)
+        var effects = stepIncoming(.came(chunk), of: group, at: now)
         for case .write(let number, let arrival) in effects {
             var stage =
-                stages[number]
-                ?? SnapshotStage(of: SimNode.group, arrival.snapshot, origin: arrival.origin)
+                stages[group]?[number]
+                ?? SnapshotStage(of: group, arrival.snapshot, origin: arrival.origin)
             let isNext = try stage.add(chunk)
             invariant(isNext && stage.arrival.wanted == arrival.wanted + 1, "none is missing")
-            stages[number] = stage
+            stages[group, default: [:]][number] = stage
             let written = IncomingSnapshots.Event.written(
                 number, stage.arrival, byteCount: chunk.content.count)
-            effects = stepIncoming(written, at: now)
+            effects = stepIncoming(written, of: group, at: now)
         }
         for case .answer(let answer) in effects { return answer }
         return nil
@@ -213,7 +209,7 @@ struct SimDisk {
             case .apply(let core, let apply):
                 told.append((core, .applied(apply.group, through: apply.through)))
             case .install(let stage, let core, let append):
-                stepIncoming(.installed(stage.snapshot), at: now)
+                stepIncoming(.installed(stage.snapshot), of: append.group, at: now)
                 log +=
                     [.append(core: core, append)] + order.finish(stage.snapshot, of: append.group)
             }
@@ -223,14 +219,17 @@ struct SimDisk {
 
     mutating func takeNextData() -> Bool { failure == nil && dataQueue.takeNext() }
 
-    /// Flushes the data and returns the flushed index.
-    func flush() throws(StorageError) -> LogIndex? {
+    func flush() {
         switch bug {
         case .flushReportedEarly: break
         case .flushLeavesFamilyOut: engine.flush(leavingOut: .raw)
         default: engine.flush()
         }
-        let applied = try RecoveredReplica.applied(of: SimNode.group, in: engine)
+    }
+
+    /// Valid directly after a flush.
+    func flushedIndex(of group: GroupID) throws(StorageError) -> LogIndex? {
+        let applied = try RecoveredReplica.applied(of: group, in: engine)
         guard let index = applied?.snapshot.position.index else { return nil }
         return bug == .flushReportedTooFar ? index + 1 : index
     }
@@ -274,7 +273,7 @@ struct SimDisk {
             if !logQueue.isDone, !isBroken, failure == nil, tail != .lost {
                 try log.begin(logBatch)
             }
-            let newest = try engine.get(.meta, AppliedRecord.key(of: SimNode.group), tier: .disk)
+            let newest = try engine.get(.meta, AppliedRecord.key(of: .first), tier: .disk)
             switch tail {
             case .kept:
                 log.crash(keeping: log.unsyncedCount)
@@ -293,13 +292,13 @@ struct SimDisk {
             if bug == .voteWrittenApart, let found = try log.recover().first {
                 var late = LogBatch()
                 let term = HardState(term: found.hardState.term, vote: nil)
-                late.setHardState(term, of: SimNode.group)
+                late.setHardState(term, of: .first)
                 try log.write(late)
             }
             try damage()
             if bug == .flushTornApart, case .found(let record) = newest {
                 var torn = WriteBatch()
-                torn.put(.meta, AppliedRecord.key(of: SimNode.group), record)
+                torn.put(.meta, AppliedRecord.key(of: .first), record)
                 try engine.write(torn, sync: true)
             }
         } catch {
@@ -308,7 +307,7 @@ struct SimDisk {
         logQueue = SimQueue()
         dataQueue = SimQueue()
         order = InstallOrder()
-        incoming = IncomingSnapshots(of: SimNode.group)
+        incoming = [:]
         stages = [:]
         failure = nil
         isBroken = false

@@ -9,7 +9,6 @@ internal import Storage
 internal import Transactions
 
 final class SimNode {
-    static let group = GroupID(1)
 
     let id: Int
     private(set) var store: StoreID
@@ -28,27 +27,10 @@ final class SimNode {
     /// True while the disk is empty.
     private var isNew = true
 
-    /// The last entry submitted or recovered at each index, including compacted entries.
-    var entries: [LogIndex: Bytes] = [:]
-    /// The last applied index that was compared with other replicas since the start.
-    var checkedApplied: LogIndex = 0
-    /// The replica's status after its last turn; nil after a crash.
-    var status: GroupStatus?
-    /// The time by which the node expired keys, across restarts.
-    var groupTime = GroupTime()
-    /// The last sample of the group's time since the start.
-    var timeSample: TimeSample?
-    /// Whether the node led at the last sample. Its clock adjusts only at the next event.
-    var ledAtTimeSample = false
-    /// The successive memberships in its log since the start.
-    var memberships: [Membership] = []
-    /// The last entry handed to the log, and the last that the node was told is applied.
-    var logged: LogIndex = 0
-    var applied: LogIndex = 0
-    /// The first entry submitted since the start.
-    var firstLogged: LogIndex = .max
-    /// The last flushed index reported to the node.
-    var flushed: LogIndex = 0
+    /// Its replicas in the order of their appearance, so region 1 is the first.
+    private(set) var replicas = [ReplicaWatch(of: .first)]
+    /// The level that its program announces.
+    var level = ProgramLevel.current
     var hasFailed = false
     /// The size of the entries submitted since the start and not yet applied.
     var unappliedBytes = 0
@@ -94,6 +76,16 @@ final class SimNode {
     /// Small enough that batches of a few operations are deferred to the next turn.
     private static let turnWeightLimit = 2
 
+    /// The status of its replica of region 1; nil after a crash.
+    var status: GroupStatus? { replicas[0].status }
+
+    subscript(group: GroupID) -> ReplicaWatch {
+        if let found = replicas.first(where: { $0.group == group }) { return found }
+        let watch = ReplicaWatch(of: group)
+        replicas.append(watch)
+        return watch
+    }
+
     func place(_ core: Int) -> CorePlace {
         CorePlace(node: id, core: core, incarnation: incarnation)
     }
@@ -119,11 +111,13 @@ final class SimNode {
         if bug == .expiryStartsAnew, incarnation > 1 {
             try disk.postponeExpiry(byMilliseconds: 500)
         }
-        let store = try openStore()
-        try readEntries()
-        let replica = store.start(
-            raft, logBytesKept: logBytesKept, generator: generator.split(),
-            at: clock.now(at: instant).instant)
+        let recovered = try openStore()
+        for found in try disk.log.recover() { try self[found.group].read(found, from: disk.log) }
+        let started = recovered.map {
+            $0.start(
+                raft, logBytesKept: logBytesKept, generator: generator.split(),
+                at: clock.now(at: instant).instant)
+        }
         isUp = true
         let owner = UnitAddress(core: 0, unit: .shard)
         cores = []
@@ -135,7 +129,8 @@ final class SimNode {
                 generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: disk.engine,
-                replica: index == 0 ? replica : nil, settings: settings)
+                replica: index == 0 ? started[0] : nil,
+                others: index == 0 ? Array(started[1...]) : [], settings: settings)
             cores.append(
                 SimCore(
                     index: index, incarnation: incarnation,
@@ -143,48 +138,28 @@ final class SimNode {
         }
     }
 
-    private func openStore() throws(StorageError) -> RecoveredReplica {
+    private func openStore() throws(StorageError) -> [RecoveredReplica] {
         if isNew {
             isNew = false
             try RecoveredReplica.begin(
-                Self.group, disk.log, replica: replica, membership: membership)
+                .first, disk.log, replica: replica, membership: membership)
         }
-        let store = try RecoveredReplica(of: Self.group, log: disk.log, data: disk.engine)
+        let store = try RecoveredReplica.all(log: disk.log, data: disk.engine)
         guard disk.bug == .logIsForgotten, incarnation > 1 else { return store }
-        let applied = try RecoveredReplica.applied(of: Self.group, in: disk.engine)
+        let applied = try RecoveredReplica.applied(of: .first, in: disk.engine)
         guard let applied else { return store }
         var batch = LogBatch()
-        batch.cut(Self.group, from: applied.snapshot.position.index + 1)
+        batch.cut(.first, from: applied.snapshot.position.index + 1)
         try disk.log.write(batch)
-        return try RecoveredReplica(of: Self.group, log: disk.log, data: disk.engine)
-    }
-
-    /// History: (1) a new leader's entry replaced an old one, (2) a crash undid this, (3) the
-    /// checkers still expected the new entry and reported every replica with the old one.
-    private func readEntries() throws(StorageError) {
-        guard let found = try disk.log.recover().first else { return }
-        let first = found.base.index + 1
-        for index in entries.keys.filter({ $0 >= first }) { entries[index] = nil }
-        let records = try disk.log.entries(
-            of: Self.group, in: first..<found.lastIndex + 1, byteLimit: .max)
-        for (index, record) in zip(first..., records) { entries[index] = record }
+        return try RecoveredReplica.all(log: disk.log, data: disk.engine)
     }
 
     func crash(at instant: Instant, _ generator: inout SeededGenerator, tail: SimDisk.Tail) {
         isUp = false
         crashedAt = instant
         crashesAtSync = nil
-        status = nil
-        timeSample = nil
-        ledAtTimeSample = false
-        groupTime.stop(at: instant)
-        memberships = []
-        checkedApplied = 0
+        for replica in replicas { replica.crash(at: instant) }
         disk.crash(&generator, tail: tail)
-        logged = 0
-        applied = 0
-        firstLogged = .max
-        flushed = 0
         hasFailed = false
         unappliedBytes = 0
         isListening = false
@@ -196,6 +171,8 @@ final class SimNode {
     /// Records a call with an unknown outcome. It is in the log already, or in the next entry.
     /// History: such a call was settled too early, when the log of that moment was applied.
     func mayStillHappen(_ call: Int) {
+        guard replicas.count == 1 else { return abandoned.append(call) }
+        let logged = replicas[0].logged
         unsettled.append((call, cores[0].units.shard.hasUnproposed ? logged + 1 : logged))
     }
 
@@ -207,7 +184,8 @@ final class SimNode {
         membership = Membership()
         disk = SimDisk(replica: replica, bug: disk.bug)
         isNew = true
-        entries = [:]
+        level = .current
+        for replica in replicas { replica.entries = [:] }
     }
 
     /// Whether nothing is under way anywhere in the node.
@@ -224,7 +202,9 @@ final class SimNode {
         if !disk.isIdle { return "the disk writes" }
         if readsOut != 0 { return "\(readsOut) reads are at the disk" }
         // After a restart, a cluster node may apply entries without submitting any.
-        guard isSolo, logged != applied else { return nil }
-        return "logged up to entry \(logged), applied up to \(applied)"
+        guard isSolo, let behind = replicas.first(where: { $0.logged != $0.applied }) else {
+            return nil
+        }
+        return "logged up to entry \(behind.logged), applied up to \(behind.applied)"
     }
 }

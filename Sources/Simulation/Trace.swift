@@ -214,6 +214,7 @@ struct TraceHash {
         case .expire(let number): mix(32, number)
         case .serving(let isServing, let number, _): mix(33, number << 1 | (isServing ? 1 : 0))
         case .servingSeen(let number): mix(34, number)
+        case .region(let notice): mix(64, notice.descriptor.route.region.number)
         case .caughtUp: mix(38)
         case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
         case .overdueLock(let id, _): mix(61, id.start.rawValue)

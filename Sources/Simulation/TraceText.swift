@@ -11,9 +11,9 @@ extension Event {
     var shown: String {
         switch self {
         case .received(let envelope): "← \(envelope.shown)"
-        case .logged(_, let token): "logged \(token)"
-        case .applied(_, let index): "applied up to entry \(index)"
-        case .flushed(_, let index): "flushed up to entry \(index)"
+        case .logged(let group, let token): "logged \(token)\(group.suffix)"
+        case .applied(let group, let index): "applied up to entry \(index)\(group.suffix)"
+        case .flushed(let group, let index): "flushed up to entry \(index)\(group.suffix)"
         case .peerLost(let store): "store \(store) is lost"
         case .peerUnreachable(let store): "store \(store) is not reached"
         case .levels(let levels): "levels: \(levels)"
@@ -49,8 +49,9 @@ extension Effect {
         switch self {
         case .append(let append):
             "append \(append.write.token): \(append.records.count) entries "
-                + "from \(append.write.firstIndex) on"
-        case .apply(let apply): "apply up to entry \(apply.through): \(apply.batch.count) writes"
+                + "from \(append.write.firstIndex) on\(append.group.suffix)"
+        case .apply(let apply):
+            "apply up to entry \(apply.through): \(apply.batch.count) writes\(apply.group.suffix)"
         case .compact(_, let base): "compact the log up to entry \(base.index)"
         case .damaged(let error): "damaged: \(error)"
         case .outdone(let store, let index): "store \(store) has committed entry \(index)"
@@ -59,7 +60,7 @@ extension Effect {
         case .read(let token, let read, let view, let time):
             "read \(token & 0xFFFF_FFFF) at \(time.wall.milliseconds)"
                 + "\(view == nil ? "" : " of a view"): \(read.shown)"
-        case .sendFromLog(_, let message): "→ from the log: \(message.shown)"
+        case .sendFromLog(let group, let message): "→ from the log: \(message.shown)\(group.suffix)"
         case .sendSnapshot(_, let id, let term, _, let index):
             "term \(term): send a snapshot of \(index) or later to replica \(id)"
         case .stopSnapshots: "stop sending snapshots"
@@ -75,6 +76,15 @@ extension Effect {
         case .released(let exchange): "released \(exchange.shown)"
         }
     }
+}
+
+extension GroupID {
+    /// Ends a line about this region. A line without it is about region 1.
+    var suffix: String { self == .first ? "" : " (region \(self))" }
+}
+
+extension RegionDescriptor {
+    var shown: String { "\(route) \(range.shown)" }
 }
 
 extension ExchangeID {
@@ -116,19 +126,21 @@ extension Envelope {
         switch body {
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")
-            return "\(route) request \(request.number & 0xFFFF_FFFF): \(commands)"
+            return
+                "\(route) request \(request.number & 0xFFFF_FFFF): \(commands)\(request.route.region.suffix)"
         case .reply(let reply):
             let outcomes = reply.outcomes.map(\.shown).joined(separator: "; ")
             return "\(route) reply \(reply.number & 0xFFFF_FFFF): \(outcomes)"
         case .expire(let number): return "\(route) expire \(number & 0xFFFF_FFFF)"
         case .serving(let isServing, _, _): return "\(route) serving: \(isServing)"
         case .servingSeen: return "\(route) serving seen"
+        case .region(let notice): return "\(route) \(notice.descriptor.shown): \(notice.leader)"
         case .caughtUp: return "\(route) caught up"
         case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
         case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"
         case .slowDisk(let isSlow): return "\(route) slow disk: \(isSlow)"
         case .leader(let place): return "\(route) leader: \(place)"
-        case .raft(let message): return "\(route) \(message.message.shown)"
+        case .raft(let message): return "\(route) \(message.message.shown)\(message.group.suffix)"
         }
     }
 }

@@ -19,7 +19,7 @@ extension World {
     }
 
     /// Describes the unfinished work for a report.
-    private var unfinishedWork: String {
+    var unfinishedWork: String {
         var found: [String] = []
         if events.now < endsAt { found.append("clients may begin until \(endsAt.nanoseconds)") }
         for (number, client) in clients.clients.enumerated() {
@@ -29,17 +29,17 @@ extension World {
         }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
         if commits.locks.count > 0 { found.append("\(commits.locks.count) parts are locked") }
+        for asked in splits.asked { found.append("the operator got no result for \(asked)") }
         if network.underWay != 0 { found.append("\(network.underWay) messages are in flight") }
         for node in nodes {
-            guard node.isUp, let status = node.status else {
-                found.append("node \(node.id) is down")
-                continue
+            found.append("node \(node.id) \(node.isUp ? node.work ?? "idle" : "is down")")
+            for status in node.replicas.compactMap(\.status) {
+                found.append(
+                    "\(status.region.route): \(status.role) of "
+                        + "\(status.leader?.description ?? "no leader") in term \(status.term), log "
+                        + "\(status.base) to \(status.last), commit \(status.commit), applied "
+                        + "\(status.applied), \(status.membership)")
             }
-            found.append(
-                "node \(node.id) \(node.work ?? "idle"), \(status.role) of "
-                    + "\(status.leader?.description ?? "no leader") in term \(status.term), log "
-                    + "\(status.base) to \(status.last), commit \(status.commit), applied "
-                    + "\(status.applied), \(status.membership)")
         }
         return found.joined(separator: "; ")
     }
@@ -109,7 +109,8 @@ extension World {
             return until >= wall(call).lowerBound.adding(seconds: ttl)
         }
         if let found = durability.violation() { violate(found.checker, found.message) }
-        guard let crashedAt else { return }
+        // A range delete across regions is completed after the start (`AtomicRangeDeletes`).
+        guard let crashedAt, groups.count == 1 else { return }
         let atomicity = AtomicityChecker(history: history, stored: stored, crashedAt: crashedAt)
         if let found = atomicity.violation() { violate(found.checker, found.message) }
     }

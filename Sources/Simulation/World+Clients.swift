@@ -173,7 +173,7 @@ extension World {
     func settle(_ node: SimNode) {
         // A write to a failing disk may appear at the next start.
         guard node.disk.failure == nil, nodes.count == 1 else { return }
-        while let first = node.unsettled.first, first.through <= node.applied {
+        while let first = node.unsettled.first, first.through <= node.replicas[0].applied {
             history.settle(first.call, at: events.now)
             node.unsettled.removeFirst()
         }

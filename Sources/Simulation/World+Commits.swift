@@ -101,7 +101,7 @@ extension World {
     /// A full disk and a dead coordinator are no outage.
     private func detectOutage() -> Bool {
         guard let leader = presentLeader, let status = leader.status, status.isServing,
-            status.term == elections.lastTerm, leader.cores[0].pausedUntil == nil,
+            status.term == groups[0].elections.lastTerm, leader.cores[0].pausedUntil == nil,
             events.now >= healsAt || !shape.failpoints.contains(where: { $0.point == .readBegin })
         else {
             commits.awaitedEntry = nil

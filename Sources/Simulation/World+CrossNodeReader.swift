@@ -14,9 +14,13 @@ extension World {
             clients.isFree(clients.crossNodeReader), waiting.commands.count == 1,
             let key = waiting.commands[0].key, answers[0].isOfEffect
         else { return }
-        let deposed = nodes.first {
-            $0.isUp && $0.status?.role == .leader
-                && ($0.status?.term ?? 0) < elections.lastTerm
+        let owner = group(with: key)
+        // The leader of a parent that has not applied the split is deposed too.
+        let deposed = nodes.first { node in
+            node.replicas.compactMap(\.status).contains {
+                $0.role == .leader && $0.region.range.contains(RawSpace.key(key))
+                    && ($0.group != owner.id || $0.term < owner.elections.lastTerm)
+            }
         }
         let other = (waiting.node + 1 + Int(clients.asks.next() % UInt64(nodes.count - 1)))
         guard let node = deposed?.id ?? (clients.asks.chance(1, in: 4) ? other : nil) else {

@@ -9,12 +9,15 @@ extension World {
     /// Records the entries that a node submits to its log.
     func note(_ items: [SimDisk.LogItem], _ node: SimNode) {
         for case .append(_, let append) in items {
+            let replica = node[append.group]
             for (offset, record) in append.records.enumerated() {
                 let index = append.write.firstIndex + LogIndex(offset)
-                node.logged = index
-                node.firstLogged = min(node.firstLogged, index)
-                noteEntry(record, at: index, node)
-                node.unappliedBytes += batch(record, index)?.byteCount ?? 0
+                replica.logged = index
+                replica.firstLogged = min(replica.firstLogged, index)
+                noteEntry(record, at: index, of: append.group, node)
+                guard let batch = batch(record, index) else { continue }
+                node.unappliedBytes += batch.byteCount
+                if splits.hasBegun { noteLogged(batch, of: append.group, node) }
             }
         }
     }
@@ -105,7 +108,7 @@ extension World {
             if !report.log.isEmpty { submit(report.log, node) }
         }
         for (core, event) in told {
-            if case .applied(_, let index) = event { noteApplied(index, node) }
+            if case .applied(let group, let index) = event { noteApplied(index, node[group], node) }
             if part == .log, options.hostBug == .reportedBeforeWrite { continue }
             post(event, to: node.place(core), .shard, from: -1, delay: 0)
         }
@@ -115,17 +118,14 @@ extension World {
         stops(node)
     }
 
-    private func noteApplied(_ index: LogIndex, _ node: SimNode) {
-        for applied in node.applied + 1..<index + 1 {
-            // Entries from before the restart were never counted.
-            if applied <= node.logged { node.unappliedBytes -= bytesOfThisLife(applied, node) }
+    private func noteApplied(_ end: LogIndex, _ replica: ReplicaWatch, _ node: SimNode) {
+        // Entries from before the restart were never counted.
+        for index in replica.applied + 1..<end + 1
+        where index >= replica.firstLogged && index <= replica.logged {
+            node.unappliedBytes -=
+                replica.entries[index].flatMap { batch($0, index) }?.byteCount ?? 0
         }
-        node.applied = index
-    }
-
-    private func bytesOfThisLife(_ index: LogIndex, _ node: SimNode) -> Int {
-        guard index >= node.firstLogged, let record = node.entries[index] else { return 0 }
-        return batch(record, index)?.byteCount ?? 0
+        replica.applied = end
     }
 
     /// Reports a disk failure to the units and stops the node, as `Runtime` does.
@@ -155,11 +155,17 @@ extension World {
     func flushes(_ node: SimNode, _ incarnation: Int) {
         guard node.isUp, node.incarnation == incarnation, node.disk.failure == nil else { return }
         do throws(StorageError) {
-            if let index = try node.disk.flush(), index > node.flushed {
-                node.flushed = index
-                note(node.id, .named("disk"), "is flushed up to entry \(index)")
+            node.disk.flush()
+            for replica in node.replicas {
+                guard let index = try node.disk.flushedIndex(of: replica.group),
+                    index > replica.flushed
+                else { continue }
+                replica.flushed = index
+                note(
+                    node.id, .named("disk"),
+                    "is flushed up to entry \(index)" + replica.group.suffix)
                 post(
-                    .flushed(SimNode.group, through: index), to: node.place(0), .shard, from: -3,
+                    .flushed(replica.group, through: index), to: node.place(0), .shard, from: -3,
                     delay: 1_000_000)
             }
         } catch {

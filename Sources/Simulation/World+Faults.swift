@@ -58,6 +58,7 @@ extension World {
             note(node.id, .core(core.index), "is paused")
             events.schedule(.resumes(place), at: core.pausedUntil ?? events.now)
         case .partition: cutLinks()
+        case .split: changeRegions()
         case .transfer: askForTransfer()
         case .membership: askForChange()
         case .wipe: if mayLose(node) { wipe(node) }
@@ -76,7 +77,7 @@ extension World {
             let jump = drawnJump()
             node.clock.jump(byMilliseconds: jump, at: events.now)
             // On a single node, other cores may read the clock before core 0 does.
-            noteTime(node)
+            for replica in node.replicas { noteTime(of: replica, node) }
             note(node.id, .named("clock"), "jumps by \(jump) ms")
         case .diskFull:
             guard !node.disk.space.isFilled else { return }
@@ -122,6 +123,8 @@ extension World {
         if operation.asked?.node == node.id { operation.asked = nil }
         connectionsBreak(node)
         breakConnections(of: node)
+        splits.asked.removeAll { $0.node == node.id }
+        announceLevels()
         node.disk.space.empty()
         record("\(node.id + 1) crashes")
         // In a scenario the node stays down until a `start` command.

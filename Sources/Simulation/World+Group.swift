@@ -1,4 +1,4 @@
-/// Checks the replicas of the group, during the run and after they have converged.
+/// Checks the replicas of each group, during the run and after they have converged.
 internal import Base
 internal import Node
 internal import Raft
@@ -18,14 +18,14 @@ extension World {
     }
 
     /// A node hands an entry to its log.
-    func noteEntry(_ record: Bytes, at index: LogIndex, _ node: SimNode) {
-        node.entries[index] = record
+    func noteEntry(_ record: Bytes, at index: LogIndex, of group: GroupID, _ node: SimNode) {
+        node[group].entries[index] = record
         do throws(DecodeError) {
             let term = try EntryRecord.decode(record).entry.term
-            let before = try node.entries[index - 1].map { (bytes) throws(DecodeError) in
+            let before = try node[group].entries[index - 1].map { (bytes) throws(DecodeError) in
                 try EntryRecord.decode(bytes).entry.term
             }
-            let found = logs.takes(
+            let found = self[group].logs.takes(
                 record, at: index, term: term, after: before, by: node.replica)
             if let found { violate(.logMatching, found) }
         } catch {
@@ -40,31 +40,43 @@ extension World {
                 if case .install(let stage, _, _) = item { noteInstalled(stage, node) }
                 continue
             }
-            let first = max(node.checkedApplied + 1, 1)
+            let (group, replica) = (self[apply.group], node[apply.group])
+            let first = replica.checkedApplied + 1
             for index in first..<max(first, apply.through + 1) {
-                guard let record = node.entries[index] else { continue }
-                if committed.records[index] == nil { checkCommitment(record, index, node) }
-                let found = committed.applies(
-                    record, at: index, by: node.replica, lastTerm: elections.lastTerm)
+                guard let record = replica.entries[index] else { continue }
+                if group.committed.records[index] == nil {
+                    checkCommitment(record, index, of: group.id, node)
+                }
+                let found = group.committed.applies(
+                    record, at: index, by: node.replica, lastTerm: group.elections.lastTerm)
                 if let found { violate(.stateMachineSafety, found) }
             }
-            node.checkedApplied = apply.through
+            replica.checkedApplied = apply.through
+            noteEffects(of: group)
+            // Neither the data nor the log of the new region is on disk yet.
+            if apply.split != nil { scheduleSplitFault(node) }
         }
-        while let record = committed.records[ordered + 1] {
-            ordered += 1
-            guard let batch = batch(record, ordered) else { continue }
+    }
+
+    private func noteEffects(of group: GroupWatch) {
+        while let record = group.committed.records[group.ordered + 1] {
+            group.ordered += 1
+            guard let batch = batch(record, group.ordered) else { continue }
+            noteRegions(in: batch, of: group)
             effectOrder.note(batch, at: events.now)
             noteVersions(batch)
-            noteRecordedTime(in: batch)
+            noteRecordedTime(in: batch, of: group)
         }
     }
 
     /// Checks that a majority has the entry. The deciding membership is unknown, so the last two of
     /// each leader and of this node are tried. A membership entry needs a majority of its own new
     /// membership.
-    private func checkCommitment(_ record: Bytes, _ index: LogIndex, _ node: SimNode) {
-        let knowing = nodes.filter { $0.id == node.id || $0.status?.role == .leader }
-        var possible = knowing.flatMap { $0.memberships.suffix(2) }
+    private func checkCommitment(
+        _ record: Bytes, _ index: LogIndex, of group: GroupID, _ node: SimNode
+    ) {
+        let knowing = nodes.filter { $0.id == node.id || $0[group].status?.role == .leader }
+        var possible = knowing.flatMap { $0[group].memberships.suffix(2) }
         if let own = membership(in: record) { possible = [own] }
         let found = possible.map { membership in
             commitment.commits(index, as: membership) { replica in
@@ -72,7 +84,7 @@ extension World {
                 guard let holder = nodes.first(where: { $0.replica == replica }) else {
                     return true
                 }
-                return holder.disk.log.wouldKeep(record, at: index, of: SimNode.group)
+                return holder.disk.log.wouldKeep(record, at: index, of: group)
             }
         }
         if let wrong = found.last, !found.contains(nil) { violate(.commitment, wrong ?? "") }
@@ -92,42 +104,63 @@ extension World {
     /// Forgets the log entries that an installed snapshot replaces.
     private func noteInstalled(_ stage: SnapshotStage, _ node: SimNode) {
         let index = stage.snapshot.position.index
-        for old in node.entries.keys.filter({ $0 <= index }) { node.entries[old] = nil }
-        node.checkedApplied = index
+        let replica = node[stage.arrival.region.route.region]
+        replica.entries = replica.entries.filter { $0.key > index }
+        replica.checkedApplied = index
         snapshotCount += 1
-        note(node.id, .named("node"), "has the snapshot of \(stage.snapshot.position) in place")
-        record("\(node.id + 1) has the snapshot of \(stage.snapshot.position) in place")
+        let text = "has the snapshot of \(stage.snapshot.position) in place" + replica.group.suffix
+        note(node.id, .named("node"), text)
+        record("\(node.id + 1) \(text)")
         // The log write of the snapshot follows now.
         scheduleTargetedFault(node, TargetedFault.writing, within: 2 * shape.syncMicroseconds)
     }
 
     // MARK: Roles
 
-    func checkStatus(_ node: SimNode, _ status: GroupStatus?) {
-        guard let status else { return }
-        if node.memberships.last != status.membership {
-            node.memberships.append(status.membership)
+    /// Runs after each turn of the core that has the replicas.
+    func checkReplicas(of node: SimNode) {
+        var hasNewRange = false
+        for group in node.cores[0].units.shard.groups {
+            guard let status = node.cores[0].units.shard.status(of: group) else { continue }
+            let replica = node[group]
+            if replica.status?.region.route != status.region.route { hasNewRange = true }
+            checkStatus(status, replica, node)
+            checkTime(of: replica, node)
         }
-        defer { node.status = status }
+        if hasNewRange { checkRanges(of: node) }
+        checkLeases(of: node)
+    }
+
+    private func checkStatus(_ status: GroupStatus, _ replica: ReplicaWatch, _ node: SimNode) {
+        if status.region.isInitialized, replica.memberships.last != status.membership {
+            replica.memberships.append(status.membership)
+        }
+        defer { replica.status = status }
         if let found = progress.goesOn(
-            MonotonicProgress.Place(status), from: node.status.map { MonotonicProgress.Place($0) })
+            MonotonicProgress.Place(status),
+            from: replica.status.map { MonotonicProgress.Place($0) })
         {
-            violate(.monotonicProgress, "node \(node.id) \(found)")
+            violate(.monotonicProgress, "node \(node.id) \(found)" + status.group.suffix)
         }
         guard status.role == .leader else { return }
-        if node.status?.role == .leader, node.status?.term == status.term { return }
-        note(node.id, .named("node"), "leads in term \(status.term)")
-        record("\(node.id + 1) leads in term \(status.term)")
-        scheduleTargetedFault(node)
-        if let found = elections.leads(status.replica, in: status.term) {
-            violate(.electionSafety, found)
+        if replica.status?.role == .leader, replica.status?.term == status.term { return }
+        let group = self[status.group]
+        let text = "leads in term \(status.term)" + group.id.suffix
+        note(node.id, .named("node"), text)
+        record("\(node.id + 1) \(text)")
+        // Each fault causes an election in every group, so the faults would multiply.
+        if groups.count == 1 || splits.generator.chance(1, in: UInt64(groups.count)) {
+            scheduleTargetedFault(node)
         }
-        let missing = committed.missing(
-            from: node.entries, base: status.base, end: status.last, in: status.term)
+        if let found = group.elections.leads(status.replica, in: status.term) {
+            violate(.electionSafety, found + group.id.suffix)
+        }
+        let missing = group.committed.missing(
+            from: replica.entries, base: status.base, end: status.last, in: status.term)
         if let missing {
             violate(
                 .leaderCompleteness,
-                "replica \(status.replica) leads in term \(status.term), and \(missing)")
+                "replica \(status.replica) \(text), and \(missing)")
         }
     }
 
@@ -136,8 +169,12 @@ extension World {
     /// Whether every replica has applied everything, under one leader.
     var hasConverged: Bool {
         guard nodes.count > 1 else { return true }
-        let all = nodes.compactMap(\.status)
-        guard all.count == nodes.count, network.underWay == 0,
+        return network.underWay == 0 && groups.allSatisfy { hasConverged($0.id) }
+    }
+
+    private func hasConverged(_ group: GroupID) -> Bool {
+        let all = nodes.compactMap { $0[group].status }
+        guard all.count == nodes.count,
             let leader = all.first(where: \.isServing),
             // Every node must be a voter again, including removed and wiped ones.
             leader.membership.voters.ids == all.map(\.replica).sorted()
@@ -168,13 +205,13 @@ extension World {
     }
 
     /// Sends an append message whose entries must be read from the log.
-    func shipFromLog(_ message: RaftMessage, _ node: SimNode) {
+    func shipFromLog(_ message: RaftMessage, of group: GroupID, _ node: SimNode) {
         guard case .append(let append) = message.body else { return }
         do throws(StorageError) {
             // The message is dropped if its entries were compacted or overwritten meanwhile.
-            guard let records = try node.disk.log.records(of: SimNode.group, for: append)
+            guard let records = try node.disk.log.records(of: group, for: append)
             else { return }
-            let peer = PeerMessage(group: SimNode.group, message: message, entries: records)
+            let peer = PeerMessage(group: group, message: message, entries: records)
             let shard = UnitAddress(core: 0, unit: .shard)
             var to = shard
             to.store = message.to.store

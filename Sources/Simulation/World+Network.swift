@@ -37,7 +37,7 @@ extension World {
             let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
-        case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock:
+        case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock, .region:
             invariant(false, "\(envelope.body) does not leave a node")
         }
     }
@@ -47,8 +47,10 @@ extension World {
     }
 
     /// Checks a message when it is created. It may be sent after the replica's term has changed.
-    func checkVote(_ message: RaftMessage) {
-        if let found = votes.sends(message) { violate(.electionSafety, found) }
+    func checkVote(_ message: RaftMessage, of group: GroupID) {
+        // Region ids are requested in messages without a term, which never reach Raft.
+        if case .wakeUp = message.body, message.term == 0 { return }
+        if let found = self[group].votes.sends(message) { violate(.electionSafety, found) }
     }
 
     private func shipRaft(_ message: PeerMessage, _ link: Link) {
@@ -59,7 +61,9 @@ extension World {
         }
         // Only links with limited bandwidth keep the order. On others, reordering justifies
         // resends.
-        if shape.linkBytesPerSecond > 0, let found = resends.sends(message.message) {
+        if shape.linkBytesPerSecond > 0,
+            let found = self[message.group].resends.sends(message.message)
+        {
             violate(.resends, found)
         }
         let bytes = message.encoded
@@ -85,7 +89,9 @@ extension World {
     }
 
     func mayResend(_ link: Link) {
-        resends.loses(between: nodes[link.from].replica, and: nodes[link.to].replica)
+        for group in groups {
+            group.resends.loses(between: nodes[link.from].replica, and: nodes[link.to].replica)
+        }
     }
 
     private func shipOnce(_ payload: Payload, _ link: Link, over connection: Link) {
@@ -106,6 +112,7 @@ extension World {
             guard node.isUp, network.passes(link) else { return mayResend(link) }
             do throws(DecodeError) {
                 let message = try PeerMessage(decoding: bytes)
+                guard passes(message.group, link) else { return mayResend(link) }
                 let envelope = Envelope(
                     from: UnitAddress(core: 0, unit: .shard, store: nodes[link.from].store),
                     to: UnitAddress(core: 0, unit: .shard), body: .raft(message))
@@ -161,7 +168,9 @@ extension World {
     }
 
     func learnsLoss(_ node: SimNode, of store: StoreID, isAsker: Bool) {
-        resends.loses(between: node.replica, and: ReplicaID(on: store))
+        for group in groups {
+            group.resends.loses(between: node.replica, and: ReplicaID(on: store))
+        }
         guard isAsker else { return arrives(node.place(0), .shard, .peerLost(store)) }
         for core in node.cores {
             arrives(node.place(core.index), .gateway, .peerLost(store))
@@ -213,6 +222,7 @@ extension World {
 
     func healAll() {
         network.heal()
+        splits.cuts = []
         // Cancels disk failures that are still waiting for a write.
         for node in nodes { node.disk.failsNext = nil }
         deliverStalled()

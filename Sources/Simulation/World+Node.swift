@@ -2,6 +2,7 @@
 internal import API
 internal import Base
 internal import Node
+internal import Peers
 internal import Raft
 internal import Regions
 internal import Storage
@@ -19,6 +20,7 @@ extension World {
             timeRecordedEvery: World.timeRecordedEvery)
         settings.mutations = options.mutations
         settings.lockTimeToLive = shape.commits.lockTimeToLive
+        settings.leaderTenure = shape.splits.leaderTenure
         settings.historyKept = World.historyKept
         settings.garbageRoundPause = World.garbageRoundPause
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)
@@ -39,6 +41,7 @@ extension World {
         events.schedule(
             .looksAtSpace(node: node.id, incarnation: node.incarnation), after: 1_000)
         scheduleFlush(node)
+        announceLevels()
     }
 
     private var raftSettings: RaftSettings {
@@ -83,11 +86,10 @@ extension World {
             observeSteps(content, node)
         }
         leave(output, core, node)
-        if place.core == 0 {
-            checkStatus(node, core.units.shard.groupStatus)
-            checkTime(node)
-        }
-        if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }) {
+        if place.core == 0 { checkReplicas(of: node) }
+        if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }),
+            nodes.count > 1 || node.replicas.allSatisfy({ $0.status?.isServing != false })
+        {
             node.isListening = true
             if nodes.count == 1 { checkRestart(node, crashedAt: node.crashedAt) }
         }
@@ -104,10 +106,10 @@ extension World {
             note(output.logged, node)
             submit(output.logged, node)
         }
-        for position in output.discarded {
-            node.disk.discard(position, at: events.now)
+        for (group, position) in output.discarded {
+            node.disk.stepIncoming(.discarded(position), of: group, at: events.now)
         }
-        if output.stopsSnapshots { stopTransfers(of: node) }
+        for group in output.stoppedSnapshots { stopTransfers(of: group, from: node) }
         for wanted in output.snapshots { beginTransfer(wanted, node) }
         for (id, result) in output.changed { changed(id, result) }
         if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
@@ -116,13 +118,15 @@ extension World {
             let delay = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
             events.schedule(.reads(place, read), after: delay)
         }
-        for message in output.fromLog {
-            checkVote(message)
-            readLater(message, node)
+        for (group, message) in output.fromLog {
+            checkVote(message, of: group)
+            readLater(message, of: group, node)
         }
         for envelope in output.envelopes {
             guard envelope.to.store == nil else {
-                if case .raft(let message) = envelope.body { checkVote(message.message) }
+                if case .raft(let message) = envelope.body {
+                    checkVote(message.message, of: message.group)
+                }
                 ship(envelope, from: node)
                 continue
             }
@@ -142,12 +146,12 @@ extension World {
 
     /// Delays the read, sometimes until another leader has overwritten the entries. On slow links
     /// messages keep their order, as in a real store.
-    private func readLater(_ message: RaftMessage, _ node: SimNode) {
-        guard shape.linkBytesPerSecond == 0 else { return shipFromLog(message, node) }
+    private func readLater(_ message: RaftMessage, of group: GroupID, _ node: SimNode) {
+        guard shape.linkBytesPerSecond == 0 else { return shipFromLog(message, of: group, node) }
         let usual = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
         let delay = diskStream.chance(1, in: 8) ? usual * 100 : usual
         events.schedule(
-            .readsLog(message, node: node.id, incarnation: node.incarnation), after: delay)
+            .readsLog(group, message, node: node.id, incarnation: node.incarnation), after: delay)
     }
 
     /// Delivers an event after a delay. Events from one source keep their order.

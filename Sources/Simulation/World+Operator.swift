@@ -48,10 +48,12 @@ extension World {
 
     /// The leader of the latest term, if its whole log is committed, so that its membership is
     /// current.
-    private var stableLeader: SimNode? {
+    private var stableLeader: SimNode? { stableLeader(of: groups[0]) }
+
+    private func stableLeader(of group: GroupWatch) -> SimNode? {
         nodes.first { node in
-            guard node.isUp, let status = node.status, status.isServing else { return false }
-            return status.term == elections.lastTerm && status.commit == status.last
+            guard let status = node[group.id].status, status.isServing else { return false }
+            return status.term == group.elections.lastTerm && status.commit == status.last
                 && !status.membership.isJoint
         }
     }
@@ -63,7 +65,7 @@ extension World {
         if case .remove(let store) = change { operation.spent.insert(store) }
         operation.count("\(change.kind) asked")
         note(-1, .named("operator"), "asks node \(node.id): \(change)")
-        let event = Event.change(SimNode.group, id, change, nil)
+        let event = Event.change(.first, id, change, nil)
         guard mayHappen(.arrives(node.place(0), .shard, event)) else { return }
         arrives(node.place(0), .shard, event)
         scheduleTargetedFault(node)
@@ -73,7 +75,7 @@ extension World {
 
     func changed(_ id: GroupChangeID, _ result: GroupChangeResult) {
         note(-1, .named("operator"), "hears of change \(id.number): \(result)")
-        guard let asked = operation.asked, asked.id == id else { return }
+        guard let asked = operation.asked, asked.id == id else { return regionChanged(id, result) }
         operation.asked = nil
         record("operator: \(asked.change): \(result)")
         if result == .done { operation.count("\(asked.change.kind) done") }
@@ -129,12 +131,17 @@ extension World {
         }
     }
 
-    /// Whether the group can tolerate the loss of this node's disk.
+    /// Whether every group can tolerate the loss of this node's disk.
     func mayLose(_ node: SimNode) -> Bool {
         guard !isAsking, let stableLeader, let membership = stableLeader.status?.membership else {
             return false
         }
-        return membership.voters.ids.count >= 3
+        // With several regions, a removal continues after its request has ended.
+        let isStable = groups.dropFirst().allSatisfy { group in
+            self.stableLeader(of: group)?[group.id].status?.membership == membership
+                && !membership.everyone.contains { operation.spent.contains($0.store) }
+        }
+        return isStable && membership.voters.ids.count >= 3
             && membership.everyone.allSatisfy { self.node(of: $0.store) != nil }
     }
 
@@ -154,6 +161,7 @@ extension GroupChange {
         case .remove: "remove"
         case .transfer: "transfer"
         case .yield: "yield"
+        case .split: "split"
         }
     }
 }

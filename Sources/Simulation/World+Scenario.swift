@@ -29,7 +29,7 @@ extension World {
     }
 
     func waitForLeader(_ ids: [Int]) {
-        let term = elections.lastTerm
+        let term = groups[0].elections.lastTerm
         func leader() -> SimNode? {
             nodes.first { node in
                 node.isUp && node.status?.role == .leader
@@ -158,7 +158,7 @@ extension World {
         }
         let end = events.now + Self.waitLimit
         while !hasSettled, let next = events.nextInstant, next < end { runNextEvent() }
-        if !hasSettled { violate(.liveness, "the members do not converge") }
+        if !hasSettled { violate(.liveness, "the members do not converge: \(unfinishedWork)") }
         checkCleanup()
         let members = self.members
         do throws(StorageError) {
@@ -179,11 +179,17 @@ extension World {
     }
 
     private var hasSettled: Bool {
-        guard let leader = presentLeader, let status = leader.status, status.isServing,
-            network.underWay == 0, clients.areDone, versioned.isIdle, commits.locks.count == 0
+        guard splits.asked.isEmpty, network.underWay == 0, clients.areDone, versioned.isIdle,
+            commits.locks.count == 0
         else { return false }
-        return members.allSatisfy {
-            $0.status?.applied == status.last && $0.status?.leader == leader.replica
+        let members = self.members
+        return groups.map(\.id).allSatisfy { group in
+            guard let leader = leader(of: group)?[group].status, leader.isServing else {
+                return false
+            }
+            return members.map { $0[group].status }.allSatisfy {
+                $0?.applied == leader.last && $0?.leader == leader.replica
+            }
         }
     }
 }

@@ -55,7 +55,7 @@ extension World {
 
     func beginTransfer(_ wanted: SimCore.SnapshotWanted, _ node: SimNode) {
         guard let target = self.node(of: wanted.to.store) else {
-            let lost = Event.snapshotEnded(SimNode.group, to: wanted.to, at: nil)
+            let lost = Event.snapshotEnded(wanted.group, to: wanted.to, at: nil)
             events.schedule(.arrives(node.place(0), .shard, lost), after: 100_000_000)
             return
         }
@@ -67,7 +67,7 @@ extension World {
             transferCount += 1
             let origin = UInt64(transferCount)
             let source = try SnapshotSource(
-                of: SimNode.group, from: view, origin: origin, leaderTerm: wanted.term,
+                of: wanted.group, from: view, origin: origin, leaderTerm: wanted.term,
                 chunkBytes: Self.chunkBytes)
             guard let source, source.snapshot.position.index >= wanted.atLeast else {
                 violate(.durability, "node \(node.id) has compacted entries that its data lacks")
@@ -83,8 +83,10 @@ extension World {
     }
 
     /// Cancels the transfers of a node that has stopped leading.
-    func stopTransfers(of node: SimNode) {
-        transfers = transfers.filter { $0.value.link.from != node.id }
+    func stopTransfers(of group: GroupID, from node: SimNode) {
+        transfers = transfers.filter {
+            $0.value.link.from != node.id || $0.value.wanted.group != group
+        }
     }
 
     func goesOn(_ number: Int) {
@@ -151,6 +153,7 @@ extension World {
         let receiver = nodes[transfer.link.to]
         return network.passes(transfer.link) && !network.isLost(&networkStream) && receiver.isUp
             && receiver.replica == transfer.wanted.to
+            && passes(transfer.wanted.group, transfer.link)
     }
 
     /// Delivers a chunk and returns the reply; nil if either is lost.
@@ -176,23 +179,25 @@ extension World {
         arrives(
             node.place(0), .shard,
             .snapshotEnded(
-                SimNode.group, to: transfer.wanted.to, at: isThere ? identity.position.index : nil))
+                transfer.wanted.group, to: transfer.wanted.to,
+                at: isThere ? identity.position.index : nil))
     }
 
     /// Delivers the Raft snapshot message, if the receiver still has the complete snapshot.
     private func announce(_ transfer: SnapshotTransfer, of identity: SnapshotIdentity) {
         let (sender, receiver) = (nodes[transfer.link.from], nodes[transfer.link.to])
         guard reaches(transfer),
-            receiver.disk.stepIncoming(.told(identity), at: events.now).contains(
-                .tell(transfer.source.region))
+            receiver.disk.stepIncoming(.told(identity), of: transfer.wanted.group, at: events.now)
+                .contains(
+                    .tell(transfer.source.region))
         else { return }
         let message = RaftMessage(
             from: sender.replica, to: receiver.replica, term: transfer.wanted.term,
             body: .snapshot(identity, transfer.wanted.beat))
         let shard = UnitAddress(core: 0, unit: .shard)
-        let envelope = Envelope(
-            from: shard, to: shard,
-            body: .raft(PeerMessage(group: SimNode.group, message: message)))
+        var peer = PeerMessage(group: transfer.wanted.group, message: message)
+        peer.region = transfer.source.region
+        let envelope = Envelope(from: shard, to: shard, body: .raft(peer))
         arrives(receiver.place(0), .shard, .received(envelope))
     }
 }

@@ -6,6 +6,7 @@
 internal import Base
 internal import Node
 internal import Raft
+internal import Regions
 
 /// The effect of a targeted fault on a node.
 enum TargetedFault: Sendable {
@@ -37,7 +38,7 @@ enum TargetedFault: Sendable {
 }
 
 extension World {
-    private var electionNanoseconds: UInt64 { UInt64(shape.electionMilliseconds) * 1_000_000 }
+    var electionNanoseconds: UInt64 { UInt64(shape.electionMilliseconds) * 1_000_000 }
 
     /// False after the faults have ended, and after the last line of a scenario.
     private var canTarget: Bool { events.now < healsAt && (isRecording || options.script == nil) }
@@ -56,10 +57,13 @@ extension World {
             after: targetStream.next() % (span * 1_000))
     }
 
+    /// The leader of region 1.
+    var presentLeader: SimNode? { leader(of: .first) }
+
     /// The leader of the latest term, if there is one.
-    var presentLeader: SimNode? {
-        nodes.filter { $0.isUp && $0.status?.role == .leader }
-            .max { ($0.status?.term ?? 0) < ($1.status?.term ?? 0) }
+    func leader(of group: GroupID) -> SimNode? {
+        nodes.filter { $0[group].status?.role == .leader }
+            .max { ($0[group].status?.term ?? 0) < ($1[group].status?.term ?? 0) }
     }
 
     func injectTargetedFault(_ node: SimNode, among kinds: [TargetedFault] = TargetedFault.usual) {

@@ -9,9 +9,11 @@ extension World {
     static let ownClockFor = Duration.milliseconds(300)
     static let timeRecordedEvery = Duration.seconds(2)
 
-    /// The minimum and maximum of the group's time on any node during an interval.
+    /// The minimum and maximum of the time of any group on any node during an interval.
     func times(from start: Instant, to end: Instant) -> ClosedRange<WallTime> {
-        let ranges = nodes.compactMap { $0.groupTime.range(from: start, to: end) }
+        let ranges = nodes.flatMap(\.replicas).compactMap {
+            $0.groupTime.range(from: start, to: end)
+        }
         // If no node was up, any time will do.
         let any = nodes[0].clock.now(at: events.now).wall
         let low = ranges.map(\.lowerBound).min() ?? any
@@ -20,49 +22,56 @@ extension World {
 
     /// - Returns: nil if the node does not know the group's time yet and uses its wall clock.
     @discardableResult
-    func noteTime(_ node: SimNode) -> WallTime? {
-        guard let core = node.cores.first, node.isUp else { return nil }
+    func noteTime(of replica: ReplicaWatch, _ node: SimNode) -> WallTime? {
+        guard let core = node.cores.first, node.isUp,
+            replica.group == .first || replica.status?.region.isInitialized == true
+        else { return nil }
         let now = node.clock.now(at: events.now)
-        let known = core.groupTime(at: now)
-        node.groupTime.note(known ?? now.wall, at: events.now)
+        let known = core.time(of: replica.group, at: now)
+        replica.groupTime.note(known ?? now.wall, at: events.now)
         return known
     }
 
     /// Checks after a turn that the leader's time has not jumped, even across a leader change.
-    func checkTime(_ node: SimNode) {
-        guard let known = noteTime(node), let status = node.status else { return }
+    func checkTime(of replica: ReplicaWatch, _ node: SimNode) {
+        guard let known = noteTime(of: replica, node), let status = replica.status else { return }
         let now = node.clock.now(at: events.now)
         let isLeader = status.role == .leader
         // A leader that does not serve yet answers no request by its time.
         let leads = isLeader && status.isServing
-        // The first leader follows its wall clock for a while.
-        let first = isLeader ? now.instant + World.ownClockFor : now.instant
+        // The first leader follows its wall clock for a while, and a new region inherits that.
+        let first =
+            isLeader || replica.group != .first ? now.instant + World.ownClockFor : now.instant
         let look = TimeSample(
-            at: now.instant, time: known, isLeaders: leads && node.ledAtTimeSample,
-            isOwnUntil: node.timeSample?.isOwnUntil ?? first)
+            at: now.instant, time: known, isLeaders: leads && replica.ledAtTimeSample,
+            isOwnUntil: replica.timeSample?.isOwnUntil ?? first)
         defer {
-            node.timeSample = look
-            node.ledAtTimeSample = leads
+            replica.timeSample = look
+            replica.ledAtTimeSample = leads
         }
-        if leads, !node.ledAtTimeSample, presentLeader === node, known < recordedTime {
+        let recordedTime = self[replica.group].recordedTime
+        if leads, !replica.ledAtTimeSample, leader(of: replica.group) === node, known < recordedTime
+        {
             violate(
                 .expiry,
                 "node \(node.id) begins to lead at \(known.milliseconds) ms, and the log already "
                     + "contains the time \(recordedTime.milliseconds) ms")
         }
-        guard leads, let before = node.timeSample, now.instant > look.isOwnUntil,
+        guard leads, let before = replica.timeSample, now.instant > look.isOwnUntil,
             let jump = look.jump(since: before)
         else { return }
         violate(.expiry, "for node \(node.id), which leads, the time jumps by \(jump) ms")
     }
 
     /// A leader that begins later must not show an earlier time than the log contains.
-    func noteRecordedTime(in batch: WriteBatch) {
+    func noteRecordedTime(in batch: WriteBatch, of group: GroupWatch) {
+        let key = TimeRecord.key(of: group.id)
         for operation in batch.operations where operation.kind == .put {
-            guard TimeRecord.key.bytes.elementsEqual(batch.arena[operation.key]) else { continue }
+            guard key.bytes.elementsEqual(batch.arena[operation.key]) else { continue }
             do throws(DecodeError) {
                 let record = try TimeRecord(decoding: Bytes(batch.arena[operation.value]))
-                recordedTime = max(recordedTime, record.start)
+                group.recordedTime = max(group.recordedTime, record.start)
+                group.expiredTime = max(group.expiredTime, record.expired)
             } catch {
                 violate(.atomicity, "the record of the time cannot be read: \(error)")
             }
@@ -72,9 +81,13 @@ extension World {
     /// Checks that converged nodes agree on the group's time.
     /// A scenario has waited for a heartbeat, so a node without that time uses its wall clock.
     func checkTimesAgree(of members: [SimNode]) {
+        for group in groups { checkTimesAgree(of: members, in: group.id) }
+    }
+
+    private func checkTimesAgree(of members: [SimNode], in group: GroupID) {
         let times = members.compactMap { node in
             let now = node.clock.now(at: events.now)
-            let known = node.cores.first?.groupTime(at: now)
+            let known = node.cores.first?.time(of: group, at: now)
             return (known ?? (options.script == nil ? nil : now.wall))?.milliseconds
         }
         guard let low = times.min(), let high = times.max(), high - low > TimeSample.slack else {

@@ -29,6 +29,8 @@ package struct WorldOptions: Sendable {
     package var versionedClients: Int?
     /// The most keys that commit in one phase; nil: drawn with the shape.
     package var keysPerPart: Int?
+    /// How many splits are attempted; nil: drawn, and none for half of the seeds.
+    package var splits: Int?
     package var mutations = Mutations()
     package var raftMutations = RaftMutations()
     /// How many of the last lines of the trace are kept for a report.
@@ -58,8 +60,7 @@ package final class World {
     var bankHasLastAudit = false
     var versioned: VersionedClients
     var commits: SimCommits
-    /// The latest time in any entry that was applied.
-    var recordedTime = WallTime(milliseconds: 0)
+    var splits: SimSplits
     /// The log's changes to the versioned key space.
     var versionedChanges: [VersionedChange] = []
 
@@ -77,19 +78,15 @@ package final class World {
     var transferCount = 0
     package internal(set) var snapshotCount = 0
     package internal(set) var operation: SimOperator
-    var elections = ElectionSafety()
-    var votes = VoteOnce()
-    var resends = Resends()
-    var logs = LogMatching()
-    var committed = CommittedLog()
+    /// The Raft groups in the order of their splits, so region 1 is the first.
+    var groups = [GroupWatch(of: .first)]
+    var regions = RegionCoverage()
     /// The instant at which faults end.
     let healsAt: Instant
     /// The instant after which clients begin no new requests.
     let endsAt: Instant
     var syncCount = 0
     var effectOrder = EffectOrder()
-    /// The last index that was added to `effectOrder`.
-    var ordered: LogIndex = 0
     package internal(set) var eventCount = 0
     package internal(set) var crashCount = 0
     var faultTimes: [(fault: Fault, at: Instant)] = []
@@ -130,6 +127,10 @@ package final class World {
         commits = SimCommits(
             generator: shapeStream.split(),
             locks: LockLifetime(timeToLive: shape.commits.lockTimeToLive))
+        splits = SimSplits(generator: shapeStream.split())
+        if options.shape == nil {
+            shape.splits = SplitShape(for: shape, count: options.splits, from: &splits.generator)
+        }
         self.shape = shape
         // A fixed workload runs without random clients.
         bank = Bank(tellers: options.script == nil ? 3 : 0, generator: bankStream.split())
@@ -159,6 +160,7 @@ package final class World {
     }
 
     func begin() {
+        beginSplits()
         for node in nodes { start(node) }
         for client in 0..<clients.count {
             events.schedule(.clientActs(client), after: hostStream.next() % 1_000_000)
@@ -219,7 +221,7 @@ package final class World {
         guard events.now >= endsAt || options.script != nil else { return false }
         return clients.areDone && bank.isIdle && !bankHasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
-            && operation.asked == nil && commits.locks.count == 0
+            && operation.asked == nil && areSplitsDone && commits.locks.count == 0
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.
@@ -251,9 +253,9 @@ package final class World {
         case .reports(let part, let node, let life): reports(part, nodes[node], life)
         case .flushes(let node, let life): flushes(nodes[node], life)
         case .reads(let place, let read): reads(place, read)
-        case .readsLog(let message, let node, let life):
+        case .readsLog(let group, let message, let node, let life):
             if nodes[node].incarnation == life, nodes[node].isUp {
-                shipFromLog(message, nodes[node])
+                shipFromLog(message, of: group, nodes[node])
             }
         case .answered(let exchange, let response, let node, let life):
             if nodes[node].incarnation == life, nodes[node].isUp {
@@ -284,6 +286,7 @@ package final class World {
         case .cuts(let links, let length, let other):
             cutTargeted(links, for: length, restarts: other)
         case .operatorLooks: operatorLooks()
+        case .regionsChange: changeRegions()
         case .heals: healAll()
         case .goesOn: break
         case .looksAtSpace(let node, let life): looksAtSpace(nodes[node], life)

@@ -13,6 +13,8 @@ struct RunScenarios: ParsableCommand {
     var drawn: UInt64 = 1
     @Option(help: "How many scenarios to generate; only failed ones are printed.") var count:
         UInt64 = 0
+    @Flag(help: "Generate scenarios in which regions split.") var splits = false
+    @Flag(help: "Print every event and effect.") var trace = false
     @Argument(help: "A file of scenarios, as in Tests/SimulationTests/Scenarios.") var file: String?
 
     func run() throws {
@@ -20,7 +22,8 @@ struct RunScenarios: ParsableCommand {
         guard let file else { return try runGenerated(known) }
         var found = false
         for scenario in Scenario.split(file: try TextFile.read(file)) {
-            let played = Scenario.play(scenario, bug: known) { checker in
+            let played = Scenario.play(scenario, bug: known, trace: trace ? { print($0) } : nil) {
+                checker in
                 guard bug != nil else { return }
                 print("FOUND \(checker.rawValue)")
                 flushStandardOutput()
@@ -36,7 +39,9 @@ struct RunScenarios: ParsableCommand {
         var bad = 0
         for seed in drawn..<drawn + max(1, count) {
             CrashMessage.set("generated scenario \(seed): a broken invariant")
-            let played = Scenario.play(GeneratedScenario.text(seed: seed), bug: known)
+            let text =
+                splits ? GeneratedSplits.text(seed: seed) : GeneratedScenario.text(seed: seed)
+            let played = Scenario.play(text, bug: known, trace: trace ? { print($0) } : nil)
             if !played.checkers.isEmpty { bad += 1 }
             if !played.checkers.isEmpty || count == 0 { print(played.text + "\n") }
         }

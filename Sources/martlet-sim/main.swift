@@ -29,6 +29,8 @@ struct Run: ParsableCommand {
     var versionedClients: Int?
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
     var partKeys: Int?
+    @Option(help: "How many regions split; by default none for half of the seeds.")
+    var splits: UInt8?
     @Option(help: "A known bug that is switched on, by its name in `mutants`.") var bug: String?
     @Flag(help: "Print every event and effect.") var trace = false
     @Flag(help: "Print how often each fault met each operation.") var coverage = false
@@ -47,11 +49,12 @@ struct Run: ParsableCommand {
             }
         }
         let known = try bug.map(KnownBug.named)
+        let splitsOption = splits.map { " --splits \($0)" } ?? ""
         let again =
             (failpoints.map { " --failpoints '\($0)'" } ?? "")
             + (versionedClients.map { " --versioned-clients \($0)" } ?? "")
             + (partKeys.map { " --part-keys \($0)" } ?? "")
-            + (bug.map { " --bug \($0)" } ?? "")
+            + splitsOption + (bug.map { " --bug \($0)" } ?? "")
         CrashMessage.prepare()
         var totals = Totals()
         let start = ContinuousClock.now
@@ -60,6 +63,7 @@ struct Run: ParsableCommand {
         while end.map({ ContinuousClock.now < $0 }) ?? (next - seed < seeds) {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
             options.nodes = nodes
+            options.splits = splits.map(Int.init)
             options.failpoints = set
             options.keysPerPart = partKeys
             options.versionedClients = versionedClients
@@ -85,10 +89,12 @@ struct Sweep: ParsableCommand {
         abstract: "Crash a fixed workload at every sync, in every way; exit 1 on a violation.")
 
     @Option(help: "The seed of its delays.") var seed: UInt64 = 1
+    @Flag(help: "Split regions during the workload.") var splits = false
 
     func run() throws {
-        let result = CrashSweep.run(seed: seed)
-        for report in result.bad { print(report.text(replay: "martlet-sim sweep --seed \(seed)")) }
+        let result = CrashSweep.run(seed: seed, hasSplits: splits)
+        let replay = "martlet-sim sweep --seed \(seed)" + (splits ? " --splits" : "")
+        for report in result.bad { print(report.text(replay: replay)) }
         print(
             "\(result.worlds) worlds: \(result.syncs) syncs, each crashed before, during, torn "
                 + "and after; \(result.bad.count) bad")

@@ -8,6 +8,7 @@ import Testing
 /// A history as a table: who asked what from when to when, in milliseconds, and was told what.
 private struct SampleHistory {
     private(set) var calls: [Call] = []
+    var borders: [Key] = []
 
     mutating func add(
         _ request: Int, _ times: ClosedRange<UInt64>, scan: Int? = nil, _ command: RawCommand,
@@ -26,7 +27,7 @@ private struct SampleHistory {
     }
 
     var checkers: Set<CheckerName> {
-        Set(HistoryCheckers(calls: calls).violations().violations.map(\.checker))
+        Set(HistoryCheckers(calls: calls, borders: borders).violations().violations.map(\.checker))
     }
 }
 
@@ -45,6 +46,53 @@ private func saw(_ value: String?, until: UInt64? = nil) -> Answer {
 
 private let done = Answer.written(previous: nil)
 private let everything = RawCommand.deleteRange(.all, dryRun: false)
+
+/// The keys a and z are in different regions.
+@Suite struct CrossRegionCheckerTests {
+    private var history = SampleHistory()
+
+    init() {
+        history.borders = [Key(utf8: "b")]
+        history.add(1, 0...1, put("a", "1"), done)
+        history.add(2, 2...3, put("z", "2"), done)
+    }
+
+    private func page(_ entries: [String: String]) -> Answer {
+        .page(
+            entries.sorted { $0.key < $1.key }.map {
+                PageEntry(key: Key(utf8: $0), value: bytes($1), expiresAt: nil)
+            }, cursor: nil)
+    }
+
+    @Test(arguments: [true, false], [Answer.rangeDeleted(2), .unknown("crash")])
+    mutating func aRangeDeleteIsNotSeenInOneRegionFirst(readsOverlap: Bool, answer: Answer) {
+        history.add(3, 10...50, everything, answer)
+        history.add(4, 20...(readsOverlap ? 35 : 25), get("a"), saw(nil))
+        history.add(5, 30...40, get("z"), saw("2"))
+        #expect(history.checkers == (readsOverlap ? [] : [.rangeDeletes]))
+    }
+
+    @Test(arguments: 0...2) mutating func aCountSeesAllOfARangeDeleteOrNothing(count: Int) {
+        history.add(3, 10...50, everything, .rangeDeleted(2))
+        history.add(4, 20...30, .count(.all), .counted(count))
+        #expect(history.checkers == (count == 1 ? [.rangeDeletes] : []))
+    }
+
+    @Test(arguments: [[:], ["z": "2"], ["a": "1", "z": "2"]])
+    mutating func aPageSeesAllOfARangeDeleteOrNothing(entries: [String: String]) {
+        history.add(3, 10...50, everything, .rangeDeleted(2))
+        history.add(4, 20...30, .scan(RawScan(range: .all, limit: 9)), page(entries))
+        #expect(history.checkers == (entries.count == 1 ? [.rangeDeletes] : []))
+    }
+
+    @Test(arguments: ["a", "z"]) mutating func aPageHasOneStatePerRegion(border: String) {
+        history.borders = [Key(utf8: border)]
+        history.add(3, 10...50, .scan(RawScan(range: .all, limit: 9)), page(["a": "1", "z": "4"]))
+        history.add(4, 20...21, put("a", "3"), done)
+        history.add(5, 30...31, put("z", "4"), done)
+        #expect(history.checkers == (border == "a" ? [.order] : []))
+    }
+}
 
 @Suite struct CheckerTests {
     @Test(arguments: [("2", true), ("1", false), (nil, false)] as [(String?, Bool)])

@@ -3,10 +3,12 @@ import Simulation
 import Testing
 
 @Suite struct CrashSweepTests {
-    @Test(arguments: [UInt64(1), 2]) func everySyncMayBeTheLast(seed: UInt64) {
-        let result = CrashSweep.run(seed: seed)
+    @Test(arguments: [UInt64(1), 2], [false, true])
+    func everySyncMayBeTheLast(seed: UInt64, hasSplits: Bool) {
+        let result = CrashSweep.run(seed: seed, hasSplits: hasSplits)
+        let replay = "martlet-sim sweep --seed \(seed)" + (hasSplits ? " --splits" : "")
         for report in result.bad {
-            Issue.record("\(report.text(replay: "martlet-sim sweep --seed \(seed)"))")
+            Issue.record("\(report.text(replay: replay))")
         }
         #expect(result.syncs >= 30, "few syncs, few crashes")
         #expect(result.worlds == 1 + 4 * result.syncs)

@@ -1,4 +1,4 @@
-/// The order in which writes were applied, which is the order of the log.
+/// The order in which writes were first applied on any node. It agrees with the log of each region.
 ///
 /// The linearizability search uses it only as a hint, and its verdict never depends on it.
 /// `StateOrderChecker` relies on it.
@@ -106,12 +106,13 @@ struct EffectOrder {
     }
 
     /// The position of a call's effect; `unknown` if it had none.
-    func place(of call: Call) -> UInt64 {
+    /// - Parameter region: the raw keys of the region in which the effect is wanted.
+    func place(of call: Call, in region: KeyRange) -> UInt64 {
         if let value = call.command.storedValue?.value { return stored[value] ?? Self.unknown }
         let deletion: Deletion
         switch call.command {
         case .deleteRange(let range, _):
-            let whole = RawSpace.range(range)
+            let whole = RawSpace.range(range.intersection(region))
             deletion = Deletion(start: whole.start, end: whole.end, isRange: true)
         case .get, .put, .delete, .compareAndSwap, .scan, .count, .touch, .increment,
             .transaction, .step:

@@ -24,12 +24,13 @@ package struct HistoryCheckers {
     }
 
     /// For a hand-written history of one node with an exact clock. Calls are sorted by start.
-    package init(calls: [Call]) {
+    /// - Parameter borders: the keys at which regions have split.
+    package init(calls: [Call], borders: [Key] = []) {
         func wall(_ instant: Instant) -> WallTime {
             WallTime(milliseconds: instant.nanoseconds / 1_000_000)
         }
         self.init(
-            history: History(calls: calls), order: EffectOrder(inOrderOf: calls),
+            history: History(calls: calls, borders: borders), order: EffectOrder(inOrderOf: calls),
             wall: { wall($0.invokedAt)...wall($0.endedAt ?? $0.invokedAt) },
             wallMax: { wall(max($0, $1)) })
     }
@@ -45,6 +46,7 @@ package struct HistoryCheckers {
         found += ExpiredStaysGone(calls: history.calls).violations()
         found += ScanChecker(history: history, presence: presence).violations()
         found += CountChecker(history: history, presence: presence).violations()
+        found += AtomicRangeDeletes(history: history, presence: presence).violations()
         var undecided = 0
         for key in SimKeys.sorted {
             guard let operations = keys.operations[key] else { continue }

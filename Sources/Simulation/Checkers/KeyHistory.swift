@@ -286,7 +286,8 @@ struct KeyHistories {
             observations: observations,
             effect: effect, isOptional: !call.isAcknowledged,
             predecessor: last?.request == call.request ? last?.index : seen,
-            place: order.place(of: call), wall: wall(call))
+            place: order.place(of: call, in: history.region(of: key, during: call)),
+            wall: wall(call))
         operations[key, default: []].append(operation)
         lastOfRequest[key] = (call.request, index)
     }

@@ -51,6 +51,13 @@ struct Presence {
             initially: false)
     }
 
+    /// Whether the key was there, and certainly not written, from `start` to `end`.
+    func isUnchanged(_ key: Key, from start: Instant, to end: Instant, without id: Int) -> Bool {
+        holds(
+            key, from: start, to: end, without: id,
+            isGood: { $0.stores && !$0.expires && $0.effectBefore < start }, initially: false)
+    }
+
     /// Whether the key was absent, for certain, all the time from `start` to `end`.
     func isExcluded(_ key: Key, from start: Instant, to end: Instant, without id: Int) -> Bool {
         holds(key, from: start, to: end, without: id, isGood: \.removes, initially: true)

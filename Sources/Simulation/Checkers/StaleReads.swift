@@ -19,12 +19,23 @@ struct StaleReads {
         }
     }
 
+    /// Versions are comparable only if the read and the write that it follows are in one region.
+    private func spansRegions(_ call: Call, _ ask: SimReadOptions) -> Bool {
+        guard let written = ask.seenCall.flatMap({ history.calls[$0].command.rawExtent }),
+            let read = call.command.rawExtent
+        else { return false }
+        let both = KeyRange(
+            start: min(written.start, read.start).successor,
+            end: written.end.flatMap { end in read.end.map { max($0, end) } })
+        return history.borders.contains { $0.at <= call.effectBefore && both.contains($0.key) }
+    }
+
     private func faults(of call: Call, _ ask: SimReadOptions) -> [String] {
         var faults: [String] = []
         guard let stamp = call.stamp, let version = stamp.version, let role = stamp.role else {
             return ["has no version or role header"]
         }
-        if version < ask.minVersion {
+        if version < ask.minVersion, !spansRegions(call, ask) {
             faults.append("read version \(version), and wanted \(ask.minVersion)")
         }
         let isOther =

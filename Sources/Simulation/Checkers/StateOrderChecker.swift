@@ -1,5 +1,5 @@
 /// The commands of one request see states of the store that never go backwards, across all keys.
-/// All entries of a page come from one state.
+/// All entries that a page has from one region come from one state.
 ///
 /// Linearizability per key does not imply this, because the commands of a request are concurrent.
 /// `EffectOrder` numbers the states. Absent keys are not checked, because expiry has no position in
@@ -25,9 +25,14 @@ struct StateOrderChecker {
                 continue
             }
             let seen = call.seenTogether
-            let first = seen.compactMap { order.firstState(of: $0.value) }.max() ?? 0
-            state = max(state, first)
+            var states: [KeyRange: UInt64] = [:]
             for (key, value) in seen {
+                let region = history.region(of: key, during: call)
+                states[region] = max(states[region] ?? state, order.firstState(of: value) ?? 0)
+            }
+            state = states.values.max() ?? state
+            for (key, value) in seen {
+                let state = states[history.region(of: key, during: call)] ?? state
                 guard let end = order.stateAfter(value, under: key), end <= state else { continue }
                 found.append(
                     Violation(

@@ -1,0 +1,13 @@
+/// Shows the leases of a shard to the simulator, which checks that no two of them overlap.
+package import Base
+package import Regions
+
+extension Shard {
+    /// The region, if this shard would answer a read of it now without asking another replica.
+    package func leasedRegion(_ group: GroupID, at now: Instant) -> RegionDescriptor? {
+        guard let slot = table.slot(of: group), now < table.regions[slot].leaseEnd,
+            table.regions[slot].isCurrent
+        else { return nil }
+        return table.regions[slot].descriptor
+    }
+}

@@ -1,0 +1,67 @@
+/// The regions cover the key space exactly at every epoch, no store has overlapping regions, and
+/// each region writes only its own keys (docs/bugs.md rows 49 and 54).
+internal import Base
+package import Regions
+package import Storage
+
+package struct RegionCoverage {
+    /// The regions after all committed splits, in key order.
+    private(set) var current = [RegionDescriptor.whole]
+
+    package init() {}
+
+    /// Records the descriptors in a committed entry of `group`. Returns a violation, or nil.
+    package mutating func split(_ group: GroupID, into halves: [RegionDescriptor]) -> String? {
+        guard let place = current.firstIndex(where: { $0.route.region == group }) else {
+            return "region \(group) splits, but no split has created it"
+        }
+        let old = current.remove(at: place)
+        current.insert(contentsOf: halves.sorted { $0.range.start < $1.range.start }, at: place)
+        let shown = current.map(\.shown).joined(separator: ", ")
+        guard halves.allSatisfy({ $0.route.epoch > old.route.epoch }) else {
+            return "the split of \(old.shown) does not raise the epoch: \(shown)"
+        }
+        guard Set(current.map(\.route.region)).count == current.count else {
+            return "two regions have the same id: \(shown)"
+        }
+        var next: Key? = .least
+        for region in current {
+            guard region.range.start == next, !region.range.isEmpty else {
+                return "the regions overlap or leave a gap: \(shown)"
+            }
+            next = region.range.end
+        }
+        return next == nil ? nil : "no region has the highest keys: \(shown)"
+    }
+
+    /// Returns a violation if a committed entry of `group` changes data outside of its region.
+    package func check(_ batch: WriteBatch, of group: GroupID) -> String? {
+        guard let region = current.first(where: { $0.route.region == group }) else {
+            return "region \(group) writes, but no split has created it"
+        }
+        let spans = region.spans
+        for operation in batch.operations {
+            let key = Key(Bytes(batch.arena[operation.key]))
+            var written = KeyRange(start: key, end: key.successor)
+            if operation.kind == .deleteRange {
+                written.end =
+                    operation.value.isEmpty ? nil : Key(Bytes(batch.arena[operation.value]))
+            }
+            let isOwn = spans.contains {
+                $0.family == operation.family && $0.range.intersection(written) == written
+            }
+            if !isOwn { return "\(region.shown) writes \(written.shown)" }
+        }
+        return nil
+    }
+
+    /// Returns a violation if two regions of one store overlap. A store that lags may have gaps.
+    package static func check(store regions: [RegionDescriptor]) -> String? {
+        for (place, one) in regions.enumerated() {
+            guard let other = regions[..<place].first(where: { $0.range.overlaps(one.range) })
+            else { continue }
+            return "has both \(other.shown) and \(one.shown)"
+        }
+        return nil
+    }
+}

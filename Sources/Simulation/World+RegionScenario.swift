@@ -1,0 +1,66 @@
+/// The scenario commands for regions. A region is named by one of its raw keys.
+///
+///     split b            asks the leader of the region with b to split it there
+///     await splits       until all splits have a result
+///     await split-entry  until a follower has received the entry of a split
+///     await regions      until every region has a leader that serves; a violation if one has none
+///     lead 2 of a        transfers the leadership of the region with a to store 2
+///     cut 3 of a         no message of that region passes to or from node 3, until `heal`
+///     regions            a line for each node, with the regions that it has
+///     crash-unflushed 1  a power loss that loses all data since the last flush
+///     upgrade 3          restarts the node of `set outdated 3` with the current program
+///     read a z at 1      a batch of reads; also `count at 1` and `erase-all at 1`
+internal import Base
+internal import Node
+internal import Raft
+internal import Regions
+internal import Storage
+
+extension World {
+    /// Returns false for any other command.
+    func playRegions(_ verb: String, _ words: [String]) -> Bool {
+        let node = nodes.first { words.first == "\($0.id + 1)" }
+        let named = words.count == 3 && words[1] == "of" ? group(with: Key(utf8: words[2])).id : nil
+        switch (verb, node, named) {
+        case ("split", _, _) where words.count == 1: split(at: Key(utf8: words[0]))
+        case ("await", _, _) where words == ["splits"]: waitFor("result") { splits.asked.isEmpty }
+        case ("await", _, _) where words == ["regions"]:
+            waitFor("leaders") { groups.allSatisfy { isServed($0.id) } }
+            for group in groups where !isServed(group.id) {
+                violate(.liveness, "region \(group.id) has no leader")
+            }
+        case ("lead", let node?, let group?):
+            waitFor("leader") { isServed(group) }
+            ask(.transfer(to: node.store), in: group)
+            waitFor("leader") { splits.asked.isEmpty && isServed(group) }
+        case ("cut", let node?, let group?):
+            cut(group, at: node, for: shape.duration.wholeNanoseconds)
+        case ("await", _, _) where words == ["split-entry"]:
+            splits.hasReachedFollower = false
+            waitFor("entry") { splits.hasReachedFollower }
+        case ("crash-unflushed", let node?, nil):
+            node.disk.engine.crash()
+            crash(node)
+        case ("upgrade", let node?, nil): upgrade(node)
+        case ("regions", nil, nil): output += nodes.map(shownRegions)
+        default: return false
+        }
+        return true
+    }
+
+    private func isServed(_ group: GroupID) -> Bool {
+        leader(of: group)?[group].status?.isServing == true
+    }
+
+    private func shownRegions(of node: SimNode) -> String {
+        guard node.isUp else { return "\(node.id + 1) is down" }
+        let all = node.replicas.compactMap(\.status).sorted {
+            $0.region.range.start < $1.region.range.start
+        }
+        let shown = all.map { status in
+            let keys = status.region.isInitialized ? status.region.rawRange.shown : "without data"
+            return "\(status.role == .leader ? "leads" : "has") region \(status.group) \(keys)"
+        }
+        return "\(node.id + 1) " + shown.joined(separator: ", ")
+    }
+}
