@@ -31,7 +31,7 @@ import Testing
         try Tool.succeed(check, within: .seconds(60))
     }
 
-    /// What 404 sends people to `GET /` for.
+    /// A 404 response refers to these links.
     @Test func theRootLinksToWhateverCanBeRead() throws {
         let root = Response.root(version: "1", pretty: false, requestID: [])
         let object = try JSONSerialization.jsonObject(with: Data(root.body)) as? [String: Any]
@@ -119,11 +119,33 @@ import Testing
         #expect(text.contains("1 to \(Limits.keyBytes)"))
         #expect(text.contains("maxItems: \(Limits.operationsPerBatch)"))
         #expect(text.contains("maximum: \(Limits.entriesPerPage)"))
+        #expect(text.contains("maximum: \(Limits.inspectedRecords) "))
         #expect(text.contains("maximum: \(Limits.timeToLiveSecondsMax)"))
         #expect(text.contains("minimum: \(Limits.historySeconds.lowerBound)\n"))
         #expect(text.contains("maximum: \(Limits.historySeconds.upperBound)"))
         #expect(text.contains("\(Limits.entriesPerPageDefault) by default"))
         #expect(text.contains("at \(Limits.bytesPerPage) bytes"))
         #expect(text.contains("response has at most \(Limits.batchAnswerBytes) bytes"))
+    }
+
+    @Test func everyVersionedWriteButABatchTakesAnIdempotencyKey() throws {
+        let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
+        for route in Route.allCases where route.versioned != nil {
+            for method in route.methods where method != .head {
+                let isExpected = method != .get && route != .batch
+                let operation = paths[route.template]?[method.name.lowercased()]
+                let parameters = try #require(operation?["parameters"] as? [[String: String]])
+                let reference = ["$ref": "#/components/parameters/IdempotencyKey"]
+                #expect(parameters.contains(reference) == isExpected, "\(method) \(route)")
+
+                var request = Request(method: method, target: Bytes(route.template.utf8))
+                request.headers.append(.idempotencyKey, Bytes("k".utf8))
+                var isTaken = true
+                if case .failure(let problem) = Router().route(request, generatedID: []).result {
+                    isTaken = problem.code != .idempotencyUnsupported
+                }
+                #expect(isTaken == isExpected, "\(method) \(route)")
+            }
+        }
     }
 }
