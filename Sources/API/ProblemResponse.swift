@@ -59,7 +59,7 @@ extension Problem {
             self.init(
                 .noFollower,
                 "The read needs a follower, and none is known. Repeat it, or use replica=any.")
-        case .deadlineExceeded:
+        case .deadlineExceeded, .rangeClosed:
             self.init(
                 .deadlineExceeded,
                 "The request timeout passed before the request was executed. Nothing was written.")

@@ -74,7 +74,7 @@ private func valueResponse(
     case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
     case .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page, .counted, .measured,
         .rangeDeleted, .touched, .incremented, .notIncremented, .expiryUnrecorded,
-        .transacted, .ruled, .stepped:
+        .transacted, .ruled, .stepped, .deletion:
         return .unexpected(requestID)
     }
     let fingerprint = known ?? Fingerprint(of: found.value)
@@ -239,7 +239,7 @@ private struct BatchWriter {
             fail(problem, to: &json)
         case .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped, .counted,
             .measured, .rangeDeleted, .touched, .incremented, .notIncremented, .expiryUnrecorded,
-            .transacted, .ruled, .stepped,
+            .transacted, .ruled, .stepped, .deletion,
             .refused:
             json.member("ok", true)
             writeResult(
@@ -264,7 +264,7 @@ extension RawOutcome {
         case .notSwapped: .notSwapped(previous: nil)
         case .found, .missing, .conditionFailed, .swapped, .page, .counted, .measured,
             .rangeDeleted, .touched, .incremented, .notIncremented, .expiryUnrecorded, .transacted,
-            .ruled, .stepped,
+            .ruled, .stepped, .deletion,
             .refused:
             self
         }
@@ -281,7 +281,7 @@ private func problem(
     case .refused(let refusal): Problem(refusal)
     case .notIncremented(let number): .notIncremented(number)
     case .found, .written, .deleted, .swapped, .notSwapped, .page, .counted, .measured,
-        .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped:
+        .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped, .deletion:
         nil
     }
 }
@@ -296,7 +296,7 @@ private func estimatedBytes(_ outcome: RawOutcome) -> Int {
         previous.value.count * 9 / 8 + 256
     case .missing, .written(nil), .deleted(nil), .conditionFailed, .swapped, .notSwapped(nil),
         .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented,
-        .expiryUnrecorded, .transacted, .ruled, .stepped,
+        .expiryUnrecorded, .transacted, .ruled, .stepped, .deletion,
         .refused:
         128
     }

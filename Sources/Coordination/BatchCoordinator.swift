@@ -119,7 +119,7 @@ package struct BatchCoordinator: Sendable {
             case .refused(.notUnderstood): break
             case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped,
                 .page, .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented,
-                .expiryUnrecorded, .transacted, .ruled, .stepped, .refused:
+                .expiryUnrecorded, .transacted, .ruled, .stepped, .deletion, .refused:
                 if refused.contains(key) { return nil }
             }
         }

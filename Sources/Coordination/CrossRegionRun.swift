@@ -15,6 +15,8 @@ package struct CrossRegionRun: Sendable {
     package struct Part: Sendable {
         /// Commands for one region, or a single range delete, which may span regions.
         package var commands: [RawCommand]
+        /// Set when a read is repeated, because a stale replica would return the same again.
+        package var isLinearizable = false
         /// The positions of the commands in the run.
         fileprivate var indices: [Int]
         /// The keys of the part, if it belongs to a `RangeRead`.
@@ -98,7 +100,9 @@ package struct CrossRegionRun: Sendable {
     private mutating func nextReads(_ map: RegionMap) -> Part? {
         if let index = read?.index {
             guard let next = read?.progress.nextPiece(by: map) else { return nil }
-            return Part(commands: next.commands, indices: [index], piece: next.piece)
+            return Part(
+                commands: next.commands, isLinearizable: read?.progress.isRepeated == true,
+                indices: [index], piece: next.piece)
         }
         guard partsInFlight == 0, let indices = waiting.popLast() else { return nil }
         let route = map.route(ofAll: commands[indices[0]])

@@ -1,5 +1,9 @@
 /// A scan or a count that spans regions. A scan reads one region after the other until its page is
 /// full; a count reads several at a time. If one region refuses, the whole read is refused.
+///
+/// Each region is read at another moment, but a range delete must never show in part. History: (1)
+/// the first region is counted, (2) a delete empties both regions, (3) the second one is counted.
+/// The `BorderMarks` of the two then differ, and the read begins again.
 internal import Base
 internal import Regions
 
@@ -10,12 +14,18 @@ struct RangeRead: Sendable {
     private var joined: JoinedPage?
     private var count = 0
     private var failure: RawOutcome?
+    private var marks: [KeyRange: BorderMarks] = [:]
+    /// The marks of the previous attempt. If they repeat, no delete has happened in between: marks
+    /// can differ permanently after the recovery from a lost majority.
+    private var previousMarks: [KeyRange: BorderMarks]?
 
     init(_ command: RawCommand) {
         self.command = command
         pieces = RangePieces([command.rawRange ?? .empty])
         if case .scan(let scan) = command { joined = JoinedPage(scan) }
     }
+
+    var isRepeated: Bool { previousMarks != nil }
 
     /// Nil until the read has ended.
     var outcome: RawOutcome? {
@@ -30,7 +40,13 @@ struct RangeRead: Sendable {
         let limit = joined == nil ? Limits.regionsCountedAtOnce : 1
         guard let piece = pieces.next(by: map, limit: limit, reverse: joined?.scan.reverse == true)
         else { return nil }
-        return (piece, [joined?.command(for: piece) ?? .count(piece)])
+        return (
+            piece,
+            [
+                joined?.command(for: piece) ?? .count(piece),
+                .deletion(DeletionStep(.readMarks, keys: piece)),
+            ]
+        )
     }
 
     /// - Parameter outcomes: nil if the piece has to be cut again.
@@ -41,10 +57,23 @@ struct RangeRead: Sendable {
                 joined?.append(page)
             } else if case .counted(let found) = outcome {
                 count += found
+            } else if case .deletion(.marks(let found)) = outcome {
+                marks[piece] = found
             } else {
                 failure = failure ?? outcome
             }
         }
         pieces.restrict(to: failure == nil ? joined?.wanted ?? .all : .empty)
+        guard pieces.isDone, failure == nil, isTorn, marks != previousMarks else { return }
+        let seen = marks
+        self = RangeRead(command)
+        previousMarks = seen
+    }
+
+    private var isTorn: Bool {
+        let sorted = marks.sorted { $0.key.start < $1.key.start }
+        return zip(sorted, sorted.dropFirst()).contains { left, right in
+            left.key.end == right.key.start && left.value.end != right.value.start
+        }
     }
 }

@@ -72,6 +72,7 @@ struct RawExchange: Sendable {
 
     enum Coordinator: Hashable, Sendable {
         case run(HostedRun.Handle)
+        case deletion(HostedDeletion.Handle)
     }
 
     init(_ question: consuming RawQuestion) {

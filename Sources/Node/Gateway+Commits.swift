@@ -21,10 +21,13 @@ struct Commits: Sendable {
     var steps = Slab<PendingStep>()
     /// The locks for which a step of the resolver is pending.
     var resolving: Set<LockID> = []
+    var deletions = Slab<HostedDeletion>()
+    /// The intents that have a resolver in `deletions`.
+    var overdueIntents: Set<DeletionIntent> = []
     /// No heartbeat and no step is due before this time.
     var nextDeadline = Instant.distantFuture
 
-    var isIdle: Bool { hosted.isEmpty && steps.isEmpty }
+    var isIdle: Bool { hosted.isEmpty && deletions.isEmpty && steps.isEmpty }
 }
 
 extension Gateway {
@@ -91,6 +94,9 @@ extension Gateway {
         guard commits.nextDeadline <= now.instant else { return }
         commits.nextDeadline = .distantFuture
         continueDueSteps(at: now, into: &effects)
+        for handle in commits.deletions.handles {
+            stepDeletion(handle, .deadlineReached, at: now, into: &effects)
+        }
         for handle in commits.hosted.handles {
             stepCommit(handle, .deadlineReached, at: now, into: &effects)
         }

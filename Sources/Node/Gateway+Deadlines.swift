@@ -56,6 +56,8 @@ extension Gateway {
         if let coordinator = exchanges[handle]?.coordinator {
             exchanges[handle]?.isExpired = true
             switch coordinator {
+            case .deletion(let deletion):
+                return stepDeletion(deletion, .abandoned, at: now, into: &effects)
             case .run(let run): return abandonRun(run, at: now, into: &effects)
             }
         }

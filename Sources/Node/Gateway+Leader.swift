@@ -24,7 +24,7 @@ extension Gateway {
         for handle in waiting {
             // nil: its deadline passed, or its client left.
             guard let exchange = exchanges[handle], exchange.target == nil else { continue }
-            if region == nil || region == exchange.route.region {
+            if region == nil || region == regions.route(of: exchange.run[0]).region {
                 send(exchange.run, of: handle, at: now, into: &effects)
             } else {
                 parked.append(handle)

@@ -21,7 +21,7 @@ struct HostedRun: Sendable {
 
 extension Gateway {
     func leader(of route: RegionRoute) -> LeaderPlace {
-        route.region == RegionRoute.first.region ? leader : leaders[route.region] ?? .unknown
+        route.region == .first ? leader : leaders[route.region] ?? .unknown
     }
 
     /// Takes a notice of the local replica, and sends the runs that wait for that region.
@@ -49,8 +49,8 @@ extension Gateway {
         into effects: inout Effects
     ) {
         exchanges[handle]?.target = nil
-        if run.count == 1, run[0].isWrite {
-            proceed(handle, with: [.refused(.staleRoute([]))], at: now, into: &effects)
+        if run.count == 1, case .deleteRange(let range, dryRun: false) = run[0] {
+            beginDeletion(of: range, for: handle, at: now, into: &effects)
         } else if exchanges[handle]?.parent != nil, var part = exchanges.remove(handle) {
             part.batch.abandon(.staleRoute([]))
             finishPart(part, isReturned: true, at: now, into: &effects)
@@ -118,6 +118,7 @@ extension RawExchange {
         var question = RawQuestion(context: context, request: request, deadline: deadline)
         question.request.commands = part.commands
         question.request.rule = rule(in: map.route(of: part.commands[0]).region, by: map)
+        if part.isLinearizable { question.request.rule?.ageMillisecondsMax = nil }
         var exchange = RawExchange(question)
         exchange.parent = run
         exchange.askedAt = now.instant

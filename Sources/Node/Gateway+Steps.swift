@@ -13,12 +13,14 @@ struct PendingStep: Sendable {
     enum Owner: Hashable, Sendable {
         case coordinator(HostedCommit.Handle)
         case resolver(LockID)
+        case deletion(HostedDeletion.Handle)
     }
 
     /// Distinguishes the request numbers of steps from those of exchanges.
     static let numberFlag: RegionRequest.Number = 1 << 31
 
-    var step: CommitStep
+    /// A step of a transaction, or of a range delete that spans regions.
+    var command: RawCommand
     var owner: Owner
     var deadline: Instant
     /// nil while the step waits to be sent again.
@@ -33,11 +35,12 @@ extension Gateway {
         _ step: CommitStep, for owner: PendingStep.Owner, until deadline: Instant,
         into effects: inout Effects
     ) {
-        sendStep(PendingStep(step: step, owner: owner, deadline: deadline), into: &effects)
+        sendStep(
+            PendingStep(command: .step(step), owner: owner, deadline: deadline), into: &effects)
     }
 
-    private mutating func sendStep(_ pending: PendingStep, into effects: inout Effects) {
-        let command = RawCommand.step(pending.step)
+    mutating func sendStep(_ pending: PendingStep, into effects: inout Effects) {
+        let command = pending.command
         let route = regions.route(of: command)
         let target = owner(of: [command], nil, in: route)
         var pending = pending
@@ -65,6 +68,11 @@ extension Gateway {
         else { return }
         if let stamp = reply.stamp, case .coordinator(let commit) = pending.owner,
             let exchange = commits.hosted[commit]?.exchange
+        {
+            exchanges[exchange]?.note(stamp, of: store ?? info.store)
+        }
+        if let stamp = reply.stamp, case .deletion(let deletion) = pending.owner,
+            case .client(let exchange)? = commits.deletions[deletion]?.owner
         {
             exchanges[exchange]?.note(stamp, of: store ?? info.store)
         }
@@ -111,10 +119,15 @@ extension Gateway {
     ) {
         guard var pending = commits.steps.remove(handle) else { return }
         let since = pending.refusedAt ?? now.instant
-        guard case .refused(let refusal) = outcome, pending.step.isSentAgain(after: refusal),
+        guard case .refused(let refusal) = outcome, pending.command.isSentAgain(after: refusal),
             now.instant < since + Limits.leaderWait
         else { return endStep(pending, outcome, at: now, into: &effects) }
         if case .staleRoute(let known) = refusal { learn(known, from: pending.target?.store) }
+        if case .deletion(let step) = pending.command, case .deletion(let deletion) = pending.owner,
+            regions.route(ofAll: pending.command) == nil
+        {
+            return stepDeletion(deletion, .returned(step), at: now, into: &effects)
+        }
         pending.refusedAt = since
         pending.target = nil
         pending.retryAt = now.instant + Limits.leaderRetry
@@ -125,18 +138,28 @@ extension Gateway {
     private mutating func endStep(
         _ pending: PendingStep, _ outcome: RawOutcome, at now: Now, into effects: inout Effects
     ) {
-        switch pending.owner {
-        case .coordinator(let commit):
-            stepCommit(commit, .answered(pending.step, outcome), at: now, into: &effects)
-        case .resolver(let lock):
-            continueResolution(of: lock, after: pending.step, outcome, at: now, into: &effects)
+        switch (pending.owner, pending.command) {
+        case (.coordinator(let commit), .step(let step)):
+            stepCommit(commit, .answered(step, outcome), at: now, into: &effects)
+        case (.resolver(let lock), .step(let step)):
+            continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
+        case (.deletion(let deletion), .deletion(let step)):
+            stepDeletion(deletion, .answered(step, outcome), at: now, into: &effects)
+        default: invariant(false, "a step is of the same kind as its owner")
         }
     }
 
     private static let unanswered = RawOutcome.refused(.outcomeUnknown("the leader did not answer"))
 }
 
-extension CommitStep {
+extension RawCommand {
+    private var isRepeatable: Bool {
+        if case .step(let step) = self { return step.isRepeatable }
+        // The coordinator of a delete must learn that a prepare or a commit may have happened.
+        guard case .deletion(let step) = self else { return false }
+        return !step.action.isPrepare && step.action != .commit
+    }
+
     fileprivate func isSentAgain(after refusal: Refusal) -> Bool {
         // A transaction that waits for room in the lock table would keep its own locks there.
         if case .overloaded(let resource) = refusal { return resource != .largeTransactions }

@@ -126,7 +126,9 @@ package struct Gateway {
             case .leader(let place): follow(place, at: now, into: &effects)
             case .overdueLock(let lock, let primary):
                 resolve(lock, primary: primary, at: now, into: &effects)
-            case .region(let notice): regions.learn([notice.descriptor])
+            case .region(let notice):
+                follow(notice.descriptor, ledFrom: notice.leader, at: now, into: &effects)
+            case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
             case .caughtUp: hasCaughtUp = true
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow
@@ -268,6 +270,7 @@ package struct Gateway {
         if reply.outcomes.first?.isBlocked == true {
             return repeatAsSnapshot(handle, from: store, at: now, into: &effects)
         }
+        if parksClosed(reply, handle, from: store, at: now) { return }
         if case .refused(let refusal)? = reply.outcomes.first,
             movesOn(refusal, reply, handle, from: store, at: now, into: &effects)
         {

@@ -125,6 +125,18 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case childForgetsTime
     /// Region 1 removes a store without waiting for the other regions.
     case storeLeavesFirstRegionFirst
+    /// A follower serves keys that a range delete across regions has closed.
+    case followersIgnoreIntent
+    /// A write enters keys that a range delete across regions has counted.
+    case writesPassIntent
+    /// A new leader does not load the intent of a range delete.
+    case intentIsForgotten
+    /// An overdue range delete is cancelled although it was committed.
+    case decidedDeleteExpires
+    /// A region splits while it has the intent of a range delete.
+    case splitIgnoresIntent
+    /// A count or scan does not notice a range delete between two of its regions.
+    case bordersAreNotMarked
     /// A new leader does not load the stored locks.
     case locksAreForgotten
     /// A one-phase commit ignores locks.
@@ -194,7 +206,9 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     package var isOfRegions: Bool {
         switch self {
         case .staleRouteIsServed, .readsIgnoreSplit, .writesPassSplit,
-            .overlappingSnapshotIsInstalled, .childForgetsTime, .storeLeavesFirstRegionFirst:
+            .overlappingSnapshotIsInstalled, .childForgetsTime, .storeLeavesFirstRegionFirst,
+            .followersIgnoreIntent, .writesPassIntent, .intentIsForgotten, .decidedDeleteExpires,
+            .splitIgnoresIntent, .bordersAreNotMarked:
             true
         default: false
         }

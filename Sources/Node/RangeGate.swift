@@ -20,6 +20,9 @@ struct RangeGate: Sendable {
         func overlaps(_ range: KeyRange) -> Bool { ranges.contains { $0.overlaps(range) } }
     }
 
+    /// Stands for an intent, which outlives the write that stored it.
+    private static let intent = WriteTask.Handle(number: .max)
+
     private(set) var closed: [Closed] = []
     private var epoch: UInt64 = 0
     /// An upper bound on the withdrawn writes that are still queued.
@@ -80,6 +83,16 @@ struct RangeGate: Sendable {
     mutating func close(_ ranges: [KeyRange], for owner: WriteTask.Handle) {
         closed.append(Closed(ranges: ranges, delete: owner, epoch: epoch))
         epoch += 1
+    }
+
+    /// Keeps the keys of a `DeletionIntent` closed, and returns the writes that waited for the
+    /// previous intent.
+    mutating func setIntent(_ keys: KeyRange?) -> [WriteTask.Handle] {
+        let waiting = open(Self.intent)
+        if let keys {
+            closed.append(Closed(ranges: [keys], delete: Self.intent, epoch: epoch, hasBegun: true))
+        }
+        return waiting
     }
 
     /// Returns, once each, the closed ranges whose older writes have all finished.

@@ -211,6 +211,10 @@ extension Region {
             if refusal == nil, case .step(let step) = task.command {
                 noteApplied(step, task, at: now, on: &shard)
             }
+            if refusal == nil, deletions.active == write, knowsTime, let record = deletions.proposed
+            {
+                adopt(record, at: now, on: &shard)
+            }
             // Entries are applied in log order, so the version only rises.
             if version > 0 { shard.requests[task.place.request]?.version = version }
             if rules.answersAfterApply {

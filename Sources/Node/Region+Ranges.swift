@@ -41,14 +41,15 @@ extension Region {
     mutating func deleteCounted(
         _ write: WriteTask.Handle, _ outcome: RawOutcome, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write], case .deleteRange(let range, _) = task.command else {
+        guard let task = shard.writes[write], let range = task.command.rawRange else {
             return
         }
         guard shard.requests.contains(task.place.request) else {
             leave(write, at: now, on: &shard)
             return
         }
-        guard isOfThisTerm(task) else {
+        // Another leader may have stored an intent while the delete waited for older writes.
+        guard isOfThisTerm(task), deletions.record.intent?.keys.overlaps(range) != true else {
             abandon(write, .noLeader, at: now, on: &shard)
             return
         }
@@ -68,6 +69,9 @@ extension Region {
         if let refusal = takeSpace(for: task.command, weight.byteCount, on: &shard) {
             abandon(write, refusal, at: now, on: &shard)
             return
+        }
+        if case .deletion(let step) = task.command {
+            return prepare(step, write, live: count, weight, at: now, on: &shard)
         }
         let deleted = RawSpace.range(settings.mutations.deleted(range))
         nextBatch.deleteRange(.raw, deleted, weight: weight)

@@ -45,7 +45,7 @@ extension Region {
         guard now.instant < leaseEnd, isCurrent,
             let outcome = readInline(
                 command, looksAgain: true, by: firstTime(at: groupTime(now)), on: &shard),
-            !outcome.isUnrecorded, !outcome.isBlocked
+            !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
         else { return nil }
         shard.counters.leaseReads += 1
         return ShardRead(outcome: outcome, role: servingRole)
@@ -104,6 +104,8 @@ extension Region {
             return
         }
         var view = given
+        // Border marks describe the state that the other reads of the request see.
+        if view == nil, case .deletion? = request.commands.last { view = shard.engine.view() }
         let time = readTime(of: handle, at: now, on: &shard)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
@@ -131,7 +133,9 @@ extension Region {
         case .scan(let scan) where scan.limit > settings.entriesScannedInline: return nil
         case .count, .deleteRange, .step: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
-        case .get, .scan, .put, .delete, .compareAndSwap, .touch, .increment, .transaction: break
+        case .get, .scan, .put, .delete, .compareAndSwap, .touch, .increment, .transaction,
+            .deletion:
+            break
         }
         // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
@@ -169,6 +173,7 @@ extension Region {
             time = readTime(of: place.request, at: now, on: &shard)
             shard.requests[place.request]?.commands[place.index] = .reading(handle)
         case .decide(let write), .countRange(let write):
+            time.mayBeClosed = false
             if case .countRange = pending { time.rule = .clock }
             shard.writes[write]?.read = handle
             shard.writes[write]?.term = replica?.raft.term ?? 0
@@ -234,6 +239,7 @@ extension RawCommand {
         case .transaction(let transaction):
             if let key = transaction.pointRead { return .newest(key) }
         case .put, .delete, .compareAndSwap, .touch, .increment, .step: break
+        case .deletion: return .marks
         }
         invariant(false, "\(self) is a write")
         return .count(KeyRange(start: .least, end: .least))

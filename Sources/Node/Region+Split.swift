@@ -79,6 +79,10 @@ extension Region {
             splitRequest = nil
             return shard.report(request.id, .timedOut)
         }
+        guard !waitsForDeletion else {
+            splitRequest?.askAt = now.instant + Limits.closedRangeRetry
+            return
+        }
         splitRequest?.askAt = now.instant + Limits.regionIDRetry
         shard.runnable.append(.allocation(RegionAllocation(parent: descriptor.route)))
     }
@@ -91,6 +95,9 @@ extension Region {
         guard changeUnderWay == nil else { return shard.report(request.id, .underWay) }
         begin(request.id, .split(at: request.key, child: child), at: now, on: &shard)
     }
+
+    /// The child would not inherit the intent of a range delete, and would serve its keys.
+    private var waitsForDeletion: Bool { !deletions.isIdle && rules.splitsWaitForIntent }
 
     /// Why the region cannot split there now; nil if it can.
     func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
@@ -119,12 +126,14 @@ extension Region {
         if let obstacle = splitObstacle(at: key, on: shard) {
             return finishChange(obstacle, at: now, on: &shard)
         }
+        guard !waitsForDeletion else { return finishChange(.underWay, at: now, on: &shard) }
         let split = RegionSplit(of: descriptor, at: key, child: child)
         keysAfterSplit = split.parent.rawRange
         // The writes that are already decided go first, with the time that the child inherits.
         time.recordExpired()
         proposeNext(at: now, on: &shard)
-        let command = split.command(inheriting: rules.childInheritsTime ? time.next : TimeRecord())
+        var command = split.command(inheriting: rules.childInheritsTime ? time.next : TimeRecord())
+        addMarks(of: child, to: &command)
         stepReplica(.propose(Self.proposal, command), at: now, on: &shard)
     }
 

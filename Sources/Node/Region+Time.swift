@@ -38,7 +38,10 @@ extension Region {
     /// Loads the recorded time when this replica begins to serve, before it accepts a command.
     mutating func learnTime(at now: Now, on shard: inout ShardState) {
         guard replica?.status.isServing == true else {
-            if knowsTime { forgetLocks(at: now, on: &shard) }
+            if knowsTime {
+                forgetLocks(at: now, on: &shard)
+                adopt(DeletionRecord(), at: now, on: &shard)
+            }
             knowsTime = false
             return
         }
@@ -54,6 +57,7 @@ extension Region {
             }
             time = RecordedTime(record ?? TimeRecord())
             try loadLocks(at: now, on: &shard)
+            try loadDeletions(at: now, on: &shard)
             knowsTime = true
             let start = timeOfNewLeader
             timestamps = TimestampOracle(after: start)
@@ -138,14 +142,18 @@ extension Region {
 
     /// The time by which the first attempt of a read decides expiry.
     func firstTime(at now: Now) -> ReadTime {
-        ReadTime(now.wall, rules.recordsExpiries ? .record : .clock, of: group)
+        var time = ReadTime(now.wall, rules.recordsExpiries ? .record : .clock, of: group)
+        time.mayBeClosed = mayBeClosed
+        return time
     }
 
     /// The time by which the reads of a request decide expiry.
     func readTime(
         of request: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) -> ReadTime {
-        shard.requests[request]?.time ?? firstTime(at: now)
+        var time = shard.requests[request]?.time ?? firstTime(at: now)
+        time.mayBeClosed = mayBeClosed
+        return time
     }
 
     /// A read of the request has found a value that has expired by the clock alone.

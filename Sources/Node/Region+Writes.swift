@@ -120,6 +120,9 @@ extension Region {
             admit(transaction, write, at: now, on: &shard)
             return
         }
+        if case .deletion(let step) = task.command {
+            return admit(step, write, at: now, on: &shard)
+        }
         if case .step(let step) = task.command { return admit(step, write, at: now, on: &shard) }
         guard let key = task.command.writtenKey else { return }
         if rules.writesWaitForRange, ranges.holdsBack(key, write) { return }
@@ -170,7 +173,9 @@ extension Region {
         }
         shard.writes[write]?.state = .reading
         let read = RawRead.get(key)
-        let time = rules.conditionsIgnoreExpired ? firstTime(at: now) : .never
+        var time = rules.conditionsIgnoreExpired ? firstTime(at: now) : .never
+        // The write has passed the range gate.
+        time.mayBeClosed = false
         // History: a batch of hundreds of conditions that fail, all on one large value, blocked the
         // loop for seconds: none of them waits for the disk, so each let the next one in.
         guard shard.conditionBytes < Limits.conditionBytesPerTurn else {
@@ -219,6 +224,8 @@ extension Region {
         } else if case .transaction = task.command {
             versionedRanges.noteWithdrawn(shard.writes)
             return
+        } else if case .deletion = task.command {
+            endDeletionStep(write, on: &shard)
         } else if case .deleteRange = task.command {
             if !rules.withdrawalOpensRange { return }
             for next in ranges.open(write) { shard.runnable.append(.admit(next)) }
@@ -248,6 +255,7 @@ extension Region {
             for next in ranges.open(write) { shard.runnable.append(.admit(next)) }
             return
         }
+        if case .deletion = task.command { return endDeletionStep(write, on: &shard) }
         shard.releaseLatch(of: task)
         ranges.leave(epoch: task.epoch)
         startReadyDeletes(at: now, on: &shard)

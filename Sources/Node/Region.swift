@@ -94,6 +94,7 @@ struct Region {
 
     /// Closed ranges of raw keys.
     var ranges = RangeGate()
+    var deletions = RegionDeletions()
     /// Closed ranges of versioned keys, whose writes are all transactions.
     var versionedRanges = RangeGate()
     /// Empty unless this replica leads and serves.
@@ -148,7 +149,9 @@ struct Region {
 
     /// The earliest deadline apart from that of the replica.
     var waitersDeadline: Instant {
-        min(readsDeadline, timeDeadline, garbageDeadline, expiryDeadline, locksDeadline)
+        min(
+            readsDeadline, timeDeadline, garbageDeadline, expiryDeadline, locksDeadline,
+            deletions.reportAt)
     }
 
     /// Whether reads and, where the replica is, writes are taken.
@@ -202,7 +205,7 @@ struct Region {
         case .servingSeen(let number):
             readers.saw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
-        case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock:
+        case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock, .overdueIntent:
             invariant(false, "a shard receives no gateway messages")
         }
     }
@@ -214,6 +217,7 @@ struct Region {
         collectWhenDue(at: now, on: &shard)
         expireWhenDue(at: now, on: &shard)
         resolveOverdueLocks(at: now, on: &shard)
+        reportOverdueIntent(at: now, on: &shard)
         requestIDWhenDue(at: now, on: &shard)
     }
 }

@@ -53,6 +53,15 @@ struct RegionRules {
     var childInheritsTime: Bool { !mutations.has(.childForgetsTime) }
     var leavesOtherRegionsFirst: Bool { !mutations.has(.storeLeavesFirstRegionFirst) }
 
+    // MARK: Range deletes across regions
+
+    var followersCheckIntents: Bool { !mutations.has(.followersIgnoreIntent) }
+    var writesWaitForIntent: Bool { !mutations.has(.writesPassIntent) }
+    var loadsIntents: Bool { !mutations.has(.intentIsForgotten) }
+    var keepsDecisions: Bool { !mutations.has(.decidedDeleteExpires) }
+    var splitsWaitForIntent: Bool { !mutations.has(.splitIgnoresIntent) }
+    var marksBorders: Bool { !mutations.has(.bordersAreNotMarked) }
+
     // MARK: Time
 
     var continuesGroupTime: Bool { !mutations.has(.leaderGoesByItsClock) }

@@ -62,28 +62,6 @@ extension Shard {
         }
     }
 
-    /// On a core without replicas, reads a key outside region 1 while no region has a second
-    /// replica. A value that can expire needs the time of its region, and is left to core 0.
-    mutating func readOfOtherRegion(_ command: RawCommand) -> ShardRead? {
-        guard first.replica == nil, first.leaseEnd == .distantFuture, case .get(let key) = command,
-            state.readBytes < Limits.answerBytesPerTurn
-        else { return nil }
-        do {
-            guard
-                let outcome = try RawRead.get(key).run(on: state.engine, at: .never, tier: .cached)
-            else { return nil }
-            if case .found(let value) = outcome, value.expiresAt != nil { return nil }
-            state.readBytes += outcome.byteCount
-            state.counters.leaseReads += 1
-            state.counters.count(command, outcome)
-            return ShardRead(outcome: outcome, role: .leader)
-        } catch {
-            state.counters.readErrors += 1
-            let outcome = state.refuse(command, Region.refusal(of: error))
-            return ShardRead(outcome: outcome, role: .leader)
-        }
-    }
-
     // MARK: Raft messages
 
     /// Returns the region that processes the message now; nil if none does.

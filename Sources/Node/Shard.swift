@@ -72,7 +72,7 @@ package struct Shard {
     ) -> ShardRead? {
         guard let slot = table.slot(of: route.region),
             table.regions[slot].accepts(command, by: route)
-        else { return readOfOtherRegion(command) }
+        else { return nil }
         return table.regions[slot].readAtOnce(command, at: now, on: &state)
     }
 

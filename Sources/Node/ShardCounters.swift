@@ -74,6 +74,9 @@ package struct ShardCounters: Sendable {
         if case .transaction(let transaction) = command, transaction.isExpiry { return }
         // The gateway counts a two-phase transaction once.
         if case .step = command { return }
+        // A range delete counts once in each region, and a repeated read counts when it is served.
+        if case .deletion(let step) = command, step.action != .apply { return }
+        if outcome.isClosed { return }
         counts[Self.index(command.operation, outcome.result)] += 1
     }
 
@@ -119,7 +122,7 @@ extension RawCommand {
         case .compareAndSwap: .cas
         case .scan: .scan
         case .count: .count
-        case .deleteRange: .deleteRange
+        case .deleteRange, .deletion: .deleteRange
         case .touch: .touch
         case .increment: .increment
         case .transaction, .step: .transaction
@@ -132,7 +135,7 @@ extension RawOutcome {
         switch self {
         case .transacted(let outcome) where !outcome.conflicts.isEmpty: .mismatch
         case .found, .written, .deleted, .swapped, .page, .counted, .measured,
-            .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped:
+            .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped, .deletion:
             .ok
         case .missing, .expiryUnrecorded: .missing
         case .conditionFailed, .notSwapped, .notIncremented: .mismatch

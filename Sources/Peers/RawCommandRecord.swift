@@ -50,6 +50,7 @@ enum RawCommandRecord {
             case .transaction(let transaction):
                 TransactionRecord.append(transaction, 17, to: &bytes)
             case .step(let step): CommitStepRecord.append(step, 18, to: &bytes)
+            case .deletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
             }
         }
     }
@@ -89,6 +90,7 @@ enum RawCommandRecord {
         var dryRun = false
         var transaction: Transaction?
         var step: CommitStep?
+        var deletion: DeletionStep?
         var delta: Int64 = 0
     }
 
@@ -116,6 +118,7 @@ enum RawCommandRecord {
             case 16: fields.delta = try reader.zigzag(field)
             case 17: fields.transaction = try TransactionRecord.read(reader.message(field))
             case 18: fields.step = try CommitStepRecord.read(reader.message(field))
+            case 19: fields.deletion = try DeletionStepRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -174,6 +177,11 @@ enum RawCommandRecord {
                 throw DecodeError(expected: "a step of a commit", offset: offset)
             }
             return .step(step)
+        case .deletion:
+            guard let step = fields.deletion else {
+                throw DecodeError(expected: "a step of a deletion", offset: offset)
+            }
+            return .deletion(step)
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }
     }

@@ -9,7 +9,7 @@ enum RawOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, written, deleted, conditionFailed, swapped, notSwapped, page, counted
         case measured, rangeDeleted, refused, touched, incremented, notIncremented
-        case transacted, stepped
+        case transacted, stepped, deletion
     }
 
     static func append(_ outcome: RawOutcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -54,6 +54,9 @@ enum RawOutcomeRecord {
             case .stepped(let outcome):
                 bytes.appendField(1, varint: Kind.stepped.rawValue)
                 StepOutcomeRecord.append(outcome, 23, to: &bytes)
+            case .deletion(let outcome):
+                bytes.appendField(1, varint: Kind.deletion.rawValue)
+                DeletionOutcomeRecord.append(outcome, 24, to: &bytes)
             case .refused(let refusal): append(refusal, to: &bytes)
             }
         }
@@ -92,6 +95,7 @@ enum RawOutcomeRecord {
         case .overloaded(let resource):
             bytes.appendField(11, varint: 1)
             bytes.appendField(12, bytes: Bytes(resource.label.utf8))
+        case .rangeClosed: bytes.appendField(11, varint: 15)
         case .noLeader: bytes.appendField(11, varint: 2)
         case .deadlineExceeded: bytes.appendField(11, varint: 3)
         case .rangeTooLarge: bytes.appendField(11, varint: 4)
@@ -146,6 +150,7 @@ enum RawOutcomeRecord {
         var expiresAt: WallTime?
         var transaction: TransactionOutcome?
         var step = StepOutcome.undecided
+        var deletion: DeletionOutcome?
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
     }
@@ -181,6 +186,7 @@ enum RawOutcomeRecord {
                 fields.transaction = try TransactionOutcomeRecord.read(reader.message(field))
             case 22: fields.regions.append(try RegionRecord.read(reader.message(field)))
             case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
+            case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -220,6 +226,11 @@ enum RawOutcomeRecord {
             }
             return .transacted(outcome)
         case .stepped: return .stepped(fields.step)
+        case .deletion:
+            guard let outcome = fields.deletion else {
+                throw DecodeError(expected: "the outcome of a deletion", offset: offset)
+            }
+            return .deletion(outcome)
         case nil: throw DecodeError(expected: "an outcome of a known kind", offset: offset)
         }
     }
@@ -248,6 +259,7 @@ enum RawOutcomeRecord {
         case 10: return .versionUnknown(at: fields.version)
         case 13: return .versionExpired(oldest: fields.version)
         case 14: return .staleRoute(fields.regions)
+        case 15: return .rangeClosed
         case 11, 12:
             let store = StoreID(UInt32(clamping: fields.elsewhere))
             return .notUnderstood(fields.refusal == 11 ? .outdated(store) : .unreachable(store))

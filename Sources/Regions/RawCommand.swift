@@ -144,6 +144,8 @@ package enum RawCommand: Hashable, Sendable {
     indirect case transaction(Transaction)
     /// A step of two-phase commit, which only gateways create.
     indirect case step(CommitStep)
+    /// A step of a range delete that spans regions. Only gateways create it.
+    indirect case deletion(DeletionStep)
 }
 
 /// A stored value.
@@ -211,6 +213,8 @@ package enum Refusal: Error, Hashable, Sendable {
     /// The store has another region at these keys, or the region has another epoch. Nothing was
     /// done. These are the regions that the store has.
     case staleRoute([RegionDescriptor])
+    /// A range delete that spans regions has closed keys of the read. The gateway repeats the read.
+    case rangeClosed
 
     /// Whether no region has taken the command, so that it may be sent again: to another leader, or
     /// by a newer map of the regions.
@@ -219,7 +223,7 @@ package enum Refusal: Error, Hashable, Sendable {
         case .noLeader, .staleRoute: true
         case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
-            .storageFailed, .notUnderstood:
+            .storageFailed, .notUnderstood, .rangeClosed:
             false
         }
     }
@@ -232,6 +236,7 @@ package enum Refusal: Error, Hashable, Sendable {
             .first
         case .notUnderstood: .counters
         case .versionExpired, .staleRoute: .versions
+        case .rangeClosed: .regions
         }
     }
 }
@@ -260,6 +265,7 @@ package enum RawOutcome: Hashable, Sendable {
     indirect case ruled(TransactionRuling)
     /// The outcome of a step, or `blocked` for a latest read. Clients never receive it.
     indirect case stepped(StepOutcome)
+    indirect case deletion(DeletionOutcome)
     /// The fingerprint of the value, which has not changed.
     case touched(Fingerprint, expiresAt: WallTime?)
     /// The new number.
@@ -280,6 +286,7 @@ extension RawOutcome {
         case .touched, .incremented, .notIncremented: .counters
         case .transacted, .ruled, .expiryUnrecorded: .versions
         case .stepped: .commits
+        case .deletion: .regions
         case .refused(let refusal): refusal.level
         }
     }
@@ -293,7 +300,7 @@ extension RawOutcome {
         case .refused, .notIncremented: return .refused(.noLeader)
         case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page,
             .counted, .measured, .rangeDeleted, .touched, .incremented, .transacted, .ruled,
-            .expiryUnrecorded, .stepped:
+            .expiryUnrecorded, .stepped, .deletion:
             return .refused(.outcomeUnknown("the answer needs a later version of Martlet"))
         }
     }
@@ -320,7 +327,7 @@ extension RawOutcome {
             .notSwapped(let previous):
             previous?.value.count ?? 0
         case .missing, .conditionFailed, .counted, .measured, .rangeDeleted, .touched,
-            .incremented, .notIncremented, .expiryUnrecorded, .ruled, .refused:
+            .incremented, .notIncremented, .expiryUnrecorded, .ruled, .deletion, .refused:
             0
         }
     }
@@ -333,7 +340,7 @@ extension RawOutcome {
         switch self {
         // A transaction may have written. The client has to read its keys.
         case .written, .deleted, .swapped, .rangeDeleted, .touched, .incremented, .transacted,
-            .stepped:
+            .stepped, .deletion:
             return .refused(.outcomeUnknown("the answer found no room on its way back"))
         case .found, .missing, .conditionFailed, .notSwapped, .page, .counted, .measured,
             .notIncremented, .expiryUnrecorded, .ruled, .refused:

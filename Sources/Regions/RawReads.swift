@@ -10,6 +10,8 @@ package enum RawRead: Hashable, Sendable {
     case count(KeyRange)
     /// Also measures the range, and is refused if it has more keys than one request may delete.
     case countForDelete(KeyRange)
+    /// The `BorderMarks` of the region.
+    case marks
     /// The newest version of a key in the versioned space.
     case newest(Key)
     indirect case snapshot(Transaction, Timestamp)
@@ -38,7 +40,13 @@ package enum RawRead: Hashable, Sendable {
         tier: ReadTier, isWanted: () -> Bool = { true }
     ) throws(StorageError) -> RawOutcome? {
         guard isWanted() else { return .refused(.deadlineExceeded) }
+        if time.mayBeClosed {
+            return try runUnlessClosed(on: engine, view, at: time, tier: tier, isWanted: isWanted)
+        }
         switch self {
+        case .marks:
+            let record = try DeletionRecord(of: time.group, in: view ?? engine.latest, tier: tier)
+            return record.map { .deletion(.marks($0.marks)) }
         case .get(let key):
             // Hot path: every raw GET, which needs no separate view.
             let lookup = try RawRead.find(RawSpace.key(key), engine, view, tier)
@@ -93,7 +101,7 @@ package enum RawRead: Hashable, Sendable {
             return try RawRead.count(range, of: view, by: expiry, tier: tier, isWanted)
         case .countForDelete(let range):
             return try RawRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
-        case .newest, .snapshot, .decide, .step, .garbage, .expiries:
+        case .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }

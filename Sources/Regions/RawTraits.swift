@@ -11,6 +11,7 @@ package struct RawTraits: Sendable {
     /// The number of the command between stores (`peers.proto`). It never changes.
     package enum Kind: UInt64, CaseIterable, Hashable, Sendable {
         case get, put, delete, swap, scan, count, deleteRange, touch, increment, transaction, step
+        case deletion
     }
 
     package var kind: Kind
@@ -52,6 +53,10 @@ extension RawCommand {
             RawTraits(
                 kind: .transaction, level: transaction.level, isWrite: transaction.isWrite,
                 needsCurrentValue: true, freesSpace: transaction.freesSpace)
+        case .deletion(let step):
+            RawTraits(
+                kind: .deletion, level: .regions, isWrite: step.action != .readMarks,
+                freesSpace: true)
         case .step: RawTraits(kind: .step, level: .commits, isWrite: true, needsCurrentValue: true)
         }
     }
@@ -69,7 +74,7 @@ extension RawCommand {
         case .compareAndSwap(let swap): swap.key
         case .touch(let touch): touch.key
         case .increment(let increment): increment.key
-        case .get, .scan, .count, .deleteRange, .transaction, .step: nil
+        case .get, .scan, .count, .deleteRange, .transaction, .step, .deletion: nil
         }
     }
 
@@ -92,7 +97,7 @@ extension RawCommand {
         case .touch(let touch): touch.key.bytes.count + (current?.value.count ?? 0)
         case .increment(let increment): increment.key.bytes.count + Self.numberBytes
         // The size of a transaction is known only after it is decided.
-        case .get, .scan, .count, .transaction, .step: 0
+        case .get, .scan, .count, .transaction, .step, .deletion: 0
         }
     }
 

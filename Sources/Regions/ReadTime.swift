@@ -27,6 +27,8 @@ package struct ReadTime: Hashable, Sendable {
     package var rule: Rule
     /// The region whose record decides.
     package var group: GroupID
+    /// Whether the region may have a `DeletionIntent`, which the read then has to look for.
+    package var mayBeClosed = false
 
     /// For known bugs: no value ever expires.
     package static let never = ReadTime(WallTime(milliseconds: 0), .never)

@@ -130,6 +130,7 @@ extension RawCommand {
     package var rawRange: KeyRange? {
         switch self {
         case .scan(let scan): scan.range
+        case .deletion(let step): step.keys
         case .count(let range), .deleteRange(let range, _): range
         case .get, .put, .delete, .compareAndSwap, .touch, .increment, .transaction, .step: nil
         }

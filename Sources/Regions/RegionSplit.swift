@@ -11,6 +11,7 @@
 ///     membership        the parent's at the split entry
 ///     recorded time     a copy of the parent's `TimeRecord`, so expired values stay expired
 ///     group clock       a copy of the parent's, on each store (`Shard.startChild`)
+///     border marks      the parent's mark of its start; a split waits while there is an intent
 ///     leadership        the store of the parent's leader campaigns first
 ///
 /// It inherits no timestamps, locks, idempotency records, safe point or expiry index, because these
@@ -107,6 +108,7 @@ extension RawCommand {
         case .put, .delete, .compareAndSwap, .touch, .increment:
             writtenKey.map { KeyRange(start: $0, end: $0.successor) }
         case .scan(let scan): scan.range
+        case .deletion(let step): step.keys
         case .count(let range), .deleteRange(let range, _): range
         case .transaction, .step: nil
         }

@@ -48,7 +48,7 @@ extension FailpointRegistry {
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
         case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .serving,
             .servingSeen,
-            .overdueLock:
+            .overdueLock, .overdueIntent:
             return nil
         }
     }

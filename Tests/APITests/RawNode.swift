@@ -94,7 +94,7 @@ struct RawNode {
         case .touch(let touch): return try write(command, touch.key)
         case .increment(let increment): return try write(command, increment.key)
         case .transaction(let transaction): return try carryOut(transaction)
-        case .step: fatalError("only gateways create steps")
+        case .step, .deletion: fatalError("only gateways create steps")
         }
     }
 

@@ -59,8 +59,10 @@ private struct ModelRegions: ~Copyable {
     mutating func answer(refusing refusal: Refusal? = nil, version: UInt64 = 0) throws {
         guard let (index, request) = pending.last else { return }
         answered.insert(index)
+        let extents = request.commands.compactMap(\.rawExtent).map { RawSpace.range($0) }
+        let named = truth.regions.filter { extents.contains(where: $0.range.overlaps) }
         let isStale = truth.route(ofAll: request.commands)?.region != request.route.region
-        let refusal = isStale ? .staleRoute(truth.regions) : refusal
+        let refusal = isStale ? .staleRoute(Array(named.prefix(Limits.regionsPerRefusal))) : refusal
         var reply = RegionReply(number: request.number, outcomes: [])
         for command in request.commands {
             reply.outcomes.append(
@@ -73,6 +75,7 @@ private struct ModelRegions: ~Copyable {
 
     private mutating func execute(_ command: RawCommand, in route: RegionRoute) throws -> RawOutcome
     {
+        if case .deletion = command { return try read(.marks) }
         if case .get(let key) = command { return try read(.get(key)) }
         if case .scan(let scan) = command { return try read(.scan(scan)) }
         if let range = command.rawRange, case .counted(let count) = try read(.count(range)) {
@@ -161,6 +164,43 @@ private struct ModelRegions: ~Copyable {
         let request = model.pending.last?.request
         #expect(request?.route.region == GroupID(3))
         #expect(request?.rule?.minVersion == 7)
+    }
+
+    /// A refusal names only the first few regions, and a reverse scan needs the last one.
+    @Test func aGatewayCatchesUpWithManySplitsWithoutWaiting() throws {
+        var model = try ModelRegions()
+        _ = try model.run(.put, "/v1/raw/kv/a", "1")
+        for number in 100..<200 { model.split(at: "k\(number)") }
+        let before = model.host.now.instant
+        let text = try model.run(.get, "/v1/raw/scan?reverse=true")?.text
+        let after = model.host.now.instant
+        #expect(text?.contains(#""key":"a""#) == true)
+        #expect(after == before)
+    }
+
+    @Test func aReadLeavesAReplicaThatLagsBehindASplit() throws {
+        var model = try ModelRegions(splitAt: ["m"])
+        model.host.leads(.store(StoreID(2)))
+        model.host.ask(.get, "/v1/raw/kv/z?replica=any")
+        try model.answer(refusing: .staleRoute([.whole]))
+        let (target, epoch) = (model.host.targets.last, model.pending.last?.request.route.epoch)
+        #expect(target == StoreID(2))
+        #expect(epoch == 2)
+    }
+
+    @Test func aWriteGoesToANewRegionAsSoonAsItHasALeader() throws {
+        var model = try ModelRegions()
+        model.host.ask(.put, "/v1/raw/kv/a", "1")
+        try model.answer(refusing: .noLeader)
+        model.split(at: "m")
+        let notice = RegionNotice(descriptor: model.truth.regions[0], leader: .store(StoreID(3)))
+        model.host.step(
+            .received(
+                Envelope(
+                    from: NodeHost.shardAddress, to: NodeHost.gatewayAddress, body: .region(notice))
+            ))
+        let target = model.host.targets.last
+        #expect(target == StoreID(3))
     }
 
     @Test func aCountFailsIfOneRegionRefuses() throws {

@@ -38,6 +38,7 @@ final class RegionStore {
     private(set) var hasCaughtUp = false
     /// What the shards of other cores were sent.
     var toReaders: [Envelope] = []
+    var toGateway: [Envelope] = []
 
     init(_ id: StoreID, voters: [ReplicaID], settings: ShardSettings, at now: Now) throws {
         self.id = id
@@ -186,6 +187,7 @@ final class RegionStore {
         case .send(let envelope) where envelope.to.core > 0:
             if envelope.to.unit == .shard { toReaders.append(envelope) }
         case .send(let envelope):
+            if envelope.to.unit == .gateway { toGateway.append(envelope) }
             switch envelope.body {
             case .raft(let message): sent.append(try PeerMessage(decoding: message.encoded))
             case .reply(let reply): replies[reply.number] = reply

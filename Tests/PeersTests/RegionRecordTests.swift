@@ -4,6 +4,7 @@ import Base
 import Node
 import Peers
 import Regions
+import Storage
 import Testing
 
 @Suite struct RegionRecordTests {
@@ -32,6 +33,33 @@ import Testing
         #expect(difference == 6, "a header of two bytes, and two fields of two")
         #expect(envelope(.first).level == .first)
         #expect(envelope(later).level == .versions)
+    }
+
+    @Test func theStepsOfADeletionAndTheirOutcomesComeBack() throws {
+        let id = DeletionID(region: GroupID(7), number: 9)
+        for action in DeletionStep.Action.allCases {
+            let step = DeletionStep(
+                action, id: id, keys: KeyRange(prefix: Key(utf8: "b")),
+                of: KeyRange(start: Key(utf8: "a")))
+            let request = RegionRequest(
+                number: 1, deadline: Samples.now, commands: [.deletion(step)])
+            let read = try PeerEnvelope.read(
+                PeerEnvelope(core: 0, body: .request(request)).encoded())
+            let commands: [RawCommand] =
+                if case .request(let again) = read.body { again.commands } else { [] }
+            #expect(commands == request.commands)
+        }
+        let all: [DeletionOutcome] = [
+            .prepared(id, live: 1, RangeWeight(keys: 2, keyBytes: 3)), .busy, .undecided,
+            .committed,
+            .absent, .marks(BorderMarks(start: id)), .marks(BorderMarks(end: id)),
+        ]
+        let reply = RegionReply(
+            number: 1, outcomes: all.map { .deletion($0) } + [.refused(.rangeClosed)])
+        let read = try PeerEnvelope.read(PeerEnvelope(core: 0, body: .reply(reply)).encoded())
+        let outcomes: [RawOutcome] =
+            if case .reply(let again) = read.body { again.outcomes } else { [] }
+        #expect(outcomes == reply.outcomes)
     }
 
     @Test func theRegionsOfARefusalComeBack() throws {

@@ -1,0 +1,109 @@
+// A gateway on store 1 of a `RegionCluster`, whose requests a test can hold back. It also resolves
+// the overdue intents of the other stores.
+import API
+import Base
+import Node
+import Regions
+import Testing
+
+final class ClusterGateway {
+    let cluster: RegionCluster
+    private var host = LoneGateway()
+    private var takenCount = 0
+    /// Distinguishes the requests from those before a restart.
+    private var life: UInt32 = 1
+    private var queued: [Envelope] = []
+    var holds: (RawCommand) -> Bool = { _ in false }
+    /// Changes the outcomes that the gateway receives.
+    var replaces: (RawOutcome) -> RawOutcome = { $0 }
+
+    init(_ cluster: RegionCluster) throws {
+        self.cluster = cluster
+        try settle()
+    }
+
+    var responses: [Response] { host.responses }
+    var isIdle: Bool { host.isIdle && cluster.stores.allSatisfy { $0.shard.heldResource == nil } }
+
+    /// Loses all coordinators. Their held requests still arrive when `holds` lets them.
+    func restart() {
+        host = LoneGateway()
+        (takenCount, life) = (0, life + 1)
+        for notice in cluster[1].notices.values {
+            deliver(.region(notice), from: nil)
+            if notice.descriptor.route.region == .first { host.leads(notice.leader) }
+        }
+    }
+
+    func dropHeld() { queued = [] }
+
+    func ask(_ method: Method, _ target: String, _ body: String? = nil) throws {
+        host.now = cluster.now
+        host.ask(method, target, body)
+        try settle()
+    }
+
+    @discardableResult
+    func run(_ method: Method, _ target: String, _ body: String? = nil) throws -> Response {
+        let index = responses.count
+        try ask(method, target, body)
+        try pass { responses.count > index }
+        return try #require(responses.dropFirst(index).first)
+    }
+
+    func pass(seconds: Int = 10, until isReached: () -> Bool = { false }) throws {
+        try settle()
+        for _ in 0..<seconds * 10 where !isReached() {
+            try cluster.pass(.milliseconds(100))
+            try settle()
+        }
+    }
+
+    func settle() throws {
+        repeat {
+            try cluster.settle()
+            host.now = cluster.now
+            for store in cluster.stores { receive(from: store) }
+            host.step(.turnEnded)
+            host.step(.deadlineReached)
+        } while sendRequests()
+    }
+
+    private func receive(from store: RegionStore) {
+        let remote = store.id.number == 1 ? nil : store.id
+        for envelope in store.toGateway {
+            switch envelope.body {
+            case .reply(var reply):
+                guard envelope.to.connection == life else { break }
+                reply.outcomes = reply.outcomes.map(replaces)
+                deliver(.reply(reply), from: remote)
+            case .overdueIntent: deliver(envelope.body, from: nil)
+            default: if remote == nil { deliver(envelope.body, from: nil) }
+            }
+        }
+        store.toGateway = []
+    }
+
+    private func deliver(_ body: Envelope.Body, from store: StoreID?) {
+        let from = UnitAddress(core: 0, unit: .shard, store: store)
+        host.step(.received(Envelope(from: from, to: NodeHost.gatewayAddress, body: body)))
+    }
+
+    private func sendRequests() -> Bool {
+        for var envelope in host.sent[takenCount...] {
+            envelope.from.connection = life
+            queued.append(envelope)
+        }
+        takenCount = host.sent.count
+        let all = queued
+        queued = []
+        for envelope in all {
+            if case .request(let request) = envelope.body, holds(request.commands[0]) {
+                queued.append(envelope)
+            } else {
+                cluster[envelope.to.store?.number ?? 1].inbox.append(.received(envelope))
+            }
+        }
+        return queued.count < all.count
+    }
+}

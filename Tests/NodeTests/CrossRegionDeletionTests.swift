@@ -1,0 +1,213 @@
+// Raw range deletes over three regions on three stores. A test with a `bug` argument must notice
+// that known bug.
+import API
+import Base
+import Node
+import Regions
+import Storage
+import Testing
+
+extension ClusterGateway {
+    fileprivate static let keys = ["b", "h", "k", "t"]
+
+    /// Regions begin at `g` and `p`, and store 2 leads the middle one.
+    fileprivate static func filled(_ bug: Mutation? = nil) throws -> ClusterGateway {
+        let cluster = try RegionCluster(3, splitAt: ["g", "p"]) { settings in
+            #if DEBUG
+                settings.mutations = Mutations(bug)
+            #endif
+        }
+        try cluster.move("g", to: 2)
+        for key in keys + ["a", "z"] { try cluster.put(key, "old") }
+        return try ClusterGateway(cluster)
+    }
+
+    fileprivate func delete(from start: String = "b", query: String = "") throws {
+        try ask(.post, "/v1/raw/delete-range" + query, #"{"start":"\#(start)","end":"z"}"#)
+    }
+
+    fileprivate func hold(_ action: DeletionStep.Action?) {
+        holds = { if case .deletion(let step) = $0 { step.action == action } else { false } }
+    }
+
+    fileprivate func release() throws {
+        hold(nil)
+        try pass { isIdle }
+    }
+
+    fileprivate func statuses() throws -> Set<Int> {
+        Set(try Self.keys.map { try run(.get, "/v1/raw/kv/\($0)").status })
+    }
+
+    fileprivate var counts: [Int] {
+        responses.compactMap { $0.text.firstMatch(of: /"count":(\d+)/).flatMap { Int($0.1) } }
+    }
+}
+
+/// The correct program, and these known bugs where the build can switch them on.
+private func correct(and bugs: Mutation...) -> [Mutation?] {
+    #if DEBUG
+        return [nil] + bugs
+    #else
+        return [nil]
+    #endif
+}
+
+@Suite struct CrossRegionDeletionTests {
+    @Test(arguments: 0..<5 as Range<UInt64>)
+    func responsesAreThoseOfOneRegion(seed: UInt64) throws {
+        let one = try ClusterGateway(RegionCluster(1))
+        let many = try ClusterGateway(RegionCluster(3))
+        var draw = RawRequestDraw(generator: SeededGenerator(seed: seed), deletesRanges: true)
+        for _ in 0..<60 {
+            if draw.number(6) == 0 { try many.cluster.split(draw.key()) }
+            if draw.number(6) == 0 {
+                try many.cluster.move(draw.key(), to: UInt32(1 + draw.number(3)))
+            }
+            let (method, target, body) = draw.request()
+            let responses = try [one, many].map { try $0.run(method, target, body) }
+            let texts = responses.map { $0.text.replacing(/,"version":"\d+"/, with: "") }
+            try #require(
+                responses[0].status == 200 && texts[0] == texts[1],
+                "\(target) \(body ?? "") \(texts)")
+        }
+        #expect(many.isIdle)
+    }
+
+    /// The steps are three prepares, the commit, and three applies.
+    @Test(arguments: correct(and: .intentIsForgotten, .decidedDeleteExpires))
+    func aCoordinatorMayStopAfterAnyStep(bug: Mutation?) throws {
+        var results: [Set<Int>] = []
+        for stepCount in 0...7 {
+            let gateway = try ClusterGateway.filled(bug)
+            var left = stepCount
+            var late: [RawCommand] = []
+            gateway.holds = {
+                left -= 1
+                if left < 0 { late.append($0) }
+                return left < 0
+            }
+            try gateway.delete()
+            // The resolvers send the same applies, so only the other steps stay back.
+            gateway.holds = { stepCount < 4 && late.contains($0) }
+            if stepCount >= 4 { gateway.dropHeld() }
+            gateway.restart()
+            for store in gateway.cluster.stores { try store.restart(at: gateway.cluster.now) }
+            let before = try gateway.statuses()
+            try gateway.release()
+            results.append(before.union(try gateway.statuses()))
+            #expect(gateway.isIdle || bug != nil)
+        }
+        let expected: [Set<Int>] = (0...7).map { $0 < 4 ? [200] : [404] }
+        #expect((results == expected) == (bug == nil), "\(results)")
+    }
+
+    @Test(arguments: 1...7)
+    func theResponseToAnyStepMayBeLost(number: Int) throws {
+        let gateway = try ClusterGateway.filled()
+        var seen = 0
+        gateway.replaces = {
+            seen += 1
+            return seen == number ? .refused(.outcomeUnknown("lost")) : $0
+        }
+        try gateway.delete()
+        try gateway.release()
+        #expect(gateway.counts == [4])
+        #expect(try gateway.statuses() == [404])
+    }
+
+    @Test(arguments: correct(and: .followersIgnoreIntent, .writesPassIntent))
+    func onlyTheClosedKeysWait(bug: Mutation?) throws {
+        let gateway = try ClusterGateway.filled(bug)
+        gateway.hold(.commit)
+        try gateway.delete()
+        for query in ["b", "h", "h?replica=follower"] {
+            try gateway.ask(.get, "/v1/raw/kv/\(query)")
+        }
+        try gateway.ask(.put, "/v1/raw/kv/k", "new")
+        try gateway.pass(seconds: 4)
+        #expect(gateway.responses.isEmpty == (bug == nil))
+        guard bug == nil else { return }
+        #expect(try gateway.run(.get, "/v1/raw/kv/a").text == "old")
+        #expect(try gateway.run(.put, "/v1/raw/kv/z", "new").status == 200)
+        try gateway.release()
+        #expect(gateway.responses.filter { $0.status == 404 }.count == 3)
+        #expect(gateway.counts == [4])
+        #expect(try gateway.run(.get, "/v1/raw/kv/k").text == "new")
+    }
+
+    @Test(arguments: correct(and: .splitIgnoresIntent))
+    func aSplitWaitsForTheDelete(bug: Mutation?) throws {
+        let gateway = try ClusterGateway.filled(bug)
+        gateway.hold(.apply)
+        try gateway.delete()
+        let (store, route) = try gateway.cluster.leader(at: "j")
+        let split = store.ask(.split(at: Key(utf8: "j")), of: route.region)
+        try gateway.pass(seconds: 1)
+        #expect(try gateway.cluster.get("h").isClosed == (bug == nil))
+        try gateway.release()
+        #expect(store.results[split] == .done)
+    }
+
+    @Test(arguments: correct(and: .bordersAreNotMarked), [false, true])
+    func aCountNeverSeesHalfOfADelete(bug: Mutation?, splits: Bool) throws {
+        let gateway = try ClusterGateway.filled(bug)
+        gateway.holds = { $0 == .count(KeyRange(start: Key(utf8: "p"))) }
+        try gateway.ask(.get, "/v1/raw/count")
+        try gateway.delete()
+        if splits { try gateway.cluster.split("u") }
+        try gateway.release()
+        #expect(gateway.counts == [4, bug == nil ? 2 : 5])
+    }
+
+    /// The first delete gets the last region, while the second one has the middle.
+    @Test func overlappingDeletesEndWithoutATimeout() throws {
+        let gateway = try ClusterGateway.filled()
+        gateway.hold(.tryPrepare)
+        for start in ["b", "h", "b", "k"] { try gateway.delete(from: start) }
+        gateway.hold(nil)
+        try gateway.settle()
+        #expect(gateway.counts.count == 4 && gateway.counts.reduce(0, +) == 4)
+        #expect(gateway.isIdle)
+    }
+
+    @Test(arguments: [
+        (DeletionStep.Action.tryPrepare, "deadline_exceeded", 200),
+        (.commit, "outcome_unknown", 404),
+        (.apply, #""count":4"#, 404),
+    ])
+    func aTimeoutReportsWhatIsKnown(held: DeletionStep.Action, text: String, status: Int) throws {
+        let gateway = try ClusterGateway.filled()
+        gateway.hold(held)
+        try gateway.delete(query: "?timeout_ms=500")
+        try gateway.pass(seconds: 1)
+        #expect(gateway.responses.first?.text.contains(text) == true)
+        try gateway.release()
+        #expect(try gateway.statuses() == [status])
+    }
+
+    @Test(arguments: [(DeletionStep.Action.tryPrepare, 200), (.commit, 404)])
+    func aFullDiskRefusesOnlyPrepares(held: DeletionStep.Action, status: Int) throws {
+        let gateway = try ClusterGateway(RegionCluster(1, splitAt: ["g", "p"]))
+        for key in ClusterGateway.keys { try gateway.cluster.put(key, "old") }
+        gateway.hold(held)
+        try gateway.delete()
+        gateway.cluster[1].inbox.append(.diskSpace(.seen(free: 0)))
+        try gateway.release()
+        #expect(gateway.responses.first?.status == (status == 200 ? 507 : 200))
+        #expect(try gateway.statuses() == [status])
+    }
+
+    @Test func theLimitHoldsForAllRegionsTogether() throws {
+        let gateway = try ClusterGateway.filled()
+        gateway.replaces = {
+            guard case .deletion(.prepared(let id, let live, var weight)) = $0 else { return $0 }
+            weight.keys = Limits.keysPerRangeDelete / 2
+            return .deletion(.prepared(id, live: live, weight))
+        }
+        try gateway.delete()
+        try gateway.delete(from: "h")
+        #expect(gateway.responses.map(\.status) == [413, 200])
+        #expect(gateway.counts == [3])
+    }
+}
