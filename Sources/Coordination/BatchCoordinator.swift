@@ -111,7 +111,9 @@ package struct BatchCoordinator: Sendable {
         var rest: [RawCommand] = []
         for (command, outcome) in zip(commands[sent], merged) {
             // The range deletes of a run have no common keys.
-            guard let key = command.writtenKey ?? command.rawRange?.start else { return nil }
+            guard
+                let key = command.writtenKey ?? (command.rawRange ?? command.versionedExtent)?.start
+            else { return nil }
             switch outcome {
             case .refused(let refusal) where refusal.letsSendAgain:
                 refused.insert(key)

@@ -13,7 +13,7 @@ package import Regions
 
 package struct CrossRegionRun: Sendable {
     package struct Part: Sendable {
-        /// Commands for one region, or a single range delete, which may span regions.
+        /// Commands for one region, or a single write, which may span regions.
         package var commands: [RawCommand]
         /// Set when a read is repeated, because a stale replica would return the same again.
         package var isLinearizable = false
@@ -21,6 +21,8 @@ package struct CrossRegionRun: Sendable {
         fileprivate var indices: [Int]
         /// The keys of the part, if it belongs to a `RangeRead`.
         fileprivate var piece: KeyRange?
+        /// The work of the part, if it belongs to a `CrossRegionSnapshot`.
+        fileprivate var items: [CrossRegionSnapshot.Item] = []
     }
 
     private let commands: [RawCommand]
@@ -29,6 +31,8 @@ package struct CrossRegionRun: Sendable {
     private var waiting: [[Int]]
     /// The scan or count in progress, if it spans regions.
     private var read: (index: Int, progress: RangeRead)?
+    /// Takes over a run of versioned reads.
+    private var snapshot: CrossRegionSnapshot?
     private var partsInFlight = 0
     private var isAbandoned = false
 
@@ -36,6 +40,7 @@ package struct CrossRegionRun: Sendable {
         self.commands = commands
         known = Array(repeating: nil, count: commands.count)
         waiting = [Array(commands.indices)]
+        snapshot = CrossRegionSnapshot(commands)
     }
 
     /// The outcomes in the order of the commands; nil until the run has ended.
@@ -56,6 +61,14 @@ package struct CrossRegionRun: Sendable {
     ///   has taken are sent again.
     package mutating func receive(_ outcomes: [RawOutcome], of part: Part, isReturned: Bool) {
         partsInFlight -= 1
+        if snapshot != nil {
+            snapshot?.receive(isReturned ? nil : outcomes[0], of: part.items)
+            for (index, outcome) in (snapshot?.outcomes ?? []).enumerated() {
+                known[index] = outcome
+            }
+            if snapshot?.isDone == true { waiting = [] }
+            return
+        }
         if let piece = part.piece {
             read?.progress.receive(isReturned ? nil : outcomes, of: piece)
             if let outcome = read?.progress.outcome {
@@ -98,6 +111,10 @@ package struct CrossRegionRun: Sendable {
     }
 
     private mutating func nextReads(_ map: RegionMap) -> Part? {
+        if snapshot != nil {
+            guard let next = snapshot?.nextPart(by: map) else { return nil }
+            return Part(commands: [next.command], indices: [], items: next.items)
+        }
         if let index = read?.index {
             guard let next = read?.progress.nextPiece(by: map) else { return nil }
             return Part(

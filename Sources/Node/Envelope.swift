@@ -60,6 +60,8 @@ package struct Envelope: Sendable {
         case servingSeen(number: UInt64)
         /// From a leader to the gateway of its core: the lock has outlived its time to live.
         indirect case overdueLock(LockID, primary: LockID)
+        /// Between a leader and the gateway of its core, which asks region 1 for timestamps.
+        indirect case oracle(OracleCall)
         /// The same for the intent of a range delete that spans regions.
         indirect case overdueIntent(DeletionIntent)
     }

@@ -33,10 +33,11 @@ struct Commits: Sendable {
 
 extension Gateway {
     /// The plan of a request that needs two phases.
-    func commitPlan(of request: borrowing RawRequest) -> CommitPlan? {
-        guard request.commands.count == 1, case .transaction(let transaction) = request.commands[0]
+    func commitPlan(of run: [RawCommand]) -> CommitPlan? {
+        guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
-        return CommitPlan(transaction, limits: commits.limits)
+        return CommitPlan(
+            transaction, limits: commits.limits, borders: regions.versionedBorders(in: run[0]))
     }
 
     mutating func beginCommit(
@@ -84,11 +85,16 @@ extension Gateway {
         _ handle: RawExchange.Handle, _ outcome: RawOutcome, at now: Now,
         into effects: inout Effects
     ) {
-        guard var exchange = exchanges.remove(handle) else { return }
+        guard let run = exchanges[handle]?.run else { return }
+        exchanges[handle]?.commit = nil
+        // A region has split inside a part. Nothing was committed, and the parts are cut anew.
+        if case .refused(.staleRoute) = outcome {
+            return send(run, of: handle, at: now, into: &effects)
+        }
         counters.commits.count(outcome)
-        if case .refused = outcome { exchange.served = nil }
-        exchange.batch.received([outcome])
-        finish(exchange, at: now, into: &effects)
+        if case .refused = outcome { exchanges[handle]?.served = nil }
+        let isUnknown = if case .refused(.outcomeUnknown) = outcome { true } else { false }
+        proceed(handle, with: [outcome], endsRequest: isUnknown, at: now, into: &effects)
     }
 
     mutating func continueDueCommits(at now: Now, into effects: inout Effects) {
@@ -152,7 +158,7 @@ extension CommitStep {
         switch self {
         case .timestamp, .prewrite: true
         case .finish(let id, let verdict, _): id.part == 0 && verdict != .rolledBack
-        case .heartbeat, .status: false
+        case .heartbeat, .status, .grant: false
         }
     }
 }

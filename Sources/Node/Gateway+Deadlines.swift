@@ -51,6 +51,7 @@ extension Gateway {
         _ handle: RawExchange.Handle, at now: Now, into effects: inout Effects
     ) {
         if let commit = exchanges[handle]?.commit {
+            exchanges[handle]?.isExpired = true
             return stepCommit(commit, .abandoned, at: now, into: &effects)
         }
         if let coordinator = exchanges[handle]?.coordinator {

@@ -51,6 +51,9 @@ extension Gateway {
         exchanges[handle]?.target = nil
         if run.count == 1, case .deleteRange(let range, dryRun: false) = run[0] {
             beginDeletion(of: range, for: handle, at: now, into: &effects)
+        } else if let plan = commitPlan(of: run), let deadline = exchanges[handle]?.deadline {
+            exchanges[handle]?.run = run
+            beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
         } else if exchanges[handle]?.parent != nil, var part = exchanges.remove(handle) {
             part.batch.abandon(.staleRoute([]))
             finishPart(part, isReturned: true, at: now, into: &effects)

@@ -13,6 +13,8 @@ struct PendingStep: Sendable {
     enum Owner: Hashable, Sendable {
         case coordinator(HostedCommit.Handle)
         case resolver(LockID)
+        /// The leader of a region on this store, which needs timestamps.
+        case leader(OracleCall)
         case deletion(HostedDeletion.Handle)
     }
 
@@ -136,6 +138,9 @@ extension Gateway {
         {
             return stepDeletion(deletion, .returned(step), at: now, into: &effects)
         }
+        if case .step(.prewrite) = pending.command, regions.route(ofAll: pending.command) == nil {
+            return endStep(pending, .refused(.staleRoute([])), at: now, into: &effects)
+        }
         pending.refusedAt = since
         pending.target = nil
         pending.retryAt = now.instant + Limits.leaderRetry
@@ -151,6 +156,9 @@ extension Gateway {
             stepCommit(commit, .answered(step, outcome), at: now, into: &effects)
         case (.resolver(let lock), .step(let step)):
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
+        case (.leader(var call), _):
+            if case .stepped(.granted(let grant)) = outcome { call.grant = grant }
+            effects.append(.send(Envelope(from: address, to: shard, body: .oracle(call))))
         case (.deletion(let deletion), .deletion(let step)):
             stepDeletion(deletion, .answered(step, outcome), at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")

@@ -129,6 +129,9 @@ package struct Gateway {
             case .region(let notice):
                 follow(notice.descriptor, ledFrom: notice.leader, at: now, into: &effects)
             case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
+            case .oracle(let call):
+                let deadline = now.instant + Limits.leaderWait
+                beginStep(.grant(call.request), for: .leader(call), until: deadline, into: &effects)
             case .caughtUp: hasCaughtUp = true
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow
@@ -219,7 +222,7 @@ package struct Gateway {
     mutating func ask(_ question: consuming RawQuestion, at now: Now, into effects: inout Effects) {
         let (rule, deadline) = (question.request.rule, question.deadline)
         let name = question.context.exchange
-        let plan = commitPlan(of: question.request)
+        let plan = commitPlan(of: question.request.commands)
         var exchange = RawExchange(question)
         if rule != nil, regions.revision > 0 { exchange.mapRevision = regions.revision }
         let run = exchange.firstRun()
@@ -227,6 +230,7 @@ package struct Gateway {
         places[name] = .raw(handle)
         noteDeadline(deadline)
         if let plan {
+            exchanges[handle]?.run = run
             beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
         } else {
             send(run, of: handle, at: now, into: &effects)

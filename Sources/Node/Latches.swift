@@ -63,6 +63,8 @@ struct Latches: Sendable {
 
     init() { slots = Array(repeating: Slot(), count: Self.slotCount) }
 
+    func isHeld(_ slot: Int) -> Bool { !slots[slot].admits(.exclusive) }
+
     func slot(of key: Key) -> Int {
         // FNV-1a: a few nanoseconds for a short key, and an attacker who collides keys only makes
         // them wait.

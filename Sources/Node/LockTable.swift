@@ -35,6 +35,7 @@ struct LockTable: Sendable {
 
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
+    var all: [PartLock] { entries.handles.compactMap { entries[$0]?.lock } }
     var isFull: Bool { byKey.count + byName.count + ranges.count >= Limits.lockedKeys }
     /// The space that the commits of all locks will need.
     var reservedBytes: Int {
@@ -146,6 +147,13 @@ struct LockTable: Sendable {
     mutating func remove(_ id: LockID, claimant: WriteTask.Handle?) -> [WriteTask.Handle] {
         guard let handle = byID[id], entries[handle]?.claimant == claimant else { return [] }
         return remove(handle)
+    }
+
+    /// Removes the locks that a split has given away, and returns the writes that waited.
+    mutating func removeAll(outside keys: KeyRange) -> [WriteTask.Handle] {
+        all.filter { !keys.contains($0.id.anchor) }.compactMap { byID[$0.id] }.flatMap {
+            remove($0)
+        }
     }
 
     private mutating func remove(_ handle: Handle) -> [WriteTask.Handle] {

@@ -113,6 +113,16 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case cleanupPassesSafePoint
     /// A full disk stops the cleanup.
     case cleanupNeedsSpace
+    /// Another region than region 1 counts its own timestamps.
+    case regionsIssueTimestamps
+    /// A request uses timestamps that were asked for before it arrived.
+    case lateWaitersShareGrant
+    /// A latest read ignores a write that has its timestamp and is not applied.
+    case latestReadPassesWrite
+    /// A split does not wait for a lock across its border.
+    case splitsDivideLocks
+    /// A new region begins without a safe point.
+    case childForgetsSafePoint
     /// A region serves keys that it has given to its child.
     case staleRouteIsServed
     /// A read that waited while its region split is answered by the parent.
@@ -240,7 +250,9 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .staleRouteIsServed, .readsIgnoreSplit, .writesPassSplit,
             .overlappingSnapshotIsInstalled, .childForgetsTime, .storeLeavesFirstRegionFirst,
             .followersIgnoreIntent, .writesPassIntent, .intentIsForgotten, .decidedDeleteExpires,
-            .splitIgnoresIntent, .bordersAreNotMarked:
+            .splitIgnoresIntent, .bordersAreNotMarked, .regionsIssueTimestamps,
+            .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
+            .childForgetsSafePoint:
             true
         default: false
         }

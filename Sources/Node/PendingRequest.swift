@@ -2,6 +2,7 @@
 internal import Base
 internal import Raft
 internal import Regions
+internal import Transactions
 
 /// A request with at least one unfinished command.
 struct PendingRequest: Sendable {
@@ -17,6 +18,8 @@ struct PendingRequest: Sendable {
     var reads: RegionRequest?
     /// The time by which repeated reads decide expiry; nil on the first attempt.
     var time: ReadTime?
+    /// The timestamp that region 1 has granted for reads in another region.
+    var snapshot: Timestamp?
     /// The log index that the outcomes so far reflect.
     var version: LogIndex = 0
     var ageMilliseconds: UInt32?

@@ -20,7 +20,7 @@ extension Region {
         case .status(let id) where locks.isAlive(id, at: now.instant):
             answerAtOnce(write, .stepped(.undecided), on: &shard)
         case .prewrite(let prewrite): admit(prewrite, write, at: now, on: &shard)
-        case .timestamp, .status, .finish:
+        case .timestamp, .grant, .status, .finish:
             assignLatch(of: step.lock, to: write, on: &shard)
             takeLatches(write, at: now, on: &shard)
         }
@@ -36,6 +36,8 @@ extension Region {
         } else if let holder {
             shard.counters.lockWaits += 1
             locks.enqueue(write, at: holder, shard.writes)
+        } else if delaysSplit(claim) {
+            answerAtOnce(write, .refused(.noLeader), on: &shard)
         } else if locks.isFull {
             let refusal = Refusal.overloaded(resource: .largeTransactions)
             answerAtOnce(write, shard.refuse(.step(.prewrite(prewrite)), refusal), on: &shard)
@@ -67,9 +69,10 @@ extension Region {
     mutating func decide(
         _ step: CommitStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
-        guard case .timestamp = step else {
-            return readElsewhere(
-                .step(step, commitTime(at: now)), .decide(write), at: now, on: &shard)
+        if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
+        if let id = step.lock {
+            let wall = max(commitTime(at: now), id.start.wall)
+            return readElsewhere(.step(step, wall), .decide(write), at: now, on: &shard)
         }
         let version = timestamps.next(at: now.wall)
         shard.writes[write]?.outcome = .stepped(.timestamp(version))
@@ -112,7 +115,9 @@ extension Region {
         guard let id = step.lock, hasSeenAllLocks(task) else { return }
         if case .prewrite = step { return locks.noteStored(id, at: now.instant) }
         shard.admitAgain(locks.remove(id, claimant: nil))
-        garbage.note(max(now.wall, task.hold?.expiries?.upperBound ?? now.wall))
+        var committedAt = now.wall
+        if case .finish(_, .committed(let version), _) = step { committedAt = version.wall }
+        garbage.note(max(committedAt, task.hold?.expiries?.upperBound ?? now.wall))
         garbage.noteOutcome(at: now.instant)
         if let first = task.hold?.expiries?.lowerBound { expiries.noteLate(first, at: now) }
     }

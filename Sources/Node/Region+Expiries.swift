@@ -14,6 +14,8 @@ struct ExpiryRounds: Sendable {
     enum Phase: Sendable {
         case idle
         case searching
+        /// That entry adapts the index to a split.
+        case indexing(entry: UInt64)
         /// A transaction processes the index up to this expiry. More entries may be due.
         case writing(through: WallTime, hasMore: Bool)
     }
@@ -70,6 +72,13 @@ struct ExpiryRounds: Sendable {
         if hasMore { searchAt = .origin }
     }
 
+    /// Continues with the backlog of the index, at once if the entry was applied.
+    mutating func settled(_ entry: UInt64, isApplied: Bool) {
+        guard case .indexing(entry) = phase else { return }
+        failed()
+        if isApplied { searchAt = .origin }
+    }
+
     mutating func failed() {
         if case .idle = phase { return }
         phase = .idle
@@ -82,8 +91,7 @@ struct ExpiryRounds: Sendable {
 
 extension Region {
     var expiryDeadline: Instant {
-        // Without a timestamp there is no version.
-        guard isServing, case .idle = expiries.phase, time.record.bound.milliseconds > 0 else {
+        guard isServing, case .idle = expiries.phase, mayHaveVersions else {
             return .distantFuture
         }
         return expiries.searchAt
@@ -96,6 +104,14 @@ extension Region {
             return
         }
         expiries.beginSearch(at: now)
+        if isOracle {
+            searchExpiries(at: now, on: &shard)
+        } else {
+            awaitTimestamp(for: .expiries, at: now, on: &shard)
+        }
+    }
+
+    mutating func searchExpiries(at now: Now, on shard: inout ShardState) {
         readElsewhere(
             .expiries(from: expiries.start, through: commitTime(at: now)), .expire, at: now,
             on: &shard)
@@ -111,6 +127,14 @@ extension Region {
             expiries.failed()
             return
         }
+        if let backlog = finding.backlog {
+            guard shard.disk?.admit(backlog.byteCount, storesNothing: false) == nil else {
+                return expiries.failed()
+            }
+            nextBatch.append(backlog)
+            expiries.phase = .indexing(entry: entriesProposed + 1)
+            return
+        }
         if let next = finding.next { expiries.note(next, at: now) } else { expiries.plan(at: now) }
         let hasMore = finding.next.map { $0 <= now.wall } ?? false
         guard let last = finding.due.last else {
@@ -118,7 +142,13 @@ extension Region {
             return
         }
         expiries.phase = .writing(through: last.expiresAt, hasMore: hasMore)
-        let transaction = Transaction(then: finding.due.map { .expire($0) })
+        // A child has its own entries for the keys that it has taken.
+        let own = finding.due.filter { keys.versioned.contains($0.key) }
+        for entry in finding.due where !keys.versioned.contains(entry.key) {
+            nextBatch.delete(.raw, entry.stored(in: group.records))
+        }
+        guard !own.isEmpty else { return expiries.phase = .indexing(entry: entriesProposed + 1) }
+        let transaction = Transaction(then: own.map { .expire($0) })
         let request = RegionRequest(
             number: 0, deadline: .distantFuture, commands: [.transaction(transaction)])
         begin(writes: request, from: shard.address, at: now, on: &shard)

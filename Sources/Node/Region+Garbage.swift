@@ -28,6 +28,8 @@ struct GarbageRounds: Sendable {
     /// The round over outcomes deletes those below this timestamp.
     var outcomesBelow = Timestamp.zero
     var holds = SnapshotHolds()
+    /// The keys of the region when the current search began.
+    var searched = KeyRange.all
     /// How long history is kept according to the cluster's settings; nil for the default.
     private(set) var historyKept: Duration?
     /// The entry that contains a change of the settings, until it is applied or refused.
@@ -75,10 +77,11 @@ extension Region {
     func safePointRecorded(
         in engine: any KeyValueEngine
     ) throws(StorageError) -> Timestamp {
-        if let known = try SafePoint.read(engine.get(.raw, SafePoint.key, tier: .cached)) {
+        if let known = try SafePoint.read(engine.get(.raw, group.records.safePoint, tier: .cached))
+        {
             return known
         }
-        return try SafePoint.read(engine.get(.raw, SafePoint.key, tier: .disk)) ?? .zero
+        return try SafePoint.read(engine.get(.raw, group.records.safePoint, tier: .disk)) ?? .zero
     }
 
     /// How long a snapshot that is read page by page stays readable after each page: a client that
@@ -86,6 +89,7 @@ extension Region {
     var snapshotHeld: Duration { settings.historyKept * 2 }
 
     mutating func hold(_ version: Timestamp, at now: Now) {
+        guard isOracle else { return holdAtOracle(version) }
         let age = now.wall.milliseconds - min(now.wall.milliseconds, version.wall.milliseconds)
         guard version >= garbage.safePoint, age < Limits.snapshotHeldMilliseconds else { return }
         garbage.holds.use(version, until: now.instant + snapshotHeld)
@@ -102,8 +106,7 @@ extension Region {
     }
 
     var garbageDeadline: Instant {
-        // Without a timestamp there is no version.
-        guard isServing, case .idle = garbage.phase, time.record.bound.milliseconds > 0 else {
+        guard isServing, case .idle = garbage.phase, mayHaveVersions else {
             return .distantFuture
         }
         return min(versionsDeadline, garbage.outcomesAt ?? .distantFuture)
@@ -136,11 +139,10 @@ extension Region {
             let wall = min(now.wall, time.record.start).milliseconds
             let kept = Limits.outcomeKeptSeconds * 1_000
             garbage.outcomesBelow = Timestamp(WallTime(milliseconds: wall - min(wall, kept)))
-            // A lock needs the verdict of its primary, however old that is.
-            garbage.outcomesBelow = min(garbage.outcomesBelow, locks.oldestStart ?? .newest)
             return search(from: OutcomeSpace.all.start, at: now, on: &shard)
         }
         garbage.nextAt = now.instant + settings.garbageRoundPause
+        guard isOracle else { return awaitTimestamp(for: .cleanup, at: now, on: &shard) }
         let historyKept = garbage.historyKept ?? settings.historyKept
         let kept = historyKept.wholeNanoseconds / 1_000_000
         let wall = WallTime(milliseconds: now.wall.milliseconds - min(now.wall.milliseconds, kept))
@@ -148,7 +150,13 @@ extension Region {
         // No later snapshot is older than the last timestamp, and no later leader issues one that
         // is not above the record.
         let issued = min(timestamps.last, .last(of: time.record.start))
-        let safePoint = min(Timestamp(wall), issued, held, safePointLimitOfLocks)
+        beginRound(upTo: min(Timestamp(wall), issued, held))
+    }
+
+    /// - Parameter limit: the safe point that region 1 allows.
+    mutating func beginRound(upTo limit: Timestamp) {
+        guard case .idle = garbage.phase else { return }
+        let safePoint = min(limit, safePointLimitOfLocks)
         let isUnfinished = garbage.settledAt == nil && safePoint == garbage.safePoint
         guard safePoint > garbage.safePoint || isUnfinished else { return }
         garbage.phase = .recording(entry: entriesProposed + 1, before: garbage.safePoint)
@@ -185,9 +193,11 @@ extension Region {
 
     private mutating func search(from start: Key?, at now: Now, on shard: inout ShardState) {
         garbage.phase = .searching
+        garbage.searched = keys.versioned
         let isOfOutcomes = start.map { OutcomeSpace.all.contains($0) } ?? false
         let limit = isOfOutcomes ? garbage.outcomesBelow : removedBelow
-        readElsewhere(.garbage(limit, from: start), .collect, at: now, on: &shard)
+        readElsewhere(
+            .garbage(limit, from: start, keys: keys.versioned), .collect, at: now, on: &shard)
     }
 
     mutating func collect(
@@ -198,6 +208,10 @@ extension Region {
             // Too many reads wait, or the store fails.
             garbage.giveUp()
             return
+        }
+        // After a split, the child may have a lower safe point, and only its log may change its keys.
+        guard garbage.searched == (keysAfterSplit ?? keys).versioned else {
+            return garbage.giveUp()
         }
         garbage.note(finding.latest)
         if finding.hasOutcomes {

@@ -34,7 +34,7 @@ extension Region {
 
     /// A timestamp is returned once the data contains a bound that is not lower.
     func isRecorded(_ version: Timestamp) -> Bool {
-        time.covers(version.wall) || settings.mutations.has(.boundIsNotRecorded)
+        !isOracle || time.covers(version.wall) || settings.mutations.has(.boundIsNotRecorded)
     }
 
     /// The timestamps and the clock of a new leader begin at the recorded time.
@@ -94,6 +94,7 @@ extension Region {
     /// A new leader removes nothing while its predecessor's promises may be valid.
     func firstRound(at now: Now) -> Instant {
         if settings.mutations.has(.cleanupStartsAtOnce) { return now.instant }
+        guard isOracle else { return now.instant + settings.garbageRoundPause }
         let hasPredecessor = time.record.bound.milliseconds > 0
         return now.instant + (hasPredecessor ? snapshotHeld : settings.historyKept)
     }
@@ -101,7 +102,7 @@ extension Region {
     /// The log contains the safe point before anything below it is removed.
     mutating func recordSafePoint() {
         guard !settings.mutations.has(.safePointIsNotRecorded) else { return time.recordExpired() }
-        nextBatch.put(.raw, SafePoint.key, SafePoint.encode(garbage.safePoint))
+        nextBatch.put(.raw, group.records.safePoint, SafePoint.encode(garbage.safePoint))
     }
 
     /// Only versions that no read at the safe point or above can see are removed.

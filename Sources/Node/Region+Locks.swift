@@ -12,10 +12,11 @@ extension Region {
     /// Called when this replica begins to serve.
     mutating func loadLocks(at now: Now, on shard: inout ShardState) throws(StorageError) {
         var stored: [PartLock]? = []
-        // A region that has issued no timestamp has no locks.
-        if time.record.bound.milliseconds > 0, !settings.mutations.has(.locksAreForgotten) {
-            stored = try PartLock.all(in: shard.engine.latest, tier: .cached)
-            if stored == nil { stored = try PartLock.all(in: shard.engine.latest, tier: .disk) }
+        if mayHaveVersions, !settings.mutations.has(.locksAreForgotten) {
+            stored = try PartLock.all(of: keys.versioned, in: shard.engine.latest, tier: .cached)
+            if stored == nil {
+                stored = try PartLock.all(of: keys.versioned, in: shard.engine.latest, tier: .disk)
+            }
         }
         locks.timeToLive = settings.lockTimeToLive
         shard.admitAgain(locks.reset(to: stored ?? [], at: now.instant))

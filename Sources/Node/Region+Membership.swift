@@ -16,8 +16,12 @@ package enum GroupChange: Hashable, Sendable {
     /// Transfers the leadership to the most up-to-date voter, and lowers this replica's election
     /// priority. Completes at once on a follower or a single replica.
     case yield
-    /// Makes the raw keys below this key of the user a new region.
-    case split(at: Key)
+    /// Makes the keys below this stored key a new region (`KeySpace.border`).
+    case split(border: Key)
+
+    package static func split(at key: Key, in space: KeySpace = .raw) -> GroupChange {
+        .split(border: space.border(at: key))
+    }
 }
 
 package struct GroupChangeID: Hashable, Sendable {

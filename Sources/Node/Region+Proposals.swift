@@ -81,6 +81,7 @@ extension Region {
         if replica?.status.epoch != descriptor.route.epoch, let new = replica?.region {
             // Before the effects, which may continue reads of keys that the region has lost.
             adopt(new)
+            forgetLocksOfChild(at: now, on: &shard)
             shard.isSplit = true
         }
         var made: [ReplicaEffect] = []
@@ -188,6 +189,7 @@ extension Region {
             send(allocation, to: receiver, at: now, on: &shard)
         }
         if refusal != nil { garbage.refused(proposal.number) }
+        expiries.settled(proposal.number, isApplied: refusal == nil)
         goOnWithSnapshots(at: now, on: &shard)
         goOnWithGarbage(at: now, on: &shard)
         followSettings(on: &shard)
@@ -242,6 +244,7 @@ extension Region {
         }
         shard.failure = error
         refuseAllIndexed(at: now, on: &shard)
+        refuseOracleWaiters(at: now, on: &shard)
         refuseTimeWaiters(Self.refusal(of: error), at: now, on: &shard)
         refuseSnapshots(Self.refusal(of: error), on: &shard)
         let unknown = Refusal.outcomeUnknown("\(error)")

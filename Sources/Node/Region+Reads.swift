@@ -42,7 +42,7 @@ extension Region {
     mutating func readAtOnce(
         _ command: RawCommand, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
-        guard now.instant < leaseEnd, isCurrent,
+        guard now.instant < leaseEnd, isCurrent, !isBeingWritten(command, on: &shard),
             let outcome = readInline(
                 command, looksAgain: true, by: firstTime(at: groupTime(now)), on: &shard),
             !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
@@ -59,6 +59,13 @@ extension Region {
         if let rule = request.rule {
             begin(request, by: rule, from: requester, at: now, on: &shard)
             return
+        }
+        if request.needsTimestamp {
+            guard isOracle else {
+                return awaitSnapshot(for: request, from: requester, at: now, on: &shard)
+            }
+        } else if isBeingWritten(request.commands[0], on: &shard) {
+            return reply(request.number, [.stepped(.blocked)], to: requester, on: &shard)
         }
         guard certainlyLeads(for: request, at: now) else {
             beginWithoutLease(request, from: requester, at: now, on: &shard)

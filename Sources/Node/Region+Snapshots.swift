@@ -50,7 +50,8 @@ extension Region {
             else { continue }
             switch namedVersion(of: transaction, at: now) {
             case .success(let version):
-                hold(version, at: now)
+                // Another region has sent the hold with its request for the timestamp.
+                if isOracle { hold(version, at: now) }
                 transaction.snapshot = .version(version)
                 request.commands[index] = .transaction(transaction)
             case .failure(let refusal):
@@ -63,7 +64,7 @@ extension Region {
                 return
             }
         }
-        let version = issueSnapshot(at: decisionTime(at: now))
+        let version = shard.requests[handle]?.snapshot ?? issueSnapshot(at: decisionTime(at: now))
         if !isRecorded(version) { raiseBound(for: version) }
         let read = SnapshotRead(
             handle: handle, request: request, entry: entriesProposed + (hasNext ? 1 : 0),

@@ -12,6 +12,7 @@ internal import Storage
 /// A split that waits for the id of its child.
 struct SplitRequest: Sendable {
     var id: GroupChangeID
+    /// The border, a stored key.
     var key: Key
     /// When the id is requested next.
     var askAt: Instant
@@ -30,7 +31,7 @@ extension Region {
     }
 
     private func owns(_ command: RawCommand) -> Bool {
-        !isSplit || command.isInside(rawKeys, of: group) || !rules.checksKeysOfRequests
+        !isSplit || keys.contain(command) || !rules.checksKeysOfRequests
     }
 
     /// Refuses the reads of a request if a split has taken one of their keys. This is checked
@@ -50,13 +51,13 @@ extension Region {
     func refusalAfterSplit(of command: RawCommand) -> Refusal? {
         guard rules.rechecksKeysBeforeWriting else { return nil }
         guard owns(command) else { return .staleRoute([descriptor]) }
-        guard let kept = keysAfterSplit, !command.isInside(kept, of: group) else { return nil }
+        guard let kept = keysAfterSplit, !kept.contain(command) else { return nil }
         return .noLeader
     }
 
     mutating func adopt(_ new: RegionDescriptor) {
         descriptor = new
-        rawKeys = new.rawRange
+        keys = RegionKeys(of: new)
     }
 
     // MARK: The leader
@@ -65,7 +66,7 @@ extension Region {
         _ id: GroupChangeID, at key: Key, at now: Now, on shard: inout ShardState
     ) {
         // The split has happened, for example by an earlier attempt of the same request.
-        if key == rawKeys.start, key != .least { return shard.report(id, .done) }
+        if key == descriptor.range.start { return shard.report(id, .done) }
         guard splitRequest == nil else { return shard.report(id, .underWay) }
         if let obstacle = splitObstacle(at: key, on: shard) { return shard.report(id, obstacle) }
         splitRequest = SplitRequest(
@@ -79,7 +80,7 @@ extension Region {
             splitRequest = nil
             return shard.report(request.id, .timedOut)
         }
-        guard !waitsForDeletion else {
+        guard !waitsForDeletion, !isLocked(across: request.key) else {
             splitRequest?.askAt = now.instant + Limits.closedRangeRetry
             return
         }
@@ -102,7 +103,7 @@ extension Region {
     /// Why the region cannot split there now; nil if it can.
     func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
         guard isServing, let raft = replica?.raft else { return .notLeader(leader?.store) }
-        guard descriptor.canSplit(at: key) else {
+        guard descriptor.canSplit(border: key) else {
             return .impossible("the key is not inside region \(group); see GET /v1/regions")
         }
         guard !raft.membership.isJoint else { return .underWay }
@@ -126,14 +127,17 @@ extension Region {
         if let obstacle = splitObstacle(at: key, on: shard) {
             return finishChange(obstacle, at: now, on: &shard)
         }
-        guard !waitsForDeletion else { return finishChange(.underWay, at: now, on: &shard) }
-        let split = RegionSplit(of: descriptor, at: key, child: child)
-        keysAfterSplit = split.parent.rawRange
+        guard !waitsForDeletion, !isLocked(across: key) else {
+            return finishChange(.underWay, at: now, on: &shard)
+        }
+        let split = RegionSplit(of: descriptor, border: key, child: child)
+        keysAfterSplit = RegionKeys(of: split.parent)
         // The writes that are already decided go first, with the time that the child inherits.
         time.recordExpired()
         proposeNext(at: now, on: &shard)
         var command = split.command(inheriting: rules.childInheritsTime ? time.next : TimeRecord())
         addMarks(of: child, to: &command)
+        addVersionRecords(of: split.child, to: &command)
         stepReplica(.propose(Self.proposal, command), at: now, on: &shard)
     }
 

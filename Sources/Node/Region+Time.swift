@@ -39,10 +39,11 @@ extension Region {
     mutating func learnTime(at now: Now, on shard: inout ShardState) {
         guard replica?.status.isServing == true else {
             if knowsTime {
+                knowsTime = false
+                refuseOracleWaiters(at: now, on: &shard)
                 forgetLocks(at: now, on: &shard)
                 adopt(DeletionRecord(), at: now, on: &shard)
             }
-            knowsTime = false
             return
         }
         guard !knowsTime else { return }
@@ -51,8 +52,10 @@ extension Region {
             // delaying the new leader.
             let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
             proposedRegistry = nil
-            if group == .first {
+            if !keys.versioned.isEmpty {
                 garbage.safePoint = try safePointRecorded(in: shard.engine)
+            }
+            if isOracle {
                 garbage.follow(try settingsRecorded(in: shard.engine))
             }
             time = RecordedTime(record ?? TimeRecord())
@@ -60,7 +63,7 @@ extension Region {
             try loadDeletions(at: now, on: &shard)
             knowsTime = true
             let start = timeOfNewLeader
-            timestamps = TimestampOracle(after: start)
+            if isOracle { timestamps = TimestampOracle(after: start) }
             // Timestamps begin in the next millisecond, and what has expired for a snapshot must
             // have expired for every reader.
             let next = WallTime(milliseconds: start.milliseconds + 1)
@@ -211,7 +214,7 @@ extension Region {
         read(reads, handle, isCold: false, at: now, on: &shard)
     }
 
-    private mutating func refuseReads(
+    mutating func refuseReads(
         _ handle: PendingRequest.Handle, _ refusal: Refusal, on shard: inout ShardState
     ) {
         for (index, command) in (shard.requests[handle]?.reads?.commands ?? []).enumerated() {

@@ -19,8 +19,7 @@ struct Region {
     let settings: ShardSettings
     /// The region's key range and epoch.
     var descriptor: RegionDescriptor
-    /// `descriptor.rawRange`, stored because every command is compared with it.
-    var rawKeys: KeyRange
+    var keys: RegionKeys
     var slot = RegionTable.firstSlot
 
     // MARK: The group
@@ -50,7 +49,7 @@ struct Region {
 
     var splitRequest: SplitRequest?
     /// The keys that remain writable while a split is in the log.
-    var keysAfterSplit: KeyRange?
+    var keysAfterSplit: RegionKeys?
     /// In region 1, the last registry that this leadership has proposed.
     var proposedRegistry: RegionRegistry?
     /// The leader's probe, if it arrived before the split that initializes this replica.
@@ -77,6 +76,7 @@ struct Region {
     var timeWrittenAt = Instant.origin
     var timeWaiters: [TimeWaiter] = []
     var timestamps = TimestampOracle(after: WallTime(milliseconds: 0))
+    var oracle = OracleClient()
     var garbage = GarbageRounds()
     var expiries = ExpiryRounds()
 
@@ -117,7 +117,8 @@ struct Region {
 
     init(_ replica: Replica?, own core: Int, settings: ShardSettings) {
         descriptor = replica?.region ?? .whole
-        rawKeys = descriptor.rawRange
+        keys = RegionKeys(of: descriptor)
+        if descriptor.route.region != .first { timestamps = .borrowed }
         self.replica = replica
         self.settings = settings
         clock = GroupClock(ownFor: settings.ownClockFor)
@@ -129,7 +130,9 @@ struct Region {
     /// Whether other regions have a part of the keys.
     var isSplit: Bool { descriptor.route.epoch != RegionRoute.first.epoch }
 
-    var hasWorkForNextTurn: Bool { hasNext && !waitsForMore || !indexReads.turn.isEmpty }
+    var hasWorkForNextTurn: Bool {
+        hasNext && !waitsForMore || !indexReads.turn.isEmpty || oracle.isDue
+    }
 
     var summary: RegionTable.Summary {
         // An empty replica has no keys. If they are missing on this store, the table has a gap.
@@ -163,6 +166,7 @@ struct Region {
     /// Proposes the writes of this turn, and requests a read index for its reads.
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
         planGarbage(at: now)
+        askOracle(on: &shard)
         if !waitsForMore { proposeNext(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)
         askForIndex(at: now, on: &shard)
@@ -201,6 +205,7 @@ struct Region {
             if !isServing, rules.revokesDirectReads { leaseEnd = .origin }
             readers.isTold = true
             shard.send(.servingSeen(number: number), to: envelope.from)
+        case .oracle(let call): receive(call, at: now, on: &shard)
         case .region(let notice): adopt(notice.descriptor)
         case .servingSeen(let number):
             readers.saw(number, core: envelope.from.core)

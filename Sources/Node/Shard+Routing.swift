@@ -11,6 +11,7 @@ extension Shard {
         switch envelope.body {
         case .request(let request): slot = route(request, from: envelope.from)
         case .expire(let number): return expire(number, from: envelope.from, at: now)
+        case .oracle(let call): slot = table.slot(of: call.region)
         case .raft(let message): slot = route(message, at: now)
         default: break
         }
@@ -45,8 +46,8 @@ extension Shard {
         var slots: [RegionSlot] = []
         for command in commands where slots.count < Limits.regionsPerRefusal {
             let room = Limits.regionsPerRefusal - slots.count
-            let found = command.rawExtent.map {
-                table.slots(overlapping: RawSpace.range($0), limit: room)
+            let found = command.storedExtent.map {
+                table.slots(overlapping: $0, limit: room)
             }
             for slot in found ?? [RegionTable.firstSlot] where !slots.contains(slot) {
                 slots.append(slot)

@@ -20,7 +20,7 @@ package enum RawRead: Hashable, Sendable {
     /// The same for a step of two-phase commit. It always may read from the disk.
     indirect case step(CommitStep, WallTime)
     /// Finds versions that no read at or above the safe point can see.
-    case garbage(Timestamp, from: Key?)
+    indirect case garbage(Timestamp, from: Key?, keys: KeyRange)
     /// Versioned values that expire between the two times.
     case expiries(from: WallTime, through: WallTime)
 
@@ -64,21 +64,27 @@ package enum RawRead: Hashable, Sendable {
             return try RawRead.newest(key, engine, view, at: time, tier: tier)
         case .snapshot(let transaction, let version):
             return try RawRead.snapshot(
-                transaction, version, view ?? engine.view(), tier: tier, isWanted)
+                transaction, version, view ?? engine.view(), tier: tier, time.group.records,
+                isWanted)
         case .decide(let transaction, let wall):
             return .ruled(
                 try RawRead.ruling(
                     of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
+                    records: time.group.records,
                     isWanted))
         case .step(let step, let wall):
-            return .ruled(try RawRead.ruling(of: step, engine.view(), wall: wall, isWanted))
-        case .garbage(let safePoint, let start):
-            let found = try RawRead.garbage(safePoint, from: start, engine.view(), isWanted)
+            return .ruled(
+                try RawRead.ruling(
+                    of: step, engine.view(), wall: wall, records: time.group.records, isWanted))
+        case .garbage(let safePoint, let start, let keys):
+            var search = GarbageSearch(safePoint: safePoint)
+            (search.keys, search.records) = (keys, time.group.records)
+            let found = try search.step(from: start, over: engine.view(), isWanted: isWanted)
             return .ruled(.garbage(found))
         case .expiries(let start, let end):
             let found = try ExpiryIndex.due(
                 from: start, through: end, limit: Limits.expiriesPerEntry,
-                in: view ?? engine.view())
+                in: view ?? engine.view(), records: time.group.records)
             return .ruled(.expiries(found))
         case .scan, .count, .countForDelete:
             let view = view ?? engine.view()

@@ -7,6 +7,7 @@
 /// (2) the region has given the keys from `m` on to another region, which has a later write of `z`,
 /// (3) the first region takes the write, and no reader will ever find it.
 package import Base
+internal import Transactions
 
 /// A region at one epoch, as a request names it.
 package struct RegionRoute: Hashable, Sendable, CustomStringConvertible {
@@ -51,11 +52,12 @@ package struct RegionMap: Hashable, Sendable {
 
     package init() {}
 
-    /// The region that has the least key of a command. Region 1 has all keys that are not raw.
+    /// The region that has the least key of a command. Region 1 has the records of the cluster.
     // Hot path: every request. While there is one region, no stored key is computed.
     package func route(of command: RawCommand) -> RegionRoute {
         guard regions.count > 1 else { return regions[0].route }
-        return command.firstRawKey.map { route(ofStored: RawSpace.key($0)) } ?? .first
+        if let key = command.firstRawKey { return route(ofStored: RawSpace.key(key)) }
+        return dividedExtent(of: command).map { route(ofVersioned: $0.start) } ?? .first
     }
 
     /// The region that has all keys of a command; nil if the command spans regions.
@@ -63,7 +65,9 @@ package struct RegionMap: Hashable, Sendable {
         if regions.count > 1, let range = command.rawRange, firstPiece(of: range) != range {
             return nil
         }
-        return route(of: command)
+        guard let extent = dividedExtent(of: command) else { return route(of: command) }
+        let found = indices(of: VersionedSpace.range(extent))
+        return found.count == 1 ? regions[found.lowerBound].route : nil
     }
 
     /// The region that has all keys of a run; nil if the run spans regions.
@@ -75,13 +79,32 @@ package struct RegionMap: Hashable, Sendable {
 
     package func route(ofStored key: Key) -> RegionRoute { regions[index(of: key)].route }
 
-    /// The part of a range of raw keys that lies in the first region which a scan visits.
-    package func firstPiece(of range: KeyRange, reverse: Bool = false) -> KeyRange {
+    package func route(ofVersioned key: Key) -> RegionRoute {
+        route(ofStored: KeySpace.versioned.border(at: key))
+    }
+
+    /// The first keys of the regions that begin inside the versioned keys of a command.
+    package func versionedBorders(in command: RawCommand) -> [Key] {
+        guard let extent = dividedExtent(of: command) else { return [] }
+        return regions[indices(of: VersionedSpace.range(extent))].dropFirst()
+            .map { KeySpace.position(of: $0.range.start).key }
+    }
+
+    /// The versioned keys of a command; nil while region 1 has all versioned keys.
+    private func dividedExtent(of command: RawCommand) -> KeyRange? {
+        let isDivided = regions[regions.count - 1].range.start.bytes.first == VersionedSpace.prefix
+        return isDivided ? command.versionedExtent : nil
+    }
+
+    /// The part of a range that lies in the first region which a scan visits.
+    package func firstPiece(of range: KeyRange, in space: KeySpace = .raw, reverse: Bool = false)
+        -> KeyRange
+    {
         guard !range.isEmpty else { return range }
-        let found = indices(of: RawSpace.range(range))
+        let found = indices(of: space == .raw ? RawSpace.range(range) : VersionedSpace.range(range))
         guard found.count > 1 else { return range }
         let stored = regions[reverse ? found.upperBound : found.lowerBound + 1].range.start
-        let border = Key(Bytes(stored.bytes.dropFirst()))
+        let border = KeySpace.position(of: stored).key
         return reverse
             ? KeyRange(start: border, end: range.end) : KeyRange(start: range.start, end: border)
     }

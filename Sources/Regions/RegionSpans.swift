@@ -7,10 +7,12 @@
 ///     meta    region/ + id     that region: its descriptor
 ///     meta    stores           region 1
 ///     raw     g + id + name    that region, unless it is region 1: records such as its time
-///     raw     others before r  region 1
-///     raw     from r on        the region whose range contains the key
+///     raw     r, t             the region whose range contains the key
+///     raw     l, o             the region of the versioned key that they are anchored at
+///     raw     all others       region 1
 package import Base
 package import Storage
+internal import Transactions
 
 /// A range of stored keys in one column family.
 package struct KeySpan: Hashable, Sendable {
@@ -56,16 +58,27 @@ extension RegionDescriptor {
 
     /// The spans in the raw family.
     package var dataRanges: [KeyRange] {
-        let firstRaw = RawSpace.key(.least)
-        let routed = range.intersection(KeyRange(start: firstRaw))
+        let keys = RegionKeys(of: self)
         guard route.region == .first else {
-            let own = KeyRange(prefix: Self.ownKey("", of: route.region))
-            return routed.isEmpty ? [own] : [own, routed]
+            return [KeyRange(prefix: Self.ownKey("", of: route.region))] + Self.stored(keys)
         }
-        let (before, after) = (KeyRange(end: Key([Self.ownPrefix])), Key([Self.ownPrefix + 1]))
-        return routed.start == firstRaw
-            ? [before, KeyRange(start: after, end: routed.end)]
-            : [before, KeyRange(start: after, end: firstRaw), routed]
+        // Region 1 has everything that the regions before it do not have.
+        let others = RegionKeys(
+            of: RegionDescriptor(route: route, range: KeyRange(end: range.start)))
+        var ranges = [KeyRange.all]
+        for gap in [KeyRange(prefix: Key([Self.ownPrefix]))] + Self.stored(others) {
+            ranges[ranges.count - 1].end = gap.start
+            if let end = gap.end { ranges.append(KeyRange(start: end)) }
+        }
+        return ranges
+    }
+
+    private static func stored(_ keys: RegionKeys) -> [KeyRange] {
+        [
+            VersionedSpace.range(keys.versioned, under: PartLock.prefix),
+            VersionedSpace.range(keys.versioned, under: OutcomeSpace.prefix),
+            RawSpace.range(keys.raw), VersionedSpace.range(keys.versioned),
+        ].filter { !$0.isEmpty }
     }
 
     // MARK: The record

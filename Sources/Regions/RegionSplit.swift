@@ -1,7 +1,7 @@
-/// The log entry that divides a region at a raw key. No data is copied.
+/// The log entry that divides a region at a key. No data is copied.
 ///
 /// The keys below the split key become a new region, the child. So the end of a region never
-/// changes, and region 1 keeps everything that is not raw.
+/// changes, and region 1 remains the last one.
 ///
 /// This is the complete list of what a child inherits:
 ///
@@ -13,9 +13,12 @@
 ///     group clock       a copy of the parent's, on each store (`Shard.startChild`)
 ///     border marks      the parent's mark of its start; a split waits while there is an intent
 ///     leadership        the store of the parent's leader campaigns first
+///     locks, outcomes   stay where they are, with the keys that they are anchored at
+///     safe point        a copy of the parent's (`Region.addVersionRecords`)
+///     expiry index      a backlog, from which its leader builds the index anew
 ///
-/// It inherits no timestamps, locks, idempotency records, safe point or expiry index, because these
-/// belong to versioned keys. It needs no election promise either: the child exists only once the
+/// It needs no largest read timestamp: it commits only with timestamps that region 1 issues after
+/// the split (`OracleClient`). It needs no election promise either: the child exists only once the
 /// split is committed, and a leader uses its lease only when it has applied all committed entries.
 package import Base
 internal import Raft
@@ -26,10 +29,10 @@ package struct RegionSplit: Hashable, Sendable {
     package let parent: RegionDescriptor
     package let child: RegionDescriptor
 
-    /// - Parameter key: a key of the user for which `region.canSplit` is true.
-    package init(of region: RegionDescriptor, at key: Key, child id: GroupID) {
-        invariant(region.canSplit(at: key), "both halves of a split have keys")
-        let (border, epoch) = (RawSpace.key(key), region.route.epoch + 1)
+    /// - Parameter border: a stored key for which `region.canSplit` is true.
+    package init(of region: RegionDescriptor, border: Key, child id: GroupID) {
+        invariant(region.canSplit(border: border), "both halves of a split have keys")
+        let epoch = region.route.epoch + 1
         parent = RegionDescriptor(
             route: RegionRoute(region: region.route.region, epoch: epoch),
             range: KeyRange(start: border, end: region.range.end))
@@ -89,19 +92,10 @@ extension RegionDescriptor {
     }
 
     package var isInitialized: Bool { route.epoch > 0 }
-
-    /// The region's raw keys, without the prefix of their space.
-    package var rawRange: KeyRange {
-        KeyRange(
-            start: Key(Bytes(range.start.bytes.dropFirst())),
-            end: range.end.map { Key(Bytes($0.bytes.dropFirst())) })
-    }
-
-    package func canSplit(at key: Key) -> Bool { rawRange.contains(key) && key != rawRange.start }
 }
 
 extension RawCommand {
-    /// The raw keys that the command names; nil for commands on other keys, which region 1 has.
+    /// The raw keys that the command names; nil for commands on other keys.
     package var rawExtent: KeyRange? {
         switch self {
         case .get(let key): KeyRange(start: key, end: key.successor)
@@ -112,14 +106,5 @@ extension RawCommand {
         case .count(let range), .deleteRange(let range, _): range
         case .transaction, .step: nil
         }
-    }
-
-    /// Whether a region with these raw keys has every key of the command.
-    // Hot path: commands on one key allocate nothing.
-    package func isInside(_ keys: KeyRange, of group: GroupID) -> Bool {
-        if case .get(let key) = self { return keys.contains(key) }
-        if let key = writtenKey { return keys.contains(key) }
-        guard let extent = rawExtent else { return group == .first }
-        return extent.isEmpty || extent.intersection(keys) == extent
     }
 }

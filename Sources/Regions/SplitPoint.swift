@@ -4,19 +4,21 @@
 /// exists. So it needs a few dozen seeks, however large the region is. It may wait for the disk.
 package import Base
 package import Storage
+internal import Transactions
 
 package enum SplitPoint {
     /// Each round at least halves the key range; keys that need more are split less evenly.
     private static let roundsMax = 64
 
-    /// Returns a key of the user; nil if the region's raw keys take at most `limit` bytes, or if
+    /// Returns a border; nil if the region's keys take at most `limit` bytes, or if
     /// there is only one of them.
     /// - Parameter size: estimates the bytes in a range of stored keys.
     package static func find(
         in region: RegionDescriptor, above limit: UInt64, view: any EngineView,
         size: (KeyRange) -> UInt64
     ) throws(StorageError) -> Key? {
-        let all = RawSpace.range(region.rawRange)
+        let (start, end) = (RawSpace.key(.least), VersionedSpace.range(.all).end)
+        let all = region.range.intersection(KeyRange(start: start, end: end))
         let total = size(all)
         guard total > limit, var low = try firstKey(of: all, in: view),
             var high = try firstKey(of: all, reverse: true, in: view), low < high
@@ -24,8 +26,8 @@ package enum SplitPoint {
         // The keys `low` and `high` exist, and the result is above `low` and at most `high`.
         for _ in 0..<roundsMax {
             let middle = midpoint(low, high)
-            let upper = KeyRange(start: max(middle, low.successor), end: high)
-            let lower = KeyRange(start: low.successor, end: min(middle, high))
+            let upper = KeyRange(start: max(middle, next(after: low)), end: high)
+            let lower = KeyRange(start: next(after: low), end: min(middle, high))
             let found = try firstKey(of: upper, in: view)
             guard let key = found == nil ? try firstKey(of: lower, reverse: true, in: view) : found
             else { break }
@@ -35,7 +37,13 @@ package enum SplitPoint {
                 high = key
             }
         }
-        return Key(Bytes(high.bytes.dropFirst()))
+        return high
+    }
+
+    /// The least stored key of the following user keys.
+    private static func next(after border: Key) -> Key {
+        border.bytes.first == VersionedSpace.prefix
+            ? border.prefixSuccessor ?? border : border.successor
     }
 
     private static func firstKey(
@@ -44,7 +52,9 @@ package enum SplitPoint {
         guard !range.isEmpty else { return nil }
         var found: Key?
         _ = try view.scan(.raw, range, reverse: reverse, tier: .disk) { key, _ in
-            found = Key(Bytes(key))
+            // The few records of the cluster lie between the two key spaces.
+            guard key.first != SystemSpace.prefix else { return .more }
+            found = Key(Bytes(VersionGroup.shared(by: key)))
             return .stop
         }
         return found

@@ -19,6 +19,8 @@ extension RawRead {
         case .missing: return .transacted(TransactionOutcome(version: .zero, results: [.missing]))
         case .found(let value):
             if let expiresAt = value.expiresAt {
+                // Other regions know the time of versions only from a timestamp.
+                guard time.group == .first else { return .stepped(.blocked) }
                 // The record and the value must be from the same state.
                 guard let view else {
                     return try newest(key, engine, engine.view(), at: time, tier: tier)
@@ -41,16 +43,17 @@ extension RawRead {
     /// A transaction that only reads, at a version that the leader has issued.
     static func snapshot(
         _ transaction: Transaction, _ version: Timestamp, _ view: any EngineView, tier: ReadTier,
-        _ isWanted: () -> Bool
+        _ records: RegionRecords, _ isWanted: () -> Bool
     ) throws(StorageError) -> RawOutcome? {
-        guard let safePoint = try SafePoint.read(view.get(.raw, SafePoint.key, tier: tier)) else {
+        guard let safePoint = try SafePoint.read(view.get(.raw, records.safePoint, tier: tier))
+        else {
             return nil
         }
         guard version >= safePoint else {
             return .refused(.versionExpired(oldest: safePoint.rawValue))
         }
         let ruling = try decide(
-            transaction, view, at: version, wall: version.wall, tier: tier, isWanted)
+            transaction, view, at: version, wall: version.wall, tier: tier, records, isWanted)
         switch ruling {
         case .decided(let decision): return .transacted(decision.outcome(at: version))
         case .notCached: return nil
@@ -69,7 +72,7 @@ extension RawRead {
     /// and the record of that is collected, (3) the client's commit finds no change: a lost update.
     package static func ruling(
         of transaction: Transaction, _ view: any EngineView, wall: WallTime, tier: ReadTier,
-        _ isWanted: () -> Bool = { true }
+        records: RegionRecords = .first, _ isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
         if let identity = transaction.identity {
             switch try RecordedOutcome.find(identity, view, tier: tier) {
@@ -80,10 +83,11 @@ extension RawRead {
             case .missing: break
             }
         }
-        let ruling = try decide(transaction, view, at: .newest, wall: wall, tier: tier, isWanted)
+        let ruling = try decide(
+            transaction, view, at: .newest, wall: wall, tier: tier, records, isWanted)
         guard let readSet = transaction.readSet, ruling != .notCached else { return ruling }
         // Last, because each read of the newest state may see a later one.
-        let found = try view.get(.raw, SafePoint.key, tier: tier)
+        let found = try view.get(.raw, records.safePoint, tier: tier)
         guard let safePoint = try SafePoint.read(found) else { return .notCached }
         return readSet.version >= safePoint ? ruling : .versionExpired(oldest: safePoint)
     }
@@ -91,7 +95,7 @@ extension RawRead {
     /// What the rules say of a step of two-phase commit.
     package static func ruling(
         of step: CommitStep, _ view: any EngineView, wall: WallTime,
-        _ isWanted: () -> Bool = { true }
+        records: RegionRecords = .first, _ isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
         switch step {
         case .prewrite(let prewrite):
@@ -104,35 +108,33 @@ extension RawRead {
                 Result { () throws(StorageError) in
                     try prewrite.decide(
                         with: VersionReader(
-                            view, at: .newest, wall: wall, tier: .disk, isWanted: isWanted))
+                            view, at: .newest, wall: wall, tier: .disk, records: records,
+                            isWanted: isWanted))
                 }
             }.get()
         case .status(let id):
             // The leader has found that the lock is overdue or gone.
-            return .stepped(try FinishRule.decide(id, .rolledBack, outcome: [], in: view))
+            return .stepped(
+                try FinishRule.decide(id, .rolledBack, outcome: [], in: view, records: records))
         case .finish(let id, let verdict, let outcome):
-            return .stepped(try FinishRule.decide(id, verdict, outcome: outcome, in: view))
-        case .timestamp, .heartbeat:
+            return .stepped(
+                try FinishRule.decide(id, verdict, outcome: outcome, in: view, records: records))
+        case .timestamp, .grant, .heartbeat:
             invariant(false, "the leader answers these steps without a read")
             return .unwanted
         }
     }
 
-    static func garbage(
-        _ safePoint: Timestamp, from start: Key?, _ view: any EngineView, _ isWanted: () -> Bool
-    ) throws(StorageError) -> GarbageSearch.Finding {
-        try GarbageSearch(safePoint: safePoint).step(from: start, over: view, isWanted: isWanted)
-    }
-
     static func decide(
         _ transaction: Transaction, _ view: any EngineView, at version: Timestamp,
-        wall: WallTime, tier: ReadTier, _ isWanted: () -> Bool
+        wall: WallTime, tier: ReadTier, _ records: RegionRecords, _ isWanted: () -> Bool
     ) throws(StorageError) -> TransactionRuling {
         let result = withoutActuallyEscaping(isWanted) { isWanted in
             Result { () throws(StorageError) in
                 try transaction.decide(
                     with: VersionReader(
-                        view, at: version, wall: wall, tier: tier, isWanted: isWanted))
+                        view, at: version, wall: wall, tier: tier, records: records,
+                        isWanted: isWanted))
             }
         }
         return try result.get()

@@ -46,7 +46,7 @@ extension FailpointRegistry {
             return reached(.peerSend) == nil ? nil : .unreachable
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
-        case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .serving,
+        case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
             .servingSeen,
             .overdueLock, .overdueIntent:
             return nil

@@ -138,6 +138,9 @@ extension Envelope {
         case .caughtUp: return "\(route) caught up"
         case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
         case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"
+        case .oracle(let call):
+            let first = call.grant.map { " from \($0.first.rawValue)" } ?? ""
+            return "\(route) \(call.request.count) timestamps\(first) for region \(call.region)"
         case .slowDisk(let isSlow): return "\(route) slow disk: \(isSlow)"
         case .leader(let place): return "\(route) leader: \(place)"
         case .raft(let message): return "\(route) \(message.message.shown)\(message.group.suffix)"
@@ -155,7 +158,7 @@ extension RawRead {
         case .snapshot(_, let version): "snapshot at \(version.rawValue)"
         case .decide: "decide a transaction"
         case .step(let step, _): "decide \(RawCommand.step(step).shown)"
-        case .garbage(let safePoint, _): "look for versions before \(safePoint.rawValue)"
+        case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end): "look for values that expire until \(end.milliseconds)"
         }
     }

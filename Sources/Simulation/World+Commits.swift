@@ -138,6 +138,7 @@ extension CommitStep {
     var scenarioName: String {
         switch self {
         case .timestamp: "timestamp"
+        case .grant(let request): "grant \(request.count)"
         case .prewrite(let prewrite): "prewrite \(prewrite.id.part)"
         case .heartbeat: "heartbeat"
         case .status: "status"

@@ -127,8 +127,9 @@ extension World {
 
     func regionChanged(_ id: GroupChangeID, _ result: GroupChangeResult) {
         guard let place = splits.asked.firstIndex(where: { $0.id == id }),
-            case .split(let key) = splits.asked.remove(at: place).change
+            case .split(let border) = splits.asked.remove(at: place).change
         else { return }
+        let key = KeySpace.position(of: border).key
         record("operator: split at \(key.shown): \(result)")
         if result == .done, !isBorder(key) {
             violate(.answers, "the split at \(key.shown) is reported as done before it is applied")

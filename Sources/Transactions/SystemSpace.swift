@@ -5,7 +5,7 @@
 package import Base
 
 package enum SystemSpace {
-    private static let prefix: UInt8 = 0x73
+    package static let prefix: UInt8 = 0x73
     /// Trailer of a raw value that does not expire (`RawRecord`).
     private static let trailer: UInt8 = 0
 

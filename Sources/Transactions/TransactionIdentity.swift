@@ -40,6 +40,10 @@ extension Transaction {
 
     /// The first key that the transaction names, whichever branch is carried out.
     package var anchor: Key {
+        // The settings belong to region 1, which always has the highest key.
+        if case .configure? = then.first {
+            return Key(Bytes(repeating: 0xFF, count: Limits.keyBytes))
+        }
         let footprint = footprint
         return footprint.keys.first ?? footprint.ranges.first?.start ?? .least
     }

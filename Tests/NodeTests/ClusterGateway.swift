@@ -1,5 +1,5 @@
 // A gateway on store 1 of a `RegionCluster`, whose requests a test can hold back. It also resolves
-// the overdue intents of the other stores.
+// the overdue intents and locks of the other stores, and asks for their timestamps.
 import API
 import Base
 import Node
@@ -13,6 +13,7 @@ final class ClusterGateway {
     /// Distinguishes the requests from those before a restart.
     private var life: UInt32 = 1
     private var queued: [Envelope] = []
+    private var callers: [OracleCall: StoreID] = [:]
     var holds: (RawCommand) -> Bool = { _ in false }
     /// Changes the outcomes that the gateway receives.
     var replaces: (RawOutcome) -> RawOutcome = { $0 }
@@ -77,7 +78,10 @@ final class ClusterGateway {
                 guard envelope.to.connection == life else { break }
                 reply.outcomes = reply.outcomes.map(replaces)
                 deliver(.reply(reply), from: remote)
-            case .overdueIntent: deliver(envelope.body, from: nil)
+            case .oracle(let call):
+                callers[call] = store.id
+                deliver(envelope.body, from: nil)
+            case .overdueIntent, .overdueLock: deliver(envelope.body, from: nil)
             default: if remote == nil { deliver(envelope.body, from: nil) }
             }
         }
@@ -92,6 +96,10 @@ final class ClusterGateway {
     private func sendRequests() -> Bool {
         for var envelope in host.sent[takenCount...] {
             envelope.from.connection = life
+            if case .oracle(var call) = envelope.body {
+                call.grant = nil
+                envelope.to.store = callers[call]
+            }
             queued.append(envelope)
         }
         takenCount = host.sent.count

@@ -3,9 +3,11 @@ import Base
 import Regions
 import Storage
 import Testing
+import Transactions
 
 @Suite struct RegionSplitTests {
-    private let split = RegionSplit(of: .whole, at: Key(utf8: "m"), child: GroupID(2))
+    private let split = RegionSplit(
+        of: .whole, border: RawSpace.key(Key(utf8: "m")), child: GroupID(2))
 
     /// An older program would otherwise apply the split as an ordinary write, and keep all keys.
     @Test func onlyASplitHasVersionTwo() throws {
@@ -39,7 +41,7 @@ import Testing
         try engine.write(batch, sync: false)
         return try SplitPoint.find(in: region, above: limit, view: engine.view()) { range in
             UInt64(stored.count { range.contains($0) })
-        }
+        }.map { KeySpace.position(of: $0).key }
     }
 
     @Test func theSplitPointIsTheMedianOfSkewedKeys() throws {
@@ -48,6 +50,22 @@ import Testing
         #expect(try point(keys, in: split.child, above: 201) == Key(utf8: prefix + "200"))
         #expect(try point(keys, in: split.child, above: 202) == nil)
         #expect(try point(keys, in: split.parent, above: 1) == Key(utf8: "y"))
+    }
+
+    @Test func theVersionsOfAKeyStayTogether() throws {
+        let stored =
+            [RawSpace.key(Key([1])), SafePoint.key]
+            + (1...5).flatMap { (key: UInt8) in
+                (1...9).map { VersionedSpace.key(Key([key]), at: Timestamp(rawValue: $0)) }
+            }
+        let engine = MemoryEngine()
+        var batch = WriteBatch()
+        for key in stored { batch.put(.raw, key, [0]) }
+        try engine.write(batch, sync: false)
+        let border = try SplitPoint.find(in: .whole, above: 1, view: engine.view()) { range in
+            UInt64(stored.count { range.contains($0) })
+        }
+        #expect(border == KeySpace.versioned.border(at: Key([4])))
     }
 
     @Test func bothHalvesKeepAKey() throws {

@@ -1,0 +1,151 @@
+/// Reads versioned keys of several regions at one version.
+///
+/// Region 1 names the version. Each transaction then runs its comparisons, and the operations of
+/// the branch that follows from them. The state at a version never changes, so the regions are read
+/// in parallel, except that a scan reads one after the other until its page is full.
+internal import Base
+internal import Regions
+internal import Transactions
+
+struct CrossRegionSnapshot: Sendable {
+    /// A comparison or an operation, with the keys that it has not read yet.
+    struct Item: Sendable {
+        var index: Int
+        var range: KeyRange
+        /// The keys that a scan reads next, if its page is not full by then.
+        var rest = KeyRange.empty
+    }
+
+    private enum Phase: Sendable {
+        case askingForVersion
+        case comparing
+        case reading([Transaction.Operation])
+    }
+
+    private let transactions: [Transaction]
+    /// One for each transaction that has ended, in their order.
+    private(set) var outcomes: [RawOutcome] = []
+    private var version = Timestamp.zero
+    private var phase = Phase.askingForVersion
+    /// The last item is next.
+    private var waiting: [Item] = []
+    private var inFlight = 0
+    private var mismatch: TransactionOutcome.Mismatch?
+    private var results: [JoinedResult] = []
+    private var resultBytes = 0
+    private var failure: RawOutcome?
+
+    /// Returns nil unless the commands are versioned reads. All of them name the same snapshot.
+    init?(_ commands: [RawCommand]) {
+        guard case .transaction(let first) = commands[0], !first.isWrite else { return nil }
+        transactions = commands.compactMap {
+            if case .transaction(let one) = $0 { one } else { nil }
+        }
+    }
+
+    var isDone: Bool { outcomes.count == transactions.count }
+    private var current: Transaction { transactions[outcomes.count] }
+
+    /// A transaction for one region that may be sent now.
+    mutating func nextPart(by map: RegionMap) -> (command: RawCommand, items: [Item])? {
+        guard !isDone, inFlight < Limits.regionsCountedAtOnce else { return nil }
+        var part = Transaction(then: [], snapshot: .version(version))
+        let items = takeItems(by: map)
+        switch phase {
+        case .askingForVersion where inFlight == 0: part.snapshot = current.snapshot
+        case .comparing where !items.isEmpty:
+            part.comparisons = items.map { current.comparisons[$0.index] }
+        case .reading(let operations) where !items.isEmpty:
+            part.then = items.map { operations[$0.index].restricted(to: $0.range) }
+        case .askingForVersion, .comparing, .reading: return nil
+        }
+        inFlight += 1
+        return (.transaction(part), items)
+    }
+
+    /// - Parameter outcome: nil if the region has split, so that the items have to be cut again.
+    mutating func receive(_ outcome: RawOutcome?, of items: [Item]) {
+        inFlight -= 1
+        if case .transacted(let found)? = outcome {
+            take(found, of: items)
+        } else if let outcome {
+            failure = failure ?? outcome
+        } else {
+            waiting += items
+        }
+        if failure != nil { waiting = [] }
+        while !isDone, inFlight == 0, waiting.isEmpty { endPhase() }
+    }
+
+    /// The next items that begin in one region, cut at its borders.
+    private mutating func takeItems(by map: RegionMap) -> [Item] {
+        var items: [Item] = []
+        var later: [Item] = []
+        var route: RegionRoute?
+        while var item = waiting.last {
+            var scan: Transaction.Scan?
+            if case .reading(let operations) = phase, case .scan(let one) = operations[item.index] {
+                scan = one
+            }
+            let reverse = scan?.reverse == true
+            let piece = map.firstPiece(of: item.range, in: .versioned, reverse: reverse)
+            let own = map.route(ofVersioned: piece.start)
+            guard own == route ?? own else { break }
+            route = own
+            waiting.removeLast()
+            if let scan {
+                item.rest = piece.isEmpty ? .empty : scan.range.rest(after: piece, reverse: reverse)
+            } else if piece != item.range {
+                later.append(Item(index: item.index, range: item.range.rest(after: piece)))
+            }
+            item.range = piece
+            items.append(item)
+        }
+        waiting += later
+        // A region reports the first comparison that fails.
+        return items.sorted { $0.index < $1.index }
+    }
+
+    private mutating func take(_ found: TransactionOutcome, of items: [Item]) {
+        version = found.version
+        if let own = found.mismatch, items[own.index].index < mismatch?.index ?? .max {
+            mismatch = .init(index: items[own.index].index, actual: own.actual)
+        }
+        for (item, result) in zip(items, found.results) {
+            resultBytes -= results[item.index].result.byteCount
+            results[item.index].add(result)
+            resultBytes += results[item.index].result.byteCount
+            if let rest = results[item.index].wanted?.intersection(item.rest), !rest.isEmpty {
+                waiting.append(Item(index: item.index, range: rest))
+            }
+        }
+        if resultBytes > Limits.batchAnswerBytes { failure = .refused(.answerTooLarge) }
+    }
+
+    private mutating func endPhase() {
+        switch (phase, failure) {
+        case (.askingForVersion, let failure?): outcomes = transactions.map { _ in failure }
+        case (.askingForVersion, nil): beginTransaction()
+        case (.comparing, nil):
+            let operations = mismatch == nil ? current.then : current.otherwise
+            results = operations.map { JoinedResult($0) }
+            begin(.reading(operations), operations.map { $0.extent ?? .empty })
+        case (.comparing, _?), (.reading, _):
+            let outcome = TransactionOutcome(
+                version: version, mismatch: mismatch, results: results.map(\.result))
+            outcomes.append(failure ?? .transacted(outcome))
+            if !isDone { beginTransaction() }
+        }
+    }
+
+    private mutating func beginTransaction() {
+        (mismatch, failure, results, resultBytes) = (nil, nil, [], 0)
+        begin(.comparing, current.comparisons.map { KeyRange(only: $0.key) })
+    }
+
+    private mutating func begin(_ next: Phase, _ ranges: [KeyRange]) {
+        phase = next
+        waiting = ranges.enumerated().map { Item(index: $0, range: $1) }
+            .sorted { $0.range.start > $1.range.start }
+    }
+}
