@@ -158,6 +158,7 @@ bench: build ## compare with etcd, Redis + Webdis and nghttpd (ROUNDS=5 SECONDS=
 	python3 Tests/Bench/tls.py
 	python3 Tests/Bench/cluster.py
 	python3 Tests/Bench/versions.py
+	python3 Tests/Bench/commits.py
 	python3 Tests/Bench/failover.py
 
 VERSION = $(shell sed -n 's/.*static let version = "\(.*\)".*/\1/p' \

@@ -47,9 +47,9 @@ class Row:
         values = [figure[what] for figure in self.figures.get(server, []) if what in figure]
         return statistics.median(values) if values else None
 
-    def ratio(self, peer):
+    def ratio(self, peer, of="martlet"):
         """The median ratio of the rates within a round, because the machine's speed varies."""
-        pairs = zip(self.figures.get("martlet", []), self.figures.get(peer, []))
+        pairs = zip(self.figures.get(of, []), self.figures.get(peer, []))
         ratios = [mine["rate"] / theirs["rate"] for mine, theirs in pairs]
         return statistics.median(ratios) if ratios else None
 

@@ -2,6 +2,7 @@
 #
 #   make bench                            after the clusters
 #   ROUNDS=5 SECONDS=2 python3 Tests/Bench/versions.py
+#   EARLIER=PROGRAM python3 Tests/Bench/versions.py     also compares raw rates with that program
 #
 # Measures one node, then the leader of three. Compare only the ratios of one run.
 import datetime
@@ -15,6 +16,8 @@ import cluster
 import load
 import peers
 from peers import JSON, KEYS, VALUE, Request, b64, key
+
+EARLIER = os.environ.get("EARLIER")
 
 
 class Space:
@@ -66,9 +69,10 @@ def rows():
     def over_h1(kind):
         return lambda space: load.wrk(space, space.requests[kind], bench.SECONDS)
 
+    spaces = ["martlet", "raw", "earlier"]
     return [
-        bench.Row("get", "GET", over_h1("get"), ["martlet", "raw"], {"raw": 0.9}),
-        bench.Row("put", "durable PUT", over_h1("put"), ["martlet", "raw"], {"raw": 0.8}),
+        bench.Row("get", "GET", over_h1("get"), spaces, {"raw": 0.9}),
+        bench.Row("put", "durable PUT", over_h1("put"), spaces, {"raw": 0.8}),
         bench.Row("compare", "compare and put, one key", over_h1("compare"), ["martlet", "etcd"],
                   {"etcd": 8}),
         bench.Row("transfer", "compare and put, two keys", over_h1("transfer"),
@@ -90,6 +94,13 @@ def measure(work, kinds):
                 spaces["martlet"], spaces["raw"] = versioned(server), server
             else:
                 spaces["etcd"] = etcd(server)
+        if EARLIER:
+            server = kinds[0](os.path.join(work, "earlier"), bench.PORT + 100)
+            server.programs = (os.path.abspath(EARLIER),)
+            servers.append(server)
+            server.start()
+            server.fill()
+            spaces["earlier"] = server
         bench.measure_rounds(table, spaces)
     finally:
         for server in servers:
@@ -109,6 +120,8 @@ def report(tables):
         for row in table:
             ratios = [f"{row.ratio(peer):.2f} × {peer} (≥ {target})"
                       for peer, target in row.targets.items() if row.ratio(peer)]
+            if ratio := row.ratio("earlier", of="raw"):
+                ratios.append(f"raw: {ratio:.2f} × the earlier program (≥ 0.97)")
             cells = [bench.number(row.median(name)) for name in ("martlet", "raw", "etcd")]
             lines.append(f"| {nodes} | {row.title} | {' | '.join(cells)} | {', '.join(ratios)} |")
     return "\n".join(lines) + "\n"
