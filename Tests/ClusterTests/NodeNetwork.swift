@@ -10,6 +10,7 @@ import Testing
 final class NodeNetwork {
     private let name: String
     private let prefix: String
+    private let nodes: ClosedRange<Int>
     private static let tool = URL(filePath: "/usr/sbin/ip")
     private static let filter = URL(filePath: "/usr/sbin/nft")
 
@@ -39,14 +40,15 @@ final class NodeNetwork {
         }
     }()
 
-    init() throws {
+    init(nodes: ClosedRange<Int> = ThreeNodes.all) throws {
+        self.nodes = nodes
         let number = Int.random(in: 0..<100_000)
         name = "mt\(number)"
         prefix = "10.\(200 + number % 50).\(number / 50 % 250)"
         try ip("link", "add", name, "type", "bridge")
         try ip("addr", "add", "\(prefix).254/24", "dev", name)
         try ip("link", "set", name, "up")
-        for node in ThreeNodes.all {
+        for node in nodes {
             let (inside, outside) = (space(node), "\(name)v\(node)")
             try ip("netns", "add", inside)
             try ip("link", "add", outside, "type", "veth", "peer", "name", "eth0", "netns", inside)
@@ -59,7 +61,7 @@ final class NodeNetwork {
 
     deinit {
         // Errors are expected if the initializer created only a part.
-        for node in ThreeNodes.all { try? ip("netns", "del", space(node)) }
+        for node in nodes { try? ip("netns", "del", space(node)) }
         try? ip("link", "del", name)
     }
 
@@ -100,7 +102,7 @@ final class NodeNetwork {
 
     /// Drops this share of the packets between nodes from now on.
     func lose(percent: Int) throws {
-        let hosts = ThreeNodes.all.map { host($0) }.joined(separator: ", ")
+        let hosts = nodes.map { host($0) }.joined(separator: ", ")
         let rules = """
             table ip loss {
                 chain input {
@@ -109,13 +111,13 @@ final class NodeNetwork {
                 }
             }
             """
-        for node in ThreeNodes.all {
+        for node in nodes {
             try ip("netns", "exec", space(node), Self.filter.path, rules)
         }
     }
 
     func heal() throws {
-        for node in ThreeNodes.all {
+        for node in nodes {
             try ip("-n", space(node), "route", "flush", "type", "blackhole")
         }
     }

@@ -47,9 +47,10 @@ final class ThreeNodes {
         self.folder = folder
         self.authority = authority
         self.network = network
-        for node in Self.all { try authority?.sign("n\(node)") }
-        for node in Self.all { ports[node] = try Self.freePort() }
-        for node in Self.all.prefix(count) {
+        let planned = 1...max(count, Self.all.count)
+        for node in planned { try authority?.sign("n\(node)") }
+        for node in planned { ports[node] = try Self.freePort() }
+        for node in planned.prefix(count) {
             try start(node, joining: node == 1 ? nil : node - 1)
             try await votes(node, asking: node == 1 ? 1 : node - 1)
         }
