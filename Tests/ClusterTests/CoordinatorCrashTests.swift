@@ -26,7 +26,7 @@ import Testing
         try await nodes.wait("a response of store \(node)") {
             last = try await nodes.send(request, at: node)
             // A read that times out has waited for a lock that was never resolved.
-            return last?.status != 503 && last?.text.contains("outcome_unknown") == false
+            return last?.status != 503 && last?.text.contains("/outcome_unknown") == false
         }
         let response = try #require(last)
         try #require(response.status == 200, "\(response.text)")
