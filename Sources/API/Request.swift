@@ -136,6 +136,14 @@ package struct Request: Hashable, Sendable {
 }
 
 extension Request {
+    /// Whether this is a transaction whose body is too large to be parsed on an event loop.
+    // Hot path: every request, as far as the guard.
+    package var isLargeTransaction: Bool {
+        guard body?.count ?? 0 > Limits.transactionBytesParsedInline else { return false }
+        let route = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route
+        return route == .transaction || route == .commit
+    }
+
     /// Whether the body is a multipart form (RFC 7578), which `curl -F` and web pages use for
     /// files.
     var isForm: Bool {

@@ -61,6 +61,9 @@ extension Limits {
     package static let bytesPerPart = 1 << 20
     /// Number of parts that a coordinator sends at a time: one is decided while one is written.
     package static let partsInFlight = 2
+    /// Maximum size of a transaction's body that an event loop parses itself, which takes up to
+    /// about three milliseconds.
+    package static let transactionBytesParsedInline = 1 << 20
     /// How long the primary lock of a transaction lives without a heartbeat. With an election
     /// before it, the keys of a dead coordinator are free within five seconds.
     package static let lockTimeToLive = Duration.seconds(2)

@@ -8,8 +8,8 @@
 package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
     case acceptConnection, connectionGone, tlsHandshake, tlsReload, httpReceive, httpUpgrade
     case httpHead, httpBody, httpInflate, httpAnswer, httpDeflate, httpSend
-    case gatewayAdmit, gatewayCancel, shardWrite, shardRead, coreInbox, corePost, coreDeadline
-    case accessWrite
+    case gatewayAdmit, gatewayParse, gatewayCancel, shardWrite, shardRead, coreInbox, corePost
+    case coreDeadline, accessWrite
     case logQueue, logTake, logCut, logSync, logSynced, logRead
     case dataQueue, dataWrite, dataApplied, storeFailed, flushBegin, flushDone, compactionBegin
     case compactionExpired, readQueue, readStop, readBegin, readEnd, viewOpen, viewClose
@@ -105,6 +105,7 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
                 "gateway.admit", "before the gateway receives a complete request", .loop,
                 [.overloaded, .notReady, .noLeader, .deadlineExceeded, .outcomeUnknown, .internal]
             )
+        case .gatewayParse: ("gateway.parse", "before a large transaction is parsed", .thread, [])
         case .gatewayCancel:
             (
                 "gateway.cancel", "after a client has disconnected, before the gateway is informed",

@@ -102,9 +102,14 @@ package final class FrontState {
         invariant(counters.requestBytesHeld >= 0, "request bytes are released once")
     }
 
-    /// How many bytes to reserve for a body before it arrives. This memory is not counted, so an
-    /// announced length reserves at most one flow control window.
-    func roomAhead(ofBody length: Int) -> Int { min(length, Limits.streamWindowBytes) }
+    /// How many bytes to reserve for a body. This memory is not counted, so an announced length
+    /// reserves one flow control window at first. The rest follows in one piece, because copying a
+    /// large body to grow it would stall the event loop. Its pages are not resident until written.
+    func roomAhead(ofBody length: Int, received: Int) -> Int {
+        min(
+            length,
+            received > Limits.streamWindowBytes ? Limits.bodyBytes : Limits.streamWindowBytes)
+    }
 
     // MARK: Output
 

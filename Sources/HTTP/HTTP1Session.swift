@@ -166,8 +166,8 @@ package final class HTTP1Session {
         guard state.holdRequestBytes(count) else {
             return refuse(Refusal.requestsTakeTooMuchMemory())
         }
-        if bodyBytes == count, let length = receiving?.contentLength {
-            body?.reserveCapacity(state.roomAhead(ofBody: length))
+        if let length = receiving?.contentLength {
+            body?.reserveCapacity(state.roomAhead(ofBody: length, received: bodyBytes))
         }
         exchanges[last].held += count
         body?.append(contentsOf: bytes)

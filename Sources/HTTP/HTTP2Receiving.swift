@@ -305,11 +305,9 @@ extension HTTP2Session {
             return Refusal.requestsTakeTooMuchMemory()
         }
         slab[index].held += bytes.count
-        if isFirst {
-            var body = Bytes()
-            body.reserveCapacity(state.roomAhead(ofBody: slab[index].contentLength))
-            slab[index].body = body
-        }
+        if isFirst { slab[index].body = [] }
+        let room = state.roomAhead(ofBody: slab[index].contentLength, received: slab[index].held)
+        slab[index].body?.reserveCapacity(room)
         slab[index].body?.append(contentsOf: bytes)
         return nil
     }

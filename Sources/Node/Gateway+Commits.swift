@@ -13,12 +13,17 @@ struct HostedCommit: Sendable {
     var coordinator: TwoPhaseCommit
     var exchange: RawExchange.Handle
     var deadline: Instant
+    var hasStarted = false
 }
 
 struct Commits: Sendable {
     let limits: CommitLimits
     let mutations: Mutations
     var hosted = Slab<HostedCommit>()
+    /// The coordinators of transactions with more bytes than `Limits.partsInFlight` parts, oldest
+    /// first. Only the first one runs, because the parts of several would share large log entries,
+    /// which stall the event loop. The others hold no locks, so it never waits for them.
+    var large: [HostedCommit.Handle] = []
     var steps = Slab<PendingStep>()
     /// The locks for which a step of the resolver is pending.
     var resolving: Set<LockID> = []
@@ -28,14 +33,16 @@ struct Commits: Sendable {
     var isIdle: Bool { hosted.isEmpty && steps.isEmpty }
 }
 
-extension Gateway {
+extension CommitLimits {
     /// The plan of a request that needs two phases.
-    func commitPlan(of request: borrowing RawRequest) -> CommitPlan? {
+    func plan(of request: borrowing RawRequest) -> CommitPlan? {
         guard request.commands.count == 1, case .transaction(let transaction) = request.commands[0]
         else { return nil }
-        return CommitPlan(transaction, limits: commits.limits)
+        return CommitPlan(transaction, limits: self)
     }
+}
 
+extension Gateway {
     mutating func beginCommit(
         _ plan: CommitPlan, of exchange: RawExchange.Handle, until deadline: Instant, at now: Now,
         into effects: inout Effects
@@ -48,6 +55,18 @@ extension Gateway {
         let handle = commits.hosted.insert(
             HostedCommit(coordinator: TwoPhaseCommit(plan), exchange: exchange, deadline: deadline))
         exchanges[exchange]?.commit = handle
+        if plan.byteCount / Limits.partsInFlight > commits.limits.bytes {
+            commits.large.append(handle)
+            guard commits.large.count == 1 else { return }
+        }
+        startCommit(handle, at: now, into: &effects)
+    }
+
+    private mutating func startCommit(
+        _ handle: HostedCommit.Handle, at now: Now, into effects: inout Effects
+    ) {
+        guard commits.hosted[handle]?.hasStarted == false else { return }
+        commits.hosted[handle]?.hasStarted = true
         stepCommit(handle, .started, at: now, into: &effects)
     }
 
@@ -72,6 +91,8 @@ extension Gateway {
         if commit.coordinator.isDone {
             counters.commits.restarts += UInt64(commit.coordinator.restartCount)
             commits.hosted.remove(handle)
+            commits.large.removeAll { $0 == handle }
+            if let next = commits.large.first { startCommit(next, at: now, into: &effects) }
         } else if let due = commit.coordinator.nextDeadline {
             commits.nextDeadline = min(commits.nextDeadline, due)
         }
@@ -92,7 +113,7 @@ extension Gateway {
         guard commits.nextDeadline <= now.instant else { return }
         commits.nextDeadline = .distantFuture
         continueDueSteps(at: now, into: &effects)
-        for handle in commits.hosted.handles {
+        for handle in commits.hosted.handles where commits.hosted[handle]?.hasStarted == true {
             stepCommit(handle, .deadlineReached, at: now, into: &effects)
         }
     }

@@ -168,6 +168,13 @@ package struct Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
+        return begin(routed, context, at: now, into: &effects)
+    }
+
+    @inline(__always)
+    mutating func begin(
+        _ routed: Routed, _ context: ExchangeContext, at now: Now, into effects: inout Effects
+    ) -> RawQuestion? {
         switch routed.result {
         case .failure(let problem):
             let response = Response(problem, requestID: routed.requestID)
@@ -211,9 +218,17 @@ package struct Gateway {
     }
 
     mutating func ask(_ question: consuming RawQuestion, at now: Now, into effects: inout Effects) {
+        let plan = commits.limits.plan(of: question.request)
+        ask(question, plan: plan, at: now, into: &effects)
+    }
+
+    @inline(__always)
+    mutating func ask(
+        _ question: consuming RawQuestion, plan: CommitPlan?, at now: Now,
+        into effects: inout Effects
+    ) {
         let (rule, deadline) = (question.request.rule, question.deadline)
         let name = question.context.exchange
-        let plan = commitPlan(of: question.request)
         var exchange = RawExchange(question)
         let run = exchange.firstRun()
         let handle = exchanges.insert(exchange)

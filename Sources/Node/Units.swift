@@ -46,6 +46,19 @@ package struct Units: ~Copyable {
         while let effect = effects.popFirst() { execute(effect) }
     }
 
+    /// Accepts a request that the host parses on another thread and then passes to `serve`.
+    package mutating func accept(large request: Request, at now: Now) -> LargeTransaction {
+        gateway.accept(large: request, at: now)
+    }
+
+    package mutating func serve(
+        _ parsed: LargeTransaction.Parsed, _ exchange: ExchangeID, at now: Now,
+        _ execute: (consuming Effect) -> Void
+    ) {
+        gateway.begin(parsed, exchange, at: now, into: &effects)
+        while let effect = effects.popFirst() { execute(effect) }
+    }
+
     /// Handles a request, and answers it in this step if possible.
     /// - Parameter clock: read after an inline read, to measure the request's duration.
     // Hot path: every request.

@@ -26,17 +26,6 @@ internal import Storage
 internal import Synchronization
 internal import Telemetry
 
-/// An event for a unit of a core.
-struct Delivery: Sendable {
-    var unit: UnitAddress.Unit
-    var event: Event
-
-    init(to unit: UnitAddress.Unit, _ event: Event) {
-        self.unit = unit
-        self.event = event
-    }
-}
-
 /// `@unchecked Sendable`: all stored properties except `inbox` are used only on `loop`, which
 /// `assertInEventLoop` checks at each entry; `inbox` is a mutex.
 final class Core: Serving, @unchecked Sendable {
@@ -46,6 +35,7 @@ final class Core: Serving, @unchecked Sendable {
     /// Exclusively accessed during a step and its effects. Calls from the effects use only `queue`.
     private var units: Units
     private let services: Services
+    private let parser: TransactionParser
     private let inbox = Mutex(Inbox())
 
     private var queue: Deque<Delivery> = []
@@ -76,28 +66,6 @@ final class Core: Serving, @unchecked Sendable {
         var events: Deque<Delivery> = []
     }
 
-    /// The functions of the node that the core uses.
-    struct Services: Sendable {
-        var append: @Sendable ([StoreWorkers.LogItem]) -> Void
-        var apply: @Sendable ([StoreWorkers.DataItem]) -> Void
-        /// Reports that a replica has found its log damaged.
-        var damaged: @Sendable (StorageError) -> Void
-        /// Applies the batch at once, or returns nil if that is not possible.
-        var applyAtOnce: @Sendable (LogApply) -> Event?
-        /// Reports that a write was refused because the disk is full.
-        var refusedForSpace: @Sendable () -> Void
-        var readers: ReaderPool
-        var coreCount: Int
-        var clock: CompactionClock
-        var failpoints: FailpointRegistry
-        var access: AccessLog
-        var post: @Sendable (_ core: Int, _ events: [Delivery]) -> Void
-        var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void
-        var peers: PeerHub
-        var stores: StoreDirectory
-        var outbox: PeerOutbox
-    }
-
     init(
         index: Int, loop: any EventLoop, front: Front, gateway: consuming Gateway,
         shard: consuming Shard, services: Services
@@ -107,6 +75,8 @@ final class Core: Serving, @unchecked Sendable {
         self.front = front
         units = Units(gateway: gateway, shard: shard)
         self.services = services
+        parser = TransactionParser(
+            loop: loop, thread: services.parserThread, failpoints: services.failpoints)
         outgoing = Array(repeating: [], count: services.coreCount)
         serving = loop.makePromise()
     }
@@ -129,8 +99,22 @@ final class Core: Serving, @unchecked Sendable {
         isRunning = true
         openTurn()
         let now = Now(instant: Clocks.monotonic(), wall: turnWall)
-        units.serve(request, exchange, at: now, clock: Clocks.monotonic) { execute($0) }
+        if request.isLargeTransaction {
+            let transaction = units.accept(large: request, at: now)
+            parser.parse(transaction, of: exchange) { [weak self] in self?.serve($0, exchange) }
+        } else {
+            units.serve(request, exchange, at: now, clock: Clocks.monotonic) { execute($0) }
+        }
         if !queue.isEmpty { takeQueue() }
+        isRunning = false
+    }
+
+    private func serve(_ parsed: LargeTransaction.Parsed, _ exchange: ExchangeID) {
+        isRunning = true
+        openTurn()
+        let now = Now(instant: Clocks.monotonic(), wall: turnWall)
+        units.serve(parsed, exchange, at: now) { execute($0) }
+        takeQueue()
         isRunning = false
     }
 
@@ -149,6 +133,7 @@ final class Core: Serving, @unchecked Sendable {
             return services.peers.closed(core: index, exchange)
         }
         services.failpoints.reached(.gatewayCancel)
+        guard !parser.cancel(exchange) else { return front.release(exchange) }
         handle(.gateway, .cancelled(exchange))
     }
 

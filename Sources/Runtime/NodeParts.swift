@@ -78,6 +78,7 @@ struct NodeParts {
             applyAtOnce: workers.applyAtOnce,
             refusedForSpace: { engine.noteRefusal() },
             readers: ReaderPool(threads: threads.readers, engine: engine, failpoints: failpoints),
+            parserThread: threads.parser,
             coreCount: coreCount, clock: clock, failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
             scrape: scraper.scrape, peers: peers,

@@ -16,10 +16,12 @@ struct NodeThreads: Sendable {
     let upkeep = NIOThreadPool(numberOfThreads: 1)
     /// Reads outgoing and writes incoming snapshots.
     let snapshots = NIOThreadPool(numberOfThreads: 1)
+    /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
+    let parser = NIOThreadPool(numberOfThreads: 1)
 
     init(cores: Int) {
         readers = NIOThreadPool(numberOfThreads: ReaderPool.threadCount(cores: cores))
-        for pool in [readers, catchUp, log, data, upkeep, snapshots] { pool.start() }
+        for pool in [readers, catchUp, log, data, upkeep, snapshots, parser] { pool.start() }
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -27,7 +29,7 @@ struct NodeThreads: Sendable {
 
     /// Shuts down the pools in an order in which none passes work to a stopped one.
     func shutDown() async throws {
-        for pool in [upkeep, snapshots, catchUp, log, data, readers] {
+        for pool in [parser, upkeep, snapshots, catchUp, log, data, readers] {
             try await pool.shutdownGracefully()
         }
     }

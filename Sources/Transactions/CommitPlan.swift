@@ -42,6 +42,8 @@ package struct CommitPlan: Sendable {
     private let parts: [[Item]]
     /// The least key of each part. The keys of the parts ascend; the name comes before all keys.
     package let anchors: [Key]
+    /// The size of all keys and values.
+    package let byteCount: Int
 
     package var identity: TransactionIdentity? { transaction.identity }
 
@@ -54,6 +56,7 @@ package struct CommitPlan: Sendable {
         let parts = Self.cut(items, limits)
         guard parts.count > 1 else { return nil }
         self.transaction = transaction
+        byteCount = items.reduce(0) { $0 + $1.range.start.bytes.count + $1.valueBytes }
         let named = transaction.identity.map { [$0.anchor] } ?? []
         self.parts = named.map { _ in [] } + parts
         anchors = named + parts.map { $0[0].range.start }

@@ -29,6 +29,7 @@ import Testing
             defer { first.program.kill() }
             try work(first)
             try leave(first)
+            try leaveWhileParsing(first, in: folder)
             first.program.send(SIGTERM)
             let ended = first.program.wait(.seconds(20))
             #expect(ended?.status == 0, "\(first.program.messages.suffix(2000))")
@@ -65,6 +66,29 @@ import Testing
         for name in ["disk.reclaim", "disk.flushed", "core.deadline"] {
             try node.waitForHit(of: name)
         }
+    }
+
+    /// The transaction of a client that leaves is dropped, and the next one is parsed.
+    private func leaveWhileParsing(_ node: FaultyNode, in folder: URL) throws {
+        // While this failpoint is set, every request is parsed on the event loop.
+        try node.clear("shard.read")
+        let file = folder.appending(path: "large.json")
+        let padding = String(repeating: " ", count: 2 << 20)
+        let body = #"{"then":[{"op":"increment","key":"n","delta":1}]}"# + padding
+        try Data(body.utf8).write(to: file)
+        #expect(try node.ask("POST", "/v1/txn", "--json", "@" + file.path)?.status == 200)
+        try node.set("gateway.parse", "pause")
+        let parses = try node.hits(of: "gateway.parse")
+        let cancels = try node.hits(of: "gateway.cancel")
+        let options = ["--http2-prior-knowledge", "--json", "@" + file.path]
+        let client = try node.curl("POST", "/v1/txn", options).start()
+        defer { client.kill() }
+        try node.waitForHit(of: "gateway.parse", after: parses)
+        client.send(SIGKILL)
+        try node.waitForHit(of: "gateway.cancel", after: cancels)
+        try node.clear("gateway.parse")
+        #expect(try node.ask("POST", "/v1/txn", "--json", "@" + file.path)?.status == 200)
+        #expect(try node.ask("GET", "/v1/kv/n")?.body == "2")
     }
 
     /// A client that does not wait for its answer. In HTTP/1.1 one that has gone looks like one

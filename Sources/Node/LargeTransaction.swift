@@ -1,0 +1,53 @@
+/// Lets a host parse the request of a large transaction on another thread. On the event loop, 16
+/// MiB of JSON would delay every other request by tens of milliseconds.
+internal import API
+internal import Base
+internal import Regions
+internal import Telemetry
+internal import Transactions
+
+package struct LargeTransaction: Sendable {
+    package struct Parsed: Sendable {
+        let method: Method
+        let routed: Routed
+        let plan: CommitPlan?
+        /// The request's timeout counts from this time.
+        let arrival: Now
+    }
+
+    let request: Request
+    let generatedID: Bytes
+    let router: Router
+    let limits: CommitLimits
+    let arrival: Now
+
+    /// Can be called on any thread.
+    package func parse() -> Parsed {
+        let routed = router.route(request, generatedID: generatedID)
+        var plan: CommitPlan?
+        if case .success(.raw(let raw)) = routed.result { plan = limits.plan(of: raw) }
+        return Parsed(method: request.method, routed: routed, plan: plan, arrival: arrival)
+    }
+}
+
+extension Gateway {
+    mutating func accept(large request: Request, at now: Now) -> LargeTransaction {
+        counters.requestSize.observe(UInt64(request.body?.count ?? 0))
+        return LargeTransaction(
+            request: request, generatedID: names.next(), router: router, limits: commits.limits,
+            arrival: now)
+    }
+
+    mutating func begin(
+        _ parsed: LargeTransaction.Parsed, _ exchange: ExchangeID, at now: Now,
+        into effects: inout Effects
+    ) {
+        let routed = parsed.routed
+        let context = ExchangeContext(
+            exchange: exchange, method: parsed.method, route: routed.route,
+            requestID: routed.requestID, startedAt: parsed.arrival.instant)
+        guard var question = begin(routed, context, at: now, into: &effects) else { return }
+        question.deadline = deadline(routed.timeout, at: parsed.arrival)
+        ask(question, plan: parsed.plan, at: now, into: &effects)
+    }
+}
