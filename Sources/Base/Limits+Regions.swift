@@ -37,6 +37,12 @@ extension Limits {
     package static let leadersMovedPerPortion = 2
     /// The inverse of the share by which a store may lead more regions than another one.
     package static let leaderImbalanceShare = 20
+    /// The period over which the load of a region is measured, long enough to ignore bursts.
+    package static let loadWindow = Duration.seconds(10)
+    /// Commands per second below which a store is not worth relieving: a fraction of one core.
+    package static let busyStoreLoad: UInt64 = 5_000
+    /// The inverse of the share of `busyStoreLoad` below which a region's load is ignored.
+    package static let busyRegionShare: UInt64 = 10
     /// How many times less often a region without expiring values records its time than a region
     /// with such values. The record only lets compactions free the space of other regions.
     package static let idleTimeRecordFactor = 10

@@ -58,6 +58,7 @@ extension Region {
         var message = message
         if message.message.body.tellsTime, clock.isKnown { message.time = now.wall }
         if case .readIndex = message.message.body, indexReads.needsTime { message.time = now.wall }
+        if case .heartbeatReply = message.message.body { message.load = shard.loads.own }
         let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
         shard.send(.raft(message), to: peer)
     }

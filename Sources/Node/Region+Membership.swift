@@ -240,7 +240,7 @@ extension Region {
         if change.yields, result == .done {
             setDrained(true, at: now, on: &shard)
         }
-        if let id = change.id { shard.report(id, result) }
+        shard.report(change.id, result)
     }
 
     /// Proposes the table of stores, and returns false if that is refused. The commit of the

@@ -96,14 +96,48 @@ extension Region {
         let own = counts[raft.id.store] ?? 0
         // A difference of one would only be reversed by a transfer.
         let most = own - 2 - own / Limits.leaderImbalanceShare
-        let targets = responsiveVoters(of: raft, at: now).filter {
-            $0.priority >= 0 && counts[$0.id.store] ?? 0 <= most
-                && $0.match + Limits.entriesLackingOfVoter >= raft.commit
+        let (loads, rate, isBusy) = (shard.loads, load.rate, isBusy)
+        let targets = healthyVoters(of: raft, at: now).filter {
+            counts[$0.id.store] ?? 0 <= most
+                && (!isBusy || loads.isImproved(byMoving: rate, to: $0.id.store))
         }
         guard let target = leastLoaded(of: targets, in: raft, counts) else { return false }
         if !raft.isAsleep { shard.counters.leadersBalanced += 1 }
         transferWhenAwake(to: target, at: now, on: &shard)
         return true
+    }
+
+    /// Whether the load of this region matters for the place of its leader.
+    private var isBusy: Bool { load.rate >= settings.busyStoreLoad / Limits.busyRegionShare }
+
+    /// Gives load to a much less busy store: moves the leadership there, or splits a region that
+    /// has too much load to be moved as a whole.
+    mutating func shedLoad(canSplit: Bool, at now: Now, on shard: inout ShardState) {
+        let loads = shard.loads
+        guard isBusy, loads.own >= settings.busyStoreLoad, loads.settledAt <= now.instant,
+            canChange, let tenure = settings.leaderTenure, let raft = replica?.raft
+        else { return }
+        let target = healthyVoters(of: raft, at: now).map(\.id).min {
+            loads.others[$0.store, default: 0] < loads.others[$1.store, default: 0]
+        }
+        guard let target, loads.exceeds(target.store) else { return }
+        if loads.isImproved(byMoving: load.rate, to: target.store) {
+            // The leader of region 1 is the leader of the cluster, which only an operator moves.
+            guard group != .first, placedAt + tenure <= now.instant else { return }
+            shard.counters.leadersBalanced += 1
+            transferWhenAwake(to: target, at: now, on: &shard)
+        } else {
+            guard canSplit, let key = load.splitKey else { return }
+            requestSplit(nil, at: key, at: now, on: &shard)
+        }
+        shard.loads.settledAt = now.instant + max(tenure, Limits.loadWindow * 2)
+    }
+
+    /// The voters that are willing to lead and nearly up to date.
+    private func healthyVoters(of raft: RaftGroup, at now: Now) -> [Progress] {
+        responsiveVoters(of: raft, at: now).filter {
+            $0.priority >= 0 && $0.match + Limits.entriesLackingOfVoter >= raft.commit
+        }
     }
 
     /// Prefers targets with every committed entry, because writes wait until the target has them.

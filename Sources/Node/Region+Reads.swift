@@ -48,6 +48,7 @@ extension Region {
             !outcome.isUnrecorded, !outcome.isBlocked
         else { return nil }
         shard.counters.leaseReads += 1
+        if isSplit { load.record(command) }
         return ShardRead(outcome: outcome, role: servingRole)
     }
 

@@ -11,7 +11,7 @@ internal import Storage
 
 /// A split that waits for the id of its child.
 struct SplitRequest: Sendable {
-    var id: GroupChangeID
+    var id: GroupChangeID?
     var key: Key
     /// When the id is requested next.
     var askAt: Instant
@@ -57,12 +57,13 @@ extension Region {
     mutating func adopt(_ new: RegionDescriptor) {
         descriptor = new
         rawKeys = new.rawRange
+        load = RegionLoad()
     }
 
     // MARK: The leader
 
     mutating func requestSplit(
-        _ id: GroupChangeID, at key: Key, at now: Now, on shard: inout ShardState
+        _ id: GroupChangeID?, at key: Key, at now: Now, on shard: inout ShardState
     ) {
         // The split has happened, for example by an earlier attempt of the same request.
         if key == rawKeys.start, key != .least { return shard.report(id, .done) }

@@ -49,6 +49,7 @@ struct Region {
     // MARK: Splits and placement
 
     var splitRequest: SplitRequest?
+    var load = RegionLoad()
     /// The keys that remain writable while a split is in the log.
     var keysAfterSplit: KeyRange?
     /// In region 1, the last registry that this leadership has proposed.
@@ -179,6 +180,9 @@ struct Region {
             if envelope.from.store != nil, !admits(request, from: envelope.from, on: &shard) {
                 return
             }
+            if isSplit, isServing {
+                for command in request.commands { load.record(command) }
+            }
             if request.commands[0].isWrite {
                 begin(writes: request, from: envelope.from, at: now, on: &shard)
             } else {
@@ -187,6 +191,9 @@ struct Region {
         case .expire(let number):
             expire(number, from: envelope.from, on: &shard)
         case .raft(let message):
+            if isSplit, case .heartbeatReply = message.message.body {
+                shard.loads.others[message.message.from.store] = message.load
+            }
             guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else {
                 return
             }

@@ -28,6 +28,9 @@ struct RegionSweep: Sendable {
     /// The latest time at which a value of any region is known to have expired.
     var latestExpiry = WallTime(milliseconds: 0)
 
+    /// The load of the regions visited so far that this store leads.
+    var loadSoFar: UInt64 = 0
+
     /// The request that waits for the removal of a store.
     var removal: (id: GroupChangeID, store: StoreID, deadline: Instant)?
     /// How many regions a drain had left to move when it last made progress.
@@ -99,6 +102,7 @@ extension Shard {
         {
             sweep.expiredEverywhere = expired
         }
+        (state.loads.own, sweep.loadSoFar) = (sweep.loadSoFar, 0)
         continueRemovals(at: now)
         continueDrains(at: now)
         let isBusy = sweep.isBusy || sweep.removal != nil || !state.drains.isEmpty
@@ -124,12 +128,15 @@ extension Shard {
         guard table.regions[slot].descriptor.isInitialized else { return }
         table.regions[slot].replica?.regionCount = sweep.regionCount
         let (members, latestExpiry) = (sweep.members, sweep.latestExpiry)
+        let canSplit = table.regions.count < Limits.regionsPerStore
         var record: TimeRecord?
         var isBusy = false
         state.leaderCounts = table.leaderCounts
         withRegion(slot, at: now) { region, now, state in
             record = region.storedTime(on: &state)
             region.recordTime(ifBefore: latestExpiry, at: now)
+            region.load.endWindowWhenDue(at: now.instant, busyRate: state.settings.busyStoreLoad)
+            region.shedLoad(canSplit: canSplit, at: now, on: &state)
             guard slot != RegionTable.firstSlot else { return }
             region.replica?.hasPlentyOfDisk = state.disk?.hasPlenty ?? true
             region.updatePreference(at: now, on: &state)
@@ -137,6 +144,7 @@ extension Shard {
             if !isBusy, movesLeft > 0, region.balance(at: now, on: &state) { movesLeft -= 1 }
         }
         if isBusy { sweep.isBusy = true }
+        if table.regions[slot].isServing { sweep.loadSoFar += table.regions[slot].load.rate }
         guard let record else {
             sweep.expiredSoFar = nil
             return

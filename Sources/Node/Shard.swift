@@ -247,6 +247,8 @@ package struct ShardSettings: Sendable {
     package var garbageRoundPause = Limits.garbageRoundPause
     /// How long a replica leads before it may be moved for balance; nil disables balancing.
     package var leaderTenure: Duration? = Limits.leaderTenure
+    /// Commands per second from which a store gives load to other stores.
+    package var busyStoreLoad = Limits.busyStoreLoad
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.

@@ -68,6 +68,7 @@ struct ShardState {
     var avoidsLeading = false
     /// How many regions each store leads, during a sweep.
     var leaderCounts: [StoreID: Int] = [:]
+    var loads = StoreLoads()
     /// Requests to yield all regions: at most one of a client and one of the node's stop.
     var drains: [(id: GroupChangeID, isFirstDone: Bool)] = []
 
@@ -173,7 +174,9 @@ struct ShardState {
     // MARK: Other units
 
     /// Reports the result of a change. A drain that region 1 has completed waits for the others.
-    mutating func report(_ id: GroupChangeID, _ result: GroupChangeResult) {
+    /// - Parameter id: nil for a change that the shard has started by itself.
+    mutating func report(_ id: GroupChangeID?, _ result: GroupChangeResult) {
+        guard let id else { return }
         if let index = drains.firstIndex(where: { $0.id == id }) {
             drains[index].isFirstDone = true
             if result == .done { return }

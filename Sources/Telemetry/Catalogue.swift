@@ -135,7 +135,7 @@ extension Metric {
         help: "Leadership transfers that this store started because its disk was full or slow.")
     package static let leadersBalanced = Metric(
         "martlet_raft_leaders_balanced_total", .counter,
-        help: "Leadership transfers that this store started because it led too many regions.")
+        help: "Leadership transfers that this store started to balance regions or load.")
     package static let regionSplits = Metric(
         "martlet_raft_splits_total", .counter, help: "Splits of regions that this store applied.")
     package static let appendsWithoutRoom = Metric(

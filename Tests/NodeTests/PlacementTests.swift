@@ -87,6 +87,37 @@ import Testing
         #expect(cluster[1].shard.groupStatus?.role == .leader)
     }
 
+    /// Reads 45 keys per second for a minute and a half, on two stores.
+    private func clusterUnderLoad(key: (Int) -> Int) throws -> RegionCluster {
+        let cluster = try RegionCluster(2, splitAt: ["a"]) {
+            $0.leaderTenure = .seconds(5)
+            $0.busyStoreLoad = 20
+        }
+        for second in 0..<90 {
+            for number in second * 45..<(second + 1) * 45 {
+                let name = "k\(10_000 + key(number))"
+                let (store, route) = try cluster.leader(at: name)
+                _ = store.send(.get(name), by: route)
+            }
+            try cluster.pass(.seconds(1))
+        }
+        return cluster
+    }
+
+    @Test func aBusyRegionIsSplitOnceAndSharedBetweenTheStores() throws {
+        let cluster = try clusterUnderLoad { $0 % 8 }
+        #expect(cluster[1].starts == ["", "a", "k10004"])
+        #expect(try cluster.leader(at: "k10000").store === cluster[2])
+        #expect(try cluster.leader(at: "k10004").store === cluster[1])
+        #expect(cluster[2].shard.counters.leadersBalanced == 0)
+    }
+
+    @Test(arguments: [true, false])
+    func aLoadThatNoKeyDividesCausesNoSplit(_ isAscending: Bool) throws {
+        let cluster = try clusterUnderLoad { isAscending ? $0 : 0 }
+        #expect(cluster[1].starts == ["", "a"])
+    }
+
     @Test func idleRegionsAreSilentAndWakeInPortions() throws {
         let count = Limits.regionsPerPortion + 6
         let cluster = try RegionCluster(3, splitAt: (1..<count).map { "k\(100 + $0)" })

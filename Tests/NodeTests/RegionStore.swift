@@ -36,8 +36,6 @@ final class RegionStore {
     private(set) var discarded: [GroupID] = []
     private(set) var notices: [GroupID: RegionNotice] = [:]
     private(set) var hasCaughtUp = false
-    /// What the shards of other cores were sent.
-    var toReaders: [Envelope] = []
 
     init(_ id: StoreID, voters: [ReplicaID], settings: ShardSettings, at now: Now) throws {
         self.id = id
@@ -183,8 +181,6 @@ final class RegionStore {
                 let records = try log.records(of: group, for: append)
             else { return }
             sent.append(PeerMessage(group: group, message: message, entries: records))
-        case .send(let envelope) where envelope.to.core > 0:
-            if envelope.to.unit == .shard { toReaders.append(envelope) }
         case .send(let envelope):
             switch envelope.body {
             case .raft(let message): sent.append(try PeerMessage(decoding: message.encoded))

@@ -275,6 +275,24 @@ struct StoreChangesTests {
         expect(.told(again, .done), makes: [.yielded])
     }
 
+    @Test mutating func afterASplitAFollowerOfTheFirstRegionYieldsToo() throws {
+        var status = try Self.view([1, 2], leads: false).status
+        status.region = RegionSplit(of: .whole, at: Key(utf8: "m"), child: GroupID(2)).parent
+        expect(.ends(status), makes: [.change(.first, GroupChangeID(1), .yield, nil)])
+    }
+
+    @Test mutating func aSplitOrATransferThatTimesOutHasNotHappened() throws {
+        let view = try Self.view([1, 2])
+        let wanted: [StoreChanges.Change] = [
+            .split(region: 1, at: Key(utf8: "m")), .transfer(region: 1, to: StoreID(2)),
+        ]
+        for change in wanted {
+            let id = try Self.id(step(.asked(change, Self.asker(1), view)))
+            let answered = step(.told(id, .timedOut))
+            #expect(Self.refusal(answered)?.code == .deadlineExceeded)
+        }
+    }
+
     @Test mutating func whoLeadsNothingEndsAtOnce() throws {
         for view in [try Self.view([1, 2], leads: false), try Self.view([1])] {
             expect(.ends(view.status), makes: [.yielded])

@@ -15,6 +15,7 @@ extension PeerMessage {
         var body: RaftMessage.Body?
         var entries: [Bytes] = []
         var time: WallTime?
+        var load: UInt64 = 0
         var allocation: RegionAllocation?
         while let field = try reader.next() {
             switch field.number {
@@ -26,6 +27,7 @@ extension PeerMessage {
             case Self.timeField: time = WallTime(milliseconds: try reader.varint(field))
             case Self.allocationField:
                 allocation = try RegionAllocation(reading: reader.message(field))
+            case Self.loadField: load = try reader.varint(field)
             case Body.append:
                 entries = []
                 body = .append(try Append(reading: reader.message(field), &entries))
@@ -42,7 +44,7 @@ extension PeerMessage {
         let message = RaftMessage(
             from: ReplicaID(from), to: ReplicaID(to), term: term, body: body)
         self.init(group: GroupID(group), message: message, entries: entries, time: time)
-        self.allocation = allocation
+        if let allocation { self.allocation = allocation } else { self.load = load }
     }
 
     private static func body(

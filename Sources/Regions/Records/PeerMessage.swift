@@ -25,12 +25,18 @@ package struct PeerMessage: Hashable, Sendable {
         get { if case .allocation(let allocation)? = attachment { allocation } else { nil } }
         set { attachment = newValue.map { .allocation($0) } }
     }
+    /// In a heartbeat reply, the commands per second in the regions that the sender's store leads.
+    package var load: UInt64 {
+        get { if case .load(let load)? = attachment { load } else { 0 } }
+        set { attachment = newValue == 0 ? nil : .load(newValue) }
+    }
     private var attachment: Attachment?
 
     // Indirect: otherwise these rare fields would enlarge every event and effect.
     private indirect enum Attachment: Hashable, Sendable {
         case region(RegionDescriptor)
         case allocation(RegionAllocation)
+        case load(UInt64)
     }
 
     package init(
@@ -61,6 +67,7 @@ package struct PeerMessage: Hashable, Sendable {
 
     static let timeField: UInt32 = 19
     static let allocationField: UInt32 = 20
+    static let loadField: UInt32 = 21
 
     enum Answer {
         static let refused: UInt64 = 0
@@ -91,6 +98,7 @@ package struct PeerMessage: Hashable, Sendable {
         encodeBody(into: &bytes)
         bytes.appendField(Self.timeField, optionalVarint: time?.milliseconds)
         allocation?.append(Self.allocationField, to: &bytes)
+        bytes.appendField(Self.loadField, varint: load)
     }
 
     private func encodeBody(into bytes: inout Bytes) {

@@ -1,0 +1,73 @@
+/// Measures the commands of a region, and finds a key that divides them.
+///
+/// The median of one window's samples is used only if it also divides the samples of the next
+/// window. So neither one hot key nor keys that are appended in order cause splits, which would
+/// leave all of the load in one half.
+internal import Base
+internal import Regions
+
+struct RegionLoad: Sendable {
+    /// Commands between two samples. A prime, so that periodic requests are sampled evenly.
+    private static let sampleInterval: UInt64 = 13
+    /// Enough samples to find the median within about a tenth of the load.
+    private static let sampleCount = 32
+
+    /// Commands per second in the last window.
+    private(set) var rate: UInt64 = 0
+    /// A raw key with at least a quarter of the load on each side.
+    private(set) var splitKey: Key?
+
+    private var count: UInt64 = 0
+    private var windowStart: Instant?
+    /// The latest sampled keys, as a ring.
+    private var samples: [Key] = []
+    private var lastMedian: Key?
+    /// Only a busy region keeps samples, so that their memory does not grow with the regions.
+    private var isSampling = false
+
+    // Hot path: every command of a split region.
+    mutating func record(_ command: RawCommand) {
+        count += 1
+        guard isSampling, count % Self.sampleInterval == 0, let key = command.rawExtent?.start
+        else { return }
+        if samples.count < Self.sampleCount {
+            samples.append(key)
+        } else {
+            samples[Int(count / Self.sampleInterval) % Self.sampleCount] = key
+        }
+    }
+
+    /// - Parameter busyRate: the rate from which the region looks for a split key.
+    mutating func endWindowWhenDue(at now: Instant, busyRate: UInt64) {
+        let start = windowStart ?? now
+        windowStart = start
+        guard start + Limits.loadWindow <= now else { return }
+        rate = count * 1_000 / ((now.nanoseconds - start.nanoseconds) / 1_000_000)
+        let isComplete = samples.count == Self.sampleCount
+        let below = lastMedian.map { median in samples.count { $0 < median } } ?? 0
+        let isDivided = 4 * min(below, samples.count - below) >= Self.sampleCount
+        isSampling = rate >= busyRate
+        splitKey = isSampling && isComplete && isDivided ? lastMedian : nil
+        lastMedian = isComplete ? samples.sorted()[Self.sampleCount / 2] : nil
+        (count, windowStart, samples) = (0, now, [])
+    }
+}
+
+/// The commands per second in the regions that each store leads.
+struct StoreLoads: Sendable {
+    /// This store's load as of the last sweep.
+    var own: UInt64 = 0
+    /// What other stores have reported with their last heartbeat reply.
+    var others: [StoreID: UInt64] = [:]
+    /// No load is moved before this time, so that measurements include the last move.
+    var settledAt = Instant.origin
+
+    /// Whether this store has over one and a half times the load of that one.
+    func exceeds(_ store: StoreID) -> Bool { own / 3 > (others[store] ?? 0) / 2 }
+
+    /// Whether moving that rate clearly narrows the gap to that store. A move that only reverses
+    /// the gap would be undone.
+    func isImproved(byMoving rate: UInt64, to store: StoreID) -> Bool {
+        3 * rate <= 2 * (own - min(own, others[store] ?? 0))
+    }
+}
