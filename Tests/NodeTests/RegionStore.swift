@@ -36,6 +36,7 @@ final class RegionStore {
     private(set) var discarded: [GroupID] = []
     private(set) var notices: [GroupID: RegionNotice] = [:]
     private(set) var hasCaughtUp = false
+    var toGateway: [Envelope] = []
 
     init(_ id: StoreID, voters: [ReplicaID], settings: ShardSettings, at now: Now) throws {
         self.id = id
@@ -182,6 +183,7 @@ final class RegionStore {
             else { return }
             sent.append(PeerMessage(group: group, message: message, entries: records))
         case .send(let envelope):
+            if envelope.to.unit == .gateway { toGateway.append(envelope) }
             switch envelope.body {
             case .raft(let message): sent.append(try PeerMessage(decoding: message.encoded))
             case .reply(let reply): replies[reply.number] = reply
