@@ -42,9 +42,7 @@ extension Region {
         }
         guard settings.cores > 1, takesRequests else { return }
         // Other cores do not know the intents of range deletes across regions.
-        let mayRead =
-            leaseEnd == .distantFuture && changeUnderWay == nil && !shard.hasRestrictedRegions
-            && !isSplit
+        let mayRead = leaseEnd == .distantFuture && changeUnderWay == nil && !isSplit
         guard let number = readers.tell(mayRead) else { return }
         let wall = max(now.wall, time.record.start)
         shard.tellOtherShards(.serving(mayRead, number: number, time: wall))

@@ -124,6 +124,7 @@ extension Region {
         if loads.isImproved(byMoving: load.rate, to: target.store) {
             // The leader of region 1 is the leader of the cluster, which only an operator moves.
             guard group != .first, placedAt + tenure <= now.instant else { return }
+            guard !wakeIfAsleep(at: now, on: &shard) else { return }
             shard.counters.leadersBalanced += 1
             transferWhenAwake(to: target, at: now, on: &shard)
         } else {

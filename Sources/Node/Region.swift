@@ -139,8 +139,7 @@ struct Region {
         if case .transfer(let target)? = changeUnderWay?.action { leader = target }
         let backlog = max(unappliedBytes + nextBatch.byteCount, replica?.byteCountUnderWay ?? 0)
         return RegionTable.Summary(
-            leader: leader?.store, backlogBytes: backlog, isCatchingUp: catchUp != .done,
-            restrictsReads: group != .first && leaseEnd != .distantFuture)
+            leader: leader?.store, backlogBytes: backlog, isCatchingUp: catchUp != .done)
     }
 
     func nextDeadline(hasFailed: Bool) -> Instant {

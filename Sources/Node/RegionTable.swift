@@ -17,8 +17,6 @@ struct RegionTable {
         var leader: StoreID?
         var backlogBytes = 0
         var isCatchingUp = false
-        /// Whether a read needs a lease or a read index. Always false for region 1.
-        var restrictsReads = false
     }
 
     private struct Entry {
@@ -43,7 +41,6 @@ struct RegionTable {
     private(set) var leaderCounts: [StoreID: Int] = [:]
     private(set) var backlogBytes = 0
     private(set) var catchingUpCount = 0
-    private(set) var restrictingCount = 0
 
     var initializedCount: Int { claims.count }
 
@@ -78,7 +75,6 @@ struct RegionTable {
         entries[slot].summary = new
         backlogBytes += new.backlogBytes - old.backlogBytes
         catchingUpCount += (new.isCatchingUp ? 1 : 0) - (old.isCatchingUp ? 1 : 0)
-        restrictingCount += (new.restrictsReads ? 1 : 0) - (old.restrictsReads ? 1 : 0)
         guard old.leader != new.leader else { return }
         if let store = old.leader { leaderCounts[store, default: 0] -= 1 }
         if let store = new.leader { leaderCounts[store, default: 0] += 1 }

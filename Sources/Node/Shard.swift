@@ -29,7 +29,6 @@ package struct Shard {
             table.add(Region(other, own: address.core, settings: settings))
         }
         state.isSplit = first.isSplit || !others.isEmpty
-        state.hasRestrictedRegions = !others.isEmpty
     }
 
     /// Region 1.
@@ -148,7 +147,6 @@ package struct Shard {
     private mutating func finishStep(of slot: RegionSlot) {
         table.touch(slot)
         table.update(slot, hasFailed: state.failure != nil)
-        state.hasRestrictedRegions = table.restrictingCount > 0 || table.hasGap
     }
 
     private mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {

@@ -54,8 +54,6 @@ struct ShardState {
     var timedGroup = GroupID.first
     /// Whether the gateways were told that this store has caught up.
     var hasCaughtUp = false
-    /// Whether a region other than the first forbids other cores to read directly.
-    var hasRestrictedRegions = false
     /// The number of broken connections so far.
     var lossCount: UInt64 = 0
     /// For each store, `lossCount` after its connection last broke.
