@@ -11,7 +11,7 @@ internal import Storage
 
 /// A split that waits for the id of its child.
 struct SplitRequest: Sendable {
-    var id: GroupChangeID
+    var id: GroupChangeID?
     /// The border, a stored key.
     var key: Key
     /// When the id is requested next.
@@ -58,12 +58,13 @@ extension Region {
     mutating func adopt(_ new: RegionDescriptor) {
         descriptor = new
         keys = RegionKeys(of: new)
+        load = RegionLoad()
     }
 
     // MARK: The leader
 
     mutating func requestSplit(
-        _ id: GroupChangeID, at key: Key, at now: Now, on shard: inout ShardState
+        _ id: GroupChangeID?, at key: Key, at now: Now, on shard: inout ShardState
     ) {
         // The split has happened, for example by an earlier attempt of the same request.
         if key == descriptor.range.start { return shard.report(id, .done) }

@@ -48,6 +48,7 @@ struct Region {
     // MARK: Splits and placement
 
     var splitRequest: SplitRequest?
+    var load = RegionLoad()
     /// The keys that remain writable while a split is in the log.
     var keysAfterSplit: RegionKeys?
     /// In region 1, the last registry that this leadership has proposed.
@@ -141,8 +142,7 @@ struct Region {
         if case .transfer(let target)? = changeUnderWay?.action { leader = target }
         let backlog = max(unappliedBytes + nextBatch.byteCount, replica?.byteCountUnderWay ?? 0)
         return RegionTable.Summary(
-            leader: leader?.store, backlogBytes: backlog, isCatchingUp: catchUp != .done,
-            restrictsReads: group != .first && leaseEnd != .distantFuture)
+            leader: leader?.store, backlogBytes: backlog, isCatchingUp: catchUp != .done)
     }
 
     func nextDeadline(hasFailed: Bool) -> Instant {
@@ -186,6 +186,9 @@ struct Region {
             if envelope.from.store != nil, !admits(request, from: envelope.from, on: &shard) {
                 return
             }
+            if isSplit, isServing {
+                for command in request.commands { load.record(command) }
+            }
             if request.commands[0].isWrite {
                 begin(writes: request, from: envelope.from, at: now, on: &shard)
             } else {
@@ -194,6 +197,9 @@ struct Region {
         case .expire(let number):
             expire(number, from: envelope.from, on: &shard)
         case .raft(let message):
+            if isSplit, case .heartbeatReply = message.message.body {
+                shard.loads.others[message.message.from.store] = message.load
+            }
             guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else {
                 return
             }

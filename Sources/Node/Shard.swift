@@ -29,7 +29,6 @@ package struct Shard {
             table.add(Region(other, own: address.core, settings: settings))
         }
         state.isSplit = first.isSplit || !others.isEmpty
-        state.hasRestrictedRegions = !others.isEmpty
     }
 
     /// Region 1.
@@ -148,7 +147,6 @@ package struct Shard {
     private mutating func finishStep(of slot: RegionSlot) {
         table.touch(slot)
         table.update(slot, hasFailed: state.failure != nil)
-        state.hasRestrictedRegions = table.restrictingCount > 0 || table.hasGap
     }
 
     private mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {
@@ -249,6 +247,8 @@ package struct ShardSettings: Sendable {
     package var leaderTenure: Duration? = Limits.leaderTenure
     /// The simulator shortens it, so that a run resolves many locks.
     package var lockTimeToLive = Limits.lockTimeToLive
+    /// Commands per second from which a store gives load to other stores.
+    package var busyStoreLoad = Limits.busyStoreLoad
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.

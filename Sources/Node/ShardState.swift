@@ -54,8 +54,6 @@ struct ShardState {
     var timedGroup = GroupID.first
     /// Whether the gateways were told that this store has caught up.
     var hasCaughtUp = false
-    /// Whether a region other than the first forbids other cores to read directly.
-    var hasRestrictedRegions = false
     /// The number of broken connections so far.
     var lossCount: UInt64 = 0
     /// For each store, `lossCount` after its connection last broke.
@@ -68,6 +66,7 @@ struct ShardState {
     var avoidsLeading = false
     /// How many regions each store leads, during a sweep.
     var leaderCounts: [StoreID: Int] = [:]
+    var loads = StoreLoads()
     /// Requests to yield all regions: at most one of a client and one of the node's stop.
     var drains: [(id: GroupChangeID, isFirstDone: Bool)] = []
 
@@ -173,7 +172,9 @@ struct ShardState {
     // MARK: Other units
 
     /// Reports the result of a change. A drain that region 1 has completed waits for the others.
-    mutating func report(_ id: GroupChangeID, _ result: GroupChangeResult) {
+    /// - Parameter id: nil for a change that the shard has started by itself.
+    mutating func report(_ id: GroupChangeID?, _ result: GroupChangeResult) {
+        guard let id else { return }
         if let index = drains.firstIndex(where: { $0.id == id }) {
             drains[index].isFirstDone = true
             if result == .done { return }
