@@ -100,7 +100,7 @@ extension RawCommand {
         case .scan: .scan
         case .count: .count
         case .touch: .touch
-        case .increment, .transaction, .step: .increment
+        case .increment, .transaction, .step, .deletion: .increment
         }
     }
 }

@@ -181,7 +181,7 @@ struct ResponseReader {
                 try object.tag("etag") == Fingerprint(of: value)
             else { break }
             return .incremented(number)
-        case .get, .transaction, .step: break
+        case .get, .transaction, .step, .deletion: break
         }
         throw UnreadableResponse(reason: "members are missing")
     }

@@ -145,7 +145,8 @@ struct SimClients {
                 }
             // These responses reveal no new value.
             case (.get, _), (.put, _), (.delete, _), (.compareAndSwap, _), (.scan, _), (.count, _),
-                (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _), (.step, _):
+                (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _), (.step, _),
+                (.deletion, _):
                 break
             }
         }

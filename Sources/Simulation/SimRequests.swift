@@ -49,7 +49,7 @@ struct RequestWriter {
         case .touch: return post("/v1/raw/touch") { object(command, in: &$0, named: false) }
         case .increment:
             return post("/v1/raw/increment") { object(command, in: &$0, named: false) }
-        case .transaction, .step:
+        case .transaction, .step, .deletion:
             invariant(false, "the bank writes its own requests")
             return Request(method: .get, target: [])
         }
@@ -142,7 +142,7 @@ struct RequestWriter {
             operation("increment")
             json.twin("key", "key_base64", increment.key.bytes)
             json.member("delta", UInt64(increment.delta))
-        case .scan, .count, .transaction, .step:
+        case .scan, .count, .transaction, .step, .deletion:
             invariant(false, "the workload puts none of these into a batch")
         }
     }

@@ -215,6 +215,7 @@ struct TraceHash {
         case .serving(let isServing, let number, _): mix(33, number << 1 | (isServing ? 1 : 0))
         case .servingSeen(let number): mix(34, number)
         case .region(let notice): mix(64, notice.descriptor.route.region.number)
+        case .overdueIntent(let intent): mix(65, intent.id.number)
         case .caughtUp: mix(38)
         case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
         case .overdueLock(let id, _): mix(61, id.start.rawValue)
@@ -246,6 +247,7 @@ struct TraceHash {
         case .transacted(let outcome):
             mix(51, outcome.version.rawValue)
             mix(52, UInt64(outcome.byteCount))
+        case .deletion: mix(66)
         case .ruled: mix(53)
         case .stepped: mix(62)
         }

@@ -135,6 +135,7 @@ extension Envelope {
         case .serving(let isServing, _, _): return "\(route) serving: \(isServing)"
         case .servingSeen: return "\(route) serving seen"
         case .region(let notice): return "\(route) \(notice.descriptor.shown): \(notice.leader)"
+        case .overdueIntent(let intent): return "\(route) overdue intent \(intent.keys.shown)"
         case .caughtUp: return "\(route) caught up"
         case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
         case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"
@@ -153,6 +154,7 @@ extension RawRead {
         case .count(let range), .countForDelete(let range): "count \(range.shown)"
         case .newest(let key): "newest \(key.shown)"
         case .snapshot(_, let version): "snapshot at \(version.rawValue)"
+        case .marks: "border marks"
         case .decide: "decide a transaction"
         case .step(let step, _): "decide \(RawCommand.step(step).shown)"
         case .garbage(let safePoint, _): "look for versions before \(safePoint.rawValue)"
@@ -207,6 +209,7 @@ extension RawCommand {
             return "increment \(increment.key.shown) by \(increment.delta)"
         case .step(let step):
             return step.scenarioName + (step.lock.map { " of \($0.start.rawValue)" } ?? "")
+        case .deletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
         }
@@ -232,6 +235,7 @@ extension RawOutcome {
         case .notIncremented(let number): "not incremented, was \(number.map { "\($0)" } ?? "text")"
         case .expiryUnrecorded: "an expiry is not recorded"
         case .transacted(let outcome): "transacted at \(outcome.version.rawValue)"
+        case .deletion(let outcome): "\(outcome)"
         case .ruled: "ruled"
         case .stepped(.prepared): "prepared"
         case .stepped(.recorded): "already recorded"

@@ -30,6 +30,7 @@ extension World {
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
         if commits.locks.count > 0 { found.append("\(commits.locks.count) parts are locked") }
         for asked in splits.asked { found.append("the operator got no result for \(asked)") }
+        if intents.count > 0 { found.append("\(intents.count) ranges are closed") }
         if network.underWay != 0 { found.append("\(network.underWay) messages are in flight") }
         for node in nodes {
             found.append("node \(node.id) \(node.isUp ? node.work ?? "idle" : "is down")")
@@ -94,7 +95,7 @@ extension World {
     /// Checks the stored data of a node that has restarted.
     func checkRestart(_ node: SimNode, crashedAt: Instant?) {
         var stored: [Key: Bytes] = [:]
-        for key in SimKeys.sorted {
+        for key in SimKeys.sorted where !intents.isDeleting(key) {
             do {
                 let record = try node.disk.engine.get(.raw, RawSpace.key(key), tier: .disk)
                 guard case .found(let bytes) = record else { continue }
@@ -109,8 +110,7 @@ extension World {
             return until >= wall(call).lowerBound.adding(seconds: ttl)
         }
         if let found = durability.violation() { violate(found.checker, found.message) }
-        // A range delete across regions is completed after the start (`AtomicRangeDeletes`).
-        guard let crashedAt, groups.count == 1 else { return }
+        guard let crashedAt else { return }
         let atomicity = AtomicityChecker(history: history, stored: stored, crashedAt: crashedAt)
         if let found = atomicity.violation() { violate(found.checker, found.message) }
     }

@@ -201,7 +201,7 @@ extension RawCommand {
         case .put(let put): put.condition.isList
         case .delete(let delete): delete.condition.isList || delete.condition == .absent
         case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment,
-            .transaction, .step:
+            .transaction, .step, .deletion:
             false
         }
     }

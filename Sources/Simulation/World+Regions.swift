@@ -37,6 +37,11 @@ extension World {
     /// Sees every committed entry once, in the order of its group.
     func noteRegions(in batch: WriteBatch, of group: GroupWatch) {
         guard splits.hasBegun else { return }
+        do throws(DecodeError) {
+            if let found = try intents.apply(batch, of: group.id) { violate(.rangeDeletes, found) }
+        } catch {
+            violate(.rangeDeletes, "an intent cannot be read: \(error)")
+        }
         let halves = descriptors(in: batch)
         guard !halves.isEmpty else {
             if let found = regions.check(batch, of: group.id) { violate(.regionCoverage, found) }

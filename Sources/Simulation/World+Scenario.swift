@@ -179,7 +179,8 @@ extension World {
     }
 
     private var hasSettled: Bool {
-        guard splits.asked.isEmpty, network.underWay == 0, clients.areDone, versioned.isIdle,
+        guard splits.asked.isEmpty, intents.count == 0, network.underWay == 0, clients.areDone,
+            versioned.isIdle,
             commits.locks.count == 0
         else { return false }
         let members = self.members

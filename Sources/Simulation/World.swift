@@ -81,6 +81,7 @@ package final class World {
     /// The Raft groups in the order of their splits, so region 1 is the first.
     var groups = [GroupWatch(of: .first)]
     var regions = RegionCoverage()
+    var intents = RangeIntents()
     /// The instant at which faults end.
     let healsAt: Instant
     /// The instant after which clients begin no new requests.
@@ -221,7 +222,8 @@ package final class World {
         guard events.now >= endsAt || options.script != nil else { return false }
         return clients.areDone && bank.isIdle && !bankHasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
-            && operation.asked == nil && areSplitsDone && commits.locks.count == 0
+            && operation.asked == nil && areSplitsDone && intents.count == 0
+            && commits.locks.count == 0
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.

@@ -51,6 +51,35 @@ private let right = region(1, "m", nil)
         #expect(RegionCoverage.check(store: [.whole, left]) != nil)
     }
 
+    /// Each word is an entry of the left (l) or right (r) region, for a delete of all keys.
+    @Test(
+        arguments: [
+            ("l:close r:close l:decide r:apply r:write l:apply", nil),
+            ("l:close r:close l:cancel r:cancel", nil),
+            ("l:close l:decide", "open keys"), ("l:close r:close r:write", "closed"),
+            ("l:close r:close r:apply", "undecided"),
+            ("l:close r:close l:decide r:cancel", "cancels"),
+        ] as [(String, String?)])
+    func allRegionsFollowTheDecisionOfADelete(entries: String, reason: String?) throws {
+        var intents = RangeIntents()
+        var found: [String] = []
+        for entry in entries.split(separator: " ") {
+            let (region, action) = (entry.first == "l" ? left : right, entry.dropFirst(2))
+            var (batch, record) = (WriteBatch(), DeletionRecord())
+            if action == "close" || action == "decide" {
+                record.intent = DeletionIntent(
+                    id: DeletionID(region: GroupID(2), number: 1), keys: region.rawRange,
+                    whole: .all, weight: .none)
+                record.intent?.isCommitted = action == "decide"
+            }
+            if action == "apply" { batch.deleteRange(.raw, RawSpace.range(region.rawRange)) }
+            let key = action == "write" ? stored("z") : DeletionRecord.key(of: region.route.region)
+            batch.put(.raw, key, record.encoded)
+            if let text = try intents.apply(batch, of: region.route.region) { found.append(text) }
+        }
+        #expect(found.map { $0.contains(reason ?? "") } == (reason == nil ? [] : [true]))
+    }
+
     @Test func aParentDoesNotServeBesideItsChild() {
         #expect(SingleServer.check([(0, right), (1, left)]) == nil)
         #expect(SingleServer.check([(0, .whole), (1, left)]) != nil)

@@ -115,7 +115,7 @@ struct EffectOrder {
             let whole = RawSpace.range(range.intersection(region))
             deletion = Deletion(start: whole.start, end: whole.end, isRange: true)
         case .get, .put, .delete, .compareAndSwap, .scan, .count, .touch, .increment,
-            .transaction, .step:
+            .transaction, .step, .deletion:
             guard let key = call.command.writtenKey else { return Self.unknown }
             deletion = Deletion(start: RawSpace.key(key), isRange: false)
         }

@@ -153,7 +153,7 @@ struct KeyHistories {
             let before = Int(sum) - delta
             append(call, increment.key, [before == 0 ? .absent : .value(before)], .add(delta))
         // The bank checks the versioned space.
-        case .count, .deleteRange, .transaction, .step: break
+        case .count, .deleteRange, .transaction, .step, .deletion: break
         }
     }
 
@@ -332,7 +332,8 @@ extension RawCommand {
         case .compareAndSwap(let swap):
             guard case .put(let value, let ttl) = swap.replacement else { return nil }
             return (swap.key, value, ttl)
-        case .get, .delete, .scan, .count, .deleteRange, .touch, .increment, .transaction, .step:
+        case .get, .delete, .scan, .count, .deleteRange, .touch, .increment, .transaction, .step,
+            .deletion:
             return nil
         }
     }
@@ -351,7 +352,8 @@ extension Call {
                 entry.value.map { (entry.key, .value($0, expiresAt: entry.expiresAt)) }
             }
         case (.get, _), (.put, _), (.delete, _), (.compareAndSwap, _), (.scan, _), (.count, _),
-            (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _), (.step, _):
+            (.deleteRange, _), (.touch, _), (.increment, _), (.transaction, _), (.step, _),
+            (.deletion, _):
             []
         }
     }

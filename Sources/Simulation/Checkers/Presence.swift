@@ -121,7 +121,7 @@ extension RawCommand {
         case .put, .increment: .stores
         case .delete, .deleteRange: .removes
         case .compareAndSwap(let swap): swap.replacement == .delete ? .removes : .stores
-        case .touch, .get, .scan, .count, .transaction, .step: .mayEither
+        case .touch, .get, .scan, .count, .transaction, .step, .deletion: .mayEither
         }
     }
 }

@@ -41,12 +41,7 @@ package struct RegionCoverage {
         }
         let spans = region.spans
         for operation in batch.operations {
-            let key = Key(Bytes(batch.arena[operation.key]))
-            var written = KeyRange(start: key, end: key.successor)
-            if operation.kind == .deleteRange {
-                written.end =
-                    operation.value.isEmpty ? nil : Key(Bytes(batch.arena[operation.value]))
-            }
+            let written = batch.range(of: operation)
             let isOwn = spans.contains {
                 $0.family == operation.family && $0.range.intersection(written) == written
             }
@@ -63,5 +58,17 @@ package struct RegionCoverage {
             return "has both \(other.shown) and \(one.shown)"
         }
         return nil
+    }
+}
+
+extension WriteBatch {
+    /// The stored keys that an operation changes.
+    func range(of operation: Operation) -> KeyRange {
+        let key = Key(Bytes(arena[operation.key]))
+        guard operation.kind == .deleteRange else {
+            return KeyRange(start: key, end: key.successor)
+        }
+        let end = operation.value.isEmpty ? nil : Key(Bytes(arena[operation.value]))
+        return KeyRange(start: key, end: end)
     }
 }

@@ -67,7 +67,7 @@ struct CountChecker {
             switch call.command {
             case .count(let asked), .deleteRange(let asked, _): range = asked
             case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment, .transaction,
-                .step:
+                .step, .deletion:
                 return nil
             }
             guard let end = call.endedAt, let count = call.answer?.count else { return nil }
