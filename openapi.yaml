@@ -1157,11 +1157,18 @@ paths:
       operationId: listRegions
       tags: [Cluster]
       summary: The regions of the cluster
-      description: The view of the node that responds. At present one region contains all keys.
+      description: |
+        The regions that the responding node has, in the order of their raw keys. With `key`, only
+        the region that contains this raw key. Region 1 also contains all keys of `/v1/kv`.
       parameters:
+        - { $ref: '#/components/parameters/Key' }
+        - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/RegionLimit' }
+        - { $ref: '#/components/parameters/Cursor' }
         - { $ref: '#/components/parameters/Pretty' }
       responses:
         '200': { $ref: '#/components/responses/RegionList' }
+        '400': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/regions/{region_id}:
     get:
@@ -1174,6 +1181,34 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Region' }
         '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/regions/{region_id}/split:
+    post:
+      operationId: splitRegion
+      tags: [Cluster]
+      summary: Split a region at a raw key
+      description: |
+        The keys before `key` become a new region, and the response lists both halves. If the region
+        already starts at the key, nothing changes, so the request can be repeated. A key of another
+        region returns `wrong_region`. Send the request to the leader of the region; other stores
+        respond with `not_leader` and its address.
+
+        A split cannot be undone. The first one needs all stores reachable and upgraded
+        (`store_outdated`); afterwards no node can return to a version without regions.
+      parameters:
+        - { $ref: '#/components/parameters/RegionId' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RegionSplit' }
+      responses:
+        '200': { $ref: '#/components/responses/RegionList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/regions/{region_id}/transfer-leader:
     post:
@@ -1484,6 +1519,12 @@ components:
       description: The number of the store in its cluster.
       schema: { type: string, pattern: '^[1-9][0-9]{0,8}$' }
       example: '3'
+    RegionLimit:
+      name: limit
+      in: query
+      description: The maximum number of regions on a page; 1000 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 1000 }
+      example: 100
     RegionId:
       name: region_id
       in: path
@@ -1650,7 +1691,7 @@ components:
         application/json:
           schema: { $ref: '#/components/schemas/StoreList' }
     RegionList:
-      description: All regions.
+      description: Regions in the order of their keys.
       content:
         application/json:
           schema: { $ref: '#/components/schemas/RegionList' }
@@ -2346,6 +2387,11 @@ components:
         store_id:
           type: string
           description: The number of this store, as in Martlet-Served-By and /v1/stores.
+        start: { type: string, description: The first raw key. Absent in the first region. }
+        start_base64: { type: string }
+        end: { type: string, description: The start of the next region. Absent in the last one. }
+        end_base64: { type: string }
+        epoch: { type: integer, format: int64, description: Increases when the range changes. }
         leader_store_id: { type: string, description: Absent while no leader is known. }
         started_at: { type: string, format: date-time }
         uptime_seconds: { type: integer, format: int64 }
@@ -2435,6 +2481,7 @@ components:
       required: [regions]
       properties:
         regions: { type: array, items: { $ref: '#/components/schemas/Region' } }
+        next_cursor: { type: string, description: Absent on the last page. }
       example:
         regions:
           - region_id: '1'
@@ -2480,6 +2527,13 @@ components:
             The index of the last log entry that is known to be on its disk. The leader knows it for
             replicas that have responded since it became leader, other stores only for their own.
       example: { store_id: '1', role: leader, reachable: true, match_index: 412 }
+    RegionSplit:
+      type: object
+      additionalProperties: false
+      properties:
+        key: { type: string, minLength: 1, description: The first key of the upper half. }
+        key_base64: { type: string, minLength: 1 }
+      example: { key: users/m }
     LeaderTransfer:
       type: object
       additionalProperties: false

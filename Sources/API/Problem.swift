@@ -39,6 +39,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     // 404, 409: about stores
     case storeNotFound = "store_not_found"
     case regionNotFound = "region_not_found"
+    case wrongRegion = "wrong_region"
     case membershipConflict = "membership_conflict"
     case storeLeads = "store_leads"
     case storesJoining = "stores_joining"
@@ -86,7 +87,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             409
         case .hostForbidden: 421
         case .keyNotFound, .routeNotFound, .storeNotFound, .regionNotFound: 404
-        case .membershipConflict, .storeLeads, .storesJoining, .changeInProgress,
+        case .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .changeInProgress,
             .notLeader, .notANumber, .numberOverflow, .transactionConflict,
             .transactionAborted:
             409
@@ -122,7 +123,8 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .originForbidden, .hostForbidden, .keyNotFound, .routeNotFound, .methodNotAllowed,
             .unsupportedMediaType, .peerUnauthenticated, .wrongCluster, .wrongStore,
             .storeConflict, .storeRemoved, .storeLeftBehind, .peerVersion, .clocksDiffer,
-            .storeNotFound, .regionNotFound, .membershipConflict, .storeLeads, .storesJoining,
+            .storeNotFound, .regionNotFound, .wrongRegion, .membershipConflict, .storeLeads,
+            .storesJoining,
             .notLeader, .notANumber, .numberOverflow, .snapshotExpired, .preconditionFailed,
             .valueTooLarge,
             .requestTooLarge, .answerTooLarge, .targetTooLong, .expectationFailed,

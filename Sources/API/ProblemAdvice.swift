@@ -59,6 +59,8 @@ extension ProblemCode {
             "The clocks of two machines run at different rates, but leader leases need equal ones. "
                 + "Correct the clocks."
         case .storeNotFound: "The cluster has no such store; GET /v1/stores lists them."
+        case .wrongRegion:
+            "The key is not in this region. GET /v1/regions?key=KEY returns its region."
         case .regionNotFound: "The cluster has no such region; GET /v1/regions lists them."
         case .membershipConflict:
             "This change of the stores is not possible; nothing was done. The detail contains the "

@@ -29,7 +29,7 @@ extension Router {
                 .outcome, .deleteRange,
                 .touch, .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML,
                 .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-                .regions, .region, .transferLeader, .failpoints, .failpoint, .unknown:
+                .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -112,7 +112,7 @@ extension Router {
             .outcome, .deleteRange, .touch,
             .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+            .transferLeader, .split, .failpoints, .failpoint, .unknown:
             return []
         }
     }

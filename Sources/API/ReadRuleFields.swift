@@ -58,7 +58,7 @@ extension Route {
             .outcome, .deleteRange, .touch,
             .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+            .transferLeader, .split, .failpoints, .failpoint, .unknown:
             false
         }
     }

@@ -42,6 +42,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case regions
     case region
     case transferLeader
+    case split
     case failpoints
     case failpoint
     /// Any other path.
@@ -70,7 +71,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-            .regions, .region, .transferLeader, .failpoints, .failpoint, .unknown:
+            .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .unknown:
             nil
         }
     }
@@ -105,6 +106,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .regions: "/v1/regions"
         case .region: "/v1/regions/{region_id}"
         case .transferLeader: "/v1/regions/{region_id}/transfer-leader"
+        case .split: "/v1/regions/{region_id}/split"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
         case .unknown: "unknown"
@@ -120,7 +122,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
         case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .drain,
-            .transferLeader:
+            .transferLeader, .split:
             [.post]
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .regions, .region:
@@ -148,7 +150,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .outcome, .deleteRange, .touch,
             .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+            .transferLeader, .split, .failpoints, .failpoint, .unknown:
             false
         }
     }
@@ -161,6 +163,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let drainSuffix = Bytes("/drain".utf8)
     private static let regionPrefix = Bytes("/v1/regions/".utf8)
     private static let transferSuffix = Bytes("/transfer-leader".utf8)
+    private static let splitSuffix = Bytes("/split".utf8)
     private static let failpointPrefix = Bytes("/v1/debug/failpoints/".utf8)
     /// The paths whose template has no `{…}`.
     private static let fixed: [(path: Bytes, route: Route)] = allCases.compactMap { route in
@@ -190,6 +193,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         }
         if path.starts(with: regionPrefix) {
             let tail = path.dropFirst(regionPrefix.count)
+            if tail.hasSuffix(splitSuffix) { return (.split, tail.dropLast(splitSuffix.count)) }
             return tail.hasSuffix(transferSuffix)
                 ? (.transferLeader, tail.dropLast(transferSuffix.count)) : (.region, tail)
         }

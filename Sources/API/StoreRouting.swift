@@ -10,14 +10,16 @@ package enum StoreCommand: Hashable, Sendable {
     case remove(StoreID)
     /// Moves all leaders off the store until it restarts.
     case drain(StoreID)
-    /// All regions, or the one with this number.
-    case regions(UInt64?)
+    case regions(RegionQuery)
+    case region(UInt64)
+    /// Gives the raw keys before this one to a new region.
+    case split(region: UInt64, at: Key)
     case transfer(region: UInt64, to: StoreID)
 
     package var changes: Bool {
         switch self {
-        case .list, .regions: false
-        case .join, .remove, .drain, .transfer: true
+        case .list, .regions, .region: false
+        case .join, .remove, .drain, .transfer, .split: true
         }
     }
 }
@@ -43,7 +45,7 @@ package struct RegionReport: Hashable, Sendable {
         }
     }
 
-    package var region: UInt64
+    package var region: RegionDescriptor
     package var leader: StoreID?
     package var term: UInt64
     package var commit: UInt64
@@ -51,7 +53,7 @@ package struct RegionReport: Hashable, Sendable {
     package var replicas: [Replica]
 
     package init(
-        region: UInt64, leader: StoreID?, term: UInt64, commit: UInt64, applied: UInt64,
+        region: RegionDescriptor, leader: StoreID?, term: UInt64, commit: UInt64, applied: UInt64,
         replicas: [Replica]
     ) {
         self.region = region
@@ -65,7 +67,8 @@ package struct RegionReport: Hashable, Sendable {
 
 package enum ClusterReport: Hashable, Sendable {
     case stores(StoresReport)
-    case regions([RegionReport])
+    /// `next` is the raw key at which the next page starts.
+    case regions([RegionReport], next: Key?)
     case region(RegionReport)
 }
 
@@ -123,12 +126,15 @@ extension Router {
     func stores(
         _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
     ) throws(Problem) -> Operation {
+        guard route != .regions else { return try Self.regions(query) }
         let pretty = try pretty(query)
         switch route {
         case .store: return .stores(.remove(try Self.store(tail)), pretty: pretty)
         case .drain: return .stores(.drain(try Self.store(tail)), pretty: pretty)
-        case .regions: return .stores(.regions(nil), pretty: pretty)
-        case .region: return .stores(.regions(try Self.region(tail)), pretty: pretty)
+        case .region: return .stores(.region(try Self.region(tail)), pretty: pretty)
+        case .split:
+            let region = try Self.region(tail)
+            return .stores(.split(region: region, at: try Self.splitKey(request)), pretty: pretty)
         case .transferLeader:
             let region = try Self.region(tail)
             let store = try Self.readBody(request, allowed: FieldNames(.storeID)) {
@@ -224,12 +230,13 @@ extension Response {
             switch report {
             case .stores(let report): report.write(to: &json)
             case .region(let report): report.write(to: &json)
-            case .regions(let reports):
+            case .regions(let reports, let next):
                 json.beginObject()
                 json.name("regions")
                 json.beginArray()
                 for report in reports { report.write(to: &json) }
                 json.endArray()
+                if let next { json.member("next_cursor", RegionQuery.cursor(at: next)) }
                 json.endObject()
             }
         }
@@ -263,7 +270,11 @@ extension StoresReport {
 extension RegionReport {
     fileprivate func write(to json: inout JSONWriter) {
         json.beginObject()
-        json.member("region_id", "\(region)")
+        json.member("region_id", "\(region.route.region)")
+        let keys = region.rawKeys
+        if keys.start != .least { json.twin("start", "start_base64", keys.start.bytes) }
+        if let end = keys.end { json.twin("end", "end_base64", end.bytes) }
+        json.member("epoch", region.route.epoch)
         if let leader { json.member("leader_store_id", "\(leader)") }
         json.member("term", term)
         json.member("commit_index", commit)

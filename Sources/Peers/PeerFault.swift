@@ -23,6 +23,8 @@ package enum PeerFault: Error, Hashable, Sendable {
     /// Two processes claim to be the same store.
     case duplicate(StoreID)
     case version(own: UInt64, theirs: UInt64)
+    /// The cluster has several regions, and the program of the other store supports only one.
+    case outdated(StoreID)
     /// The clock rates differ by more than a leader's lease allows: the two durations passed at the
     /// same time.
     case clocks(own: Duration, theirs: Duration)
@@ -42,7 +44,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .wrongStore: "wrong_store"
         case .itself: "itself"
         case .duplicate: "store_conflict"
-        case .version: "peer_version"
+        case .version, .outdated: "peer_version"
         case .clocks: "clocks_differ"
         case .unauthenticated: "unauthenticated"
         case .malformed: "malformed"
@@ -54,7 +56,8 @@ package enum PeerFault: Error, Hashable, Sendable {
     package var store: StoreID? {
         switch self {
         case .leftBehind(let store, _, _), .removed(let store), .damaged(let store, _),
-            .otherHistory(let store, _), .itself(let store), .duplicate(let store):
+            .otherHistory(let store, _), .itself(let store), .duplicate(let store),
+            .outdated(let store):
             store
         case .wrongCluster, .wrongStore, .version, .clocks, .unauthenticated, .malformed, .silent:
             nil
@@ -97,6 +100,9 @@ package enum PeerFault: Error, Hashable, Sendable {
                 + "stop the other one, and never start that copy again."
         case .version(let own, let theirs):
             "The peer uses protocol version \(theirs), and this store supports version \(own)."
+        case .outdated(let store):
+            "Store \(store) runs a version without regions, and this cluster has been split. "
+                + "Restart that node with the version of the other nodes."
         case .clocks(let own, let theirs):
             "The clock rates differ too much: \(own) passed here while \(theirs) passed there."
         case .unauthenticated(let reason): "This peer is not trusted: \(reason)."

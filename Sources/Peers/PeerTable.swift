@@ -28,6 +28,8 @@ package struct PeerTable: Sendable {
     package let own: PeerIdentity
     /// If set, all other stores are refused with this fault.
     package var fault: PeerFault?
+    /// Stores of a lower level are refused.
+    package var levelMin = ProgramLevel.first
     private var streams: [StreamID: Stream] = [:]
     /// Stores with differing clocks or logs, which are refused until the given time.
     private var heldBack: [StoreID: (fault: PeerFault, until: Instant)] = [:]
@@ -60,6 +62,7 @@ package struct PeerTable: Sendable {
             return .refused(.wrongStore(own: own.store, meant: hello.addressee))
         }
         guard !isRemoved else { return .refused(.removed(hello.store)) }
+        guard hello.level >= levelMin else { return .refused(.outdated(hello.store)) }
         if let fault { return .refused(fault) }
         if let held = heldBack[hello.store], now < held.until { return .refused(held.fault) }
         heldBack[hello.store] = nil
@@ -80,7 +83,7 @@ package struct PeerTable: Sendable {
         switch fault {
         case .clocks, .otherHistory: heldBack[store] = (fault, now + Limits.peerDifferenceHold)
         case .wrongCluster, .leftBehind, .removed, .damaged, .wrongStore, .itself, .duplicate,
-            .version, .unauthenticated, .malformed, .silent:
+            .version, .outdated, .unauthenticated, .malformed, .silent:
             break
         }
     }

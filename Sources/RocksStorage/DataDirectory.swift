@@ -31,6 +31,8 @@ package final class DataDirectory: Sendable {
     package let reserve: DiskReserve
     private let lock: DirectoryLock
     private let current: Mutex<StoreIdentity>
+    /// Held while the format is raised. It is not `current`, which event loops read.
+    private let formatChange = Mutex(())
     private let failpoints: FailpointRegistry
     /// The new identity of an unfinished recovery; otherwise nil.
     let next: StoreIdentity?
@@ -131,9 +133,9 @@ package final class DataDirectory: Sendable {
         } catch {
             switch error {
             case .olderFormat(let found):
-                throw .olderFormat(path: path, found: found, supported: StoreIdentity.format)
+                throw .olderFormat(path: path, found: found, supported: StoreIdentity.firstFormat)
             case .newerFormat(let found):
-                throw .newerFormat(path: path, found: found, supported: StoreIdentity.format)
+                throw .newerFormat(path: path, found: found, supported: StoreIdentity.regionsFormat)
             case .corrupt(let detail):
                 throw .corrupt(path: path + "/" + name, detail: detail)
             }
@@ -180,16 +182,34 @@ package final class DataDirectory: Sendable {
         try failpoints.check(.startMade)
         var made = identity
         made.hasDatabase = true
+        try replaceIdentity(by: made)
+        return (log, engine)
+    }
+
+    /// Whether the directory may contain several regions.
+    package var allowsRegions: Bool { identity.format >= StoreIdentity.regionsFormat }
+
+    /// Raises the format, which has to precede the first write of a split or of a second region. An
+    /// earlier program would serve all keys from region 1. Blocks; can be called from any thread.
+    package func allowRegions() throws(StorageError) {
+        try formatChange.withLock { _ throws(StorageError) in
+            guard !allowsRegions else { return }
+            var raised = identity
+            raised.format = StoreIdentity.regionsFormat
+            try replaceIdentity(by: raised)
+        }
+    }
+
+    private func replaceIdentity(by identity: StoreIdentity) throws(StorageError) {
         do throws(DataDirectoryError) {
-            try Self.write(made, path)
+            try Self.write(identity, path)
         } catch {
             switch error {
             case .full(let path, let reason): throw .full("\(path): \(reason)")
             default: throw .failed("\(error)")
             }
         }
-        current.withLock { $0 = made }
-        return (log, engine)
+        current.withLock { $0 = identity }
     }
 
     /// Opens both databases read-only. An unfinished installation stays unfinished: see

@@ -1,5 +1,6 @@
 /// The owner of a data directory: the file `IDENTITY`. It is written when the directory is created,
-/// when its databases are created, and when a recovery moves the store to a new cluster.
+/// when its databases are created, before the first split, and when a recovery moves the store to a
+/// new cluster.
 ///
 /// It is text, so that operators can read it. Three lines are frozen for all future formats: the
 /// first line, `format:` as the second, and `checksum:` as the last, over everything before it. Any
@@ -7,9 +8,13 @@
 package import Base
 
 package struct StoreIdentity: Hashable, Sendable {
-    /// The format that this release writes, for all files in the directory.
-    package static let format: UInt64 = 2
+    /// The format of a directory with one region, which the first release can read.
+    package static let firstFormat: UInt64 = 2
+    /// The format of a directory that may contain several regions, and the newest one.
+    package static let regionsFormat: UInt64 = 3
 
+    /// The format of all files in the directory.
+    package var format = firstFormat
     /// 32 hexadecimal digits.
     package var cluster: String
     /// A readable name that is created with the id, such as "tidy-heron".
@@ -60,7 +65,7 @@ package struct StoreIdentity: Hashable, Sendable {
     package var encoded: Bytes {
         let body = """
             \(Self.title)
-            format: \(Self.format)
+            format: \(format)
             cluster: \(cluster)
             name: \(clusterName)
             store: \(store)
@@ -94,9 +99,9 @@ package struct StoreIdentity: Hashable, Sendable {
             throw .corrupt("its checksum does not match its contents")
         }
         var fields = Fields(lines: lines.dropFirst().dropLast())
-        let format = try fields.number("format")
-        guard format <= Self.format else { throw .newerFormat(format) }
-        guard format == Self.format else { throw .olderFormat(format) }
+        format = try fields.number("format")
+        guard format <= Self.regionsFormat else { throw .newerFormat(format) }
+        guard format >= Self.firstFormat else { throw .olderFormat(format) }
         cluster = try fields.text("cluster")
         clusterName = try fields.text("name")
         store = try fields.number("store")
@@ -128,7 +133,7 @@ package struct StoreIdentity: Hashable, Sendable {
 
         func expectEnd() throws(Fault) {
             guard let line = lines.first else { return }
-            throw .corrupt("\"\(line)\" is not a field of format \(StoreIdentity.format)")
+            throw .corrupt("\"\(line)\" is not a field of its format")
         }
     }
 

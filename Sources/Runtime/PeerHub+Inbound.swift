@@ -362,7 +362,7 @@ extension PeerFault {
         case .removed: .storeRemoved
         case .wrongStore, .itself: .wrongStore
         case .duplicate: .storeConflict
-        case .version: .peerVersion
+        case .version, .outdated: .peerVersion
         case .clocks: .clocksDiffer
         case .unauthenticated: .peerUnauthenticated
         case .malformed: .malformedRequest

@@ -105,7 +105,7 @@ package enum StartError: Error, Hashable, Sendable {
             "\(path) has format \(found); this binary knows formats up to \(supported)"
         case .dataOlderFormat(let path, let found, let supported, _):
             "\(path) has format \(found), from before the first release; "
-                + "this binary reads format \(supported) only"
+                + "this binary reads format \(supported) and later"
         case .dataCorrupt(let path, let reason, _): "\(path): \(reason)"
         case .dataRecovering(let path):
             "\(path): a recovery was started in this directory and has not finished"

@@ -1,4 +1,4 @@
-/// `martlet stores`, `region`, `transfer-leader` and `drain`: show and change a cluster.
+/// `martlet stores`, `transfer-leader` and `drain`: show and change a cluster.
 ///
 /// The user may name any node. A command that needs the leader or a particular store finds its
 /// address in `/v1/stores`.
@@ -100,77 +100,6 @@ struct StoresCommand: AsyncParsableCommand {
     }
 }
 
-struct RegionCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "region",
-        abstract: "Print the leader of a region and the progress of its replicas.",
-        discussion: """
-              martlet region
-            """)
-
-    @Argument(help: "The region's number.") var region = StoreNumber.first
-    @OptionGroup var output: OutputOptions
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        let server = try connection.connect()
-        let target = Bytes("/v1/regions/\(region)".utf8)
-        let body = try await server.call("GET", target, json: output.isJSON).body
-        guard !output.isDocument else { return try output.emitDocument(body) }
-        let view = try await ClusterView.current(connection, output).view
-        ClusterVerdict(view, connection).show()
-        // Only the leader knows the progress of the followers.
-        let leader = await leadersView(view, target)
-        try RegionCommand.show(body, of: server.origin, output, leader: leader)
-    }
-
-    private func leadersView(_ view: ClusterView, _ target: Bytes) async -> AnswerObject? {
-        guard view.leader != nil else { return nil }
-        do throws(CommandFailure) {
-            let leader = try view.leader(connection)
-            let body = try await leader.call("GET", target).body
-            return try AnswerObject(body, of: leader.origin)
-        } catch {
-            // The table then shows which replicas the queried store can reach.
-            return nil
-        }
-    }
-
-    /// - Parameter leader: the same region as its leader sees it, if that is another store.
-    static func show(
-        _ body: Bytes, of origin: Origin, _ output: OutputOptions, leader: AnswerObject? = nil
-    ) throws {
-        if output.isDocument { return try output.emitDocument(body) }
-        let answer = try AnswerObject(body, of: origin)
-        let progress = leader ?? answer
-        var table = Table("name", "value")
-        table.add("region", answer.text("region_id") ?? "-")
-        table.add("leader", answer.text("leader_store_id") ?? "-")
-        for name in ["term", "commit_index", "applied_index"] {
-            table.add(name, answer.number(name).map(String.init) ?? "-")
-        }
-        for replica in answer.objects("replicas") {
-            let store = replica.text("store_id") ?? "-"
-            table.add("store \(store)", replica.text("role") ?? "-")
-            let seen = progress.objects("replicas").first { $0.text("store_id") == store }
-            guard let seen, let text = Self.progress(of: seen, progress) else { continue }
-            table.add("store \(store) progress", text)
-        }
-        emit(Bytes(table.text(aligned: output.isAligned).utf8))
-    }
-
-    /// Returns nil for a node of an earlier version, which does not report progress.
-    private static func progress(of replica: AnswerObject, _ region: AnswerObject) -> String? {
-        guard let isReachable = replica.flag("reachable") else { return nil }
-        let behind = replica.number("match_index").map { index in
-            let commit = region.number("commit_index") ?? 0
-            return index >= commit ? "has all entries" : "\(commit - index) entries behind"
-        }
-        let parts = [isReachable ? nil : "unreachable", behind].compactMap(\.self)
-        return parts.isEmpty ? "reachable" : parts.joined(separator: ", ")
-    }
-}
-
 struct TransferLeaderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "transfer-leader",
@@ -187,13 +116,13 @@ struct TransferLeaderCommand: AsyncParsableCommand {
 
     func run() async throws {
         let view = try await ClusterView.current(connection, output).view
-        let leader = try view.leader(connection)
+        let leader = try await view.leader(ofRegion: "\(region)", connection, output)
         let response = try await leader.call(
             "POST", Bytes("/v1/regions/\(region)/transfer-leader".utf8),
             headers: [ClientHeader("content-type", "application/json")],
             body: Bytes(#"{"store_id":"\#(store)"}"#.utf8), changes: .stores, json: output.isJSON)
         let body = try await awaitLeader(response.body, leader)
-        try RegionCommand.show(body, of: leader.origin, output)
+        try ShowRegionCommand.show(body, of: leader.origin, output)
     }
 
     /// Waits until the former leader knows its successor, because a table without a leader would

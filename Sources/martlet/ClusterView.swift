@@ -76,6 +76,19 @@ struct ClusterView {
         return try connect(to: leader.id, options)
     }
 
+    func leader(
+        ofRegion region: String, _ options: ConnectionOptions, _ output: OutputOptions
+    ) async throws(CommandFailure) -> Connection {
+        guard region != "\(GroupID.first)" else { return try leader(options) }
+        let target = Bytes("/v1/regions/\(region)".utf8)
+        let body = try await connect(to: own, options).call("GET", target, json: output.isJSON).body
+        let leader = try AnswerObject(body, of: origin).text("leader_store_id").flatMap {
+            UInt32($0)
+        }
+        // Without a leader, the queried store explains why it refuses the request.
+        return try connect(to: leader.map { StoreID($0) } ?? own, options)
+    }
+
     func connect(
         to id: StoreID, _ options: ConnectionOptions
     ) throws(CommandFailure) -> Connection {

@@ -17,7 +17,11 @@ struct CommandPath {
         for (place, word) in arguments.enumerated().drop(while: { $0.element == "help" }) {
             let commands = type.configuration.subcommands
             guard let next = commands.first(where: { $0._commandName == word }) else {
-                if !commands.isEmpty, !word.hasPrefix("-") { unknown = place }
+                // A number is an argument of the default command, as in `martlet region 2`.
+                let isArgument =
+                    !names.isEmpty && type.configuration.defaultSubcommand != nil
+                    && Int(word) != nil
+                if !commands.isEmpty, !word.hasPrefix("-"), !isArgument { unknown = place }
                 return
             }
             type = next

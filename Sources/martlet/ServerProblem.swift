@@ -86,6 +86,7 @@ struct ServerProblem {
                 "\(server.momentOption) \($0)   # the oldest version that can be read"
             }
         case .outcomeUnknown where changes == .stores: server.storesAdvice
+        case .outcomeUnknown where changes == .regions, .regionNotFound: server.regionsAdvice
         case .storeNotFound: server.command("stores", because: "lists the store numbers")
         case .storeLeads:
             server.command(

@@ -29,8 +29,10 @@ import Testing
         #expect(
             try route(.post, "/v1/stores/3/drain").get()
                 == .stores(.drain(StoreID(3)), pretty: false))
-        #expect(try route(.get, "/v1/regions").get() == .stores(.regions(nil), pretty: false))
-        #expect(try route(.get, "/v1/regions/7").get() == .stores(.regions(7), pretty: false))
+        #expect(
+            try route(.get, "/v1/regions").get()
+                == .stores(.regions(.page(from: .least, limit: 1_000)), pretty: false))
+        #expect(try route(.get, "/v1/regions/7").get() == .stores(.region(7), pretty: false))
         #expect(
             try route(.post, "/v1/regions/7/transfer-leader", body: #"{"store_id":"3"}"#).get()
                 == .stores(.transfer(region: 7, to: StoreID(3)), pretty: false))
@@ -84,5 +86,41 @@ import Testing
     @Test func unknownFieldsAreRefused() {
         let body = #"{"address":"http://a:1","port":1}"#
         #expect(code(route(.post, "/v1/stores", body: body)) == .unknownField)
+    }
+
+    @Test func aSplitNamesARawKey() throws {
+        let path = "/v1/regions/7/split"
+        #expect(
+            try route(.post, path, body: #"{"key_base64":"/wA="}"#).get()
+                == .stores(.split(region: 7, at: Key([255, 0])), pretty: false))
+        #expect(code(route(.post, path, body: "{}")) == .invalidArgument)
+        #expect(code(route(.post, path, body: #"{"key":""}"#)) == .keyEmpty)
+        #expect(code(route(.get, path)) == .methodNotAllowed)
+    }
+
+    @Test func regionsAreSelectedByKeyOrByPage() throws {
+        let (f, p) = (Key(utf8: "rf"), Key(utf8: "rp"))
+        let ranges = [KeyRange(start: p), KeyRange(start: f, end: p), KeyRange(end: f)]
+        let regions = zip(1...3 as ClosedRange<UInt64>, ranges).map {
+            RegionDescriptor(route: RegionRoute(region: GroupID($0), epoch: 3), range: $1)
+        }
+        let cases: [(String, [UInt64], String?)] = [
+            ("limit=3", [3, 2, 1], nil), ("limit=1", [3], "f"), ("limit=1&cursor=UmY", [2], "p"),
+            ("key=e", [3], nil), ("key=f", [2], nil), ("key_base64=_w", [1], nil),
+        ]
+        for (text, ids, next) in cases {
+            guard
+                case .stores(.regions(let query), _) = try route(.get, "/v1/regions?\(text)").get()
+            else {
+                Issue.record("\(text) is no query of regions")
+                continue
+            }
+            let found = query.select(from: regions)
+            #expect(found.page.map(\.route.region.number) == ids, "\(text)")
+            #expect(found.next == next.map { Key(utf8: $0) }, "\(text)")
+        }
+        #expect(code(route(.get, "/v1/regions?cursor=AQID")) == .invalidCursor)
+        #expect(code(route(.get, "/v1/regions?cursor=UmY&key=a")) == .invalidArgument)
+        #expect(code(route(.get, "/v1/regions?limit=1001")) == .invalidArgument)
     }
 }

@@ -72,6 +72,7 @@ class Contract:
         path = target.split("?")[0]
         for prefix, suffix, template in (
                 ("/v1/stores/", "/drain", "/v1/stores/{store_id}/drain"),
+                ("/v1/regions/", "/split", "/v1/regions/{region_id}/split"),
                 ("/v1/regions/", "/transfer-leader", "/v1/regions/{region_id}/transfer-leader")):
             if path.startswith(prefix) and path.endswith(suffix):
                 return template

@@ -177,7 +177,7 @@ import Testing
         "serve", "playground", "get", "put", "delete", "scan", "stores", "region",
         "transfer-leader", "drain", "recover", "status", "healthcheck", "doctor", "config", "bench",
         "count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
-        "kv increment", "kv export", "kv import", "kv undo",
+        "kv increment", "kv export", "kv import", "kv undo", "region list", "region split",
     ])
     func helpIsWrittenForEightyColumns(command: String) throws {
         let words = command.split(separator: " ").map(String.init)

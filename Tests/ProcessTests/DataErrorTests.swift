@@ -167,7 +167,7 @@ import Testing
         (
             9,
             """
-            error[data_newer_format]: data has format 9; this binary knows formats up to 2
+            error[data_newer_format]: data has format 9; this binary knows formats up to 3
                  try: martlet version   # a newer program wrote the data; install that version
             """
         ),
@@ -175,7 +175,7 @@ import Testing
             1,
             """
             error[data_older_format]: data has format 1, from before the first release; \
-            this binary reads format 2 only
+            this binary reads format 2 and later
                  try: martlet serve --data-dir martlet-data-2 --listen 127.0.0.1:0 --log-format text
             """
         ),

@@ -1,0 +1,91 @@
+/// The list of regions and the request to split one.
+///
+/// A cursor contains a position in the key space and no region id, so it stays valid after splits.
+package import Base
+package import Regions
+
+/// The parameters of `GET /v1/regions`.
+package enum RegionQuery: Hashable, Sendable {
+    /// The region that contains a raw key.
+    case key(Key)
+    /// The regions from the one that contains a raw key on.
+    case page(from: Key, limit: Int)
+
+    /// The default and maximum number of regions on a page: about 400 KB with three replicas.
+    package static let limitMax = 1_000
+    /// Bytes of start keys after which a page ends. Each appears twice, and JSON needs up to six
+    /// bytes for one, so the response stays below 4 MiB.
+    private static let keyBytesMax = 128 << 10
+
+    /// Returns the requested regions in key order, and the raw key at which the next page starts.
+    package func select(from regions: [RegionDescriptor]) -> (page: [RegionDescriptor], next: Key?)
+    {
+        switch self {
+        case .key(let key):
+            let stored = RawSpace.key(key)
+            return (regions.filter { $0.range.contains(stored) }, nil)
+        case .page(let from, let limit):
+            let rest = KeyRange(start: RawSpace.key(from))
+            var page: [RegionDescriptor] = []
+            var keyBytes = 0
+            for region in regions.sorted(by: { $0.range.start < $1.range.start })
+            where region.range.overlaps(rest) {
+                guard page.count < limit, keyBytes < Self.keyBytesMax else {
+                    return (page, region.rawKeys.start)
+                }
+                page.append(region)
+                keyBytes += region.range.start.bytes.count
+            }
+            return (page, nil)
+        }
+    }
+
+    /// The first byte of a cursor, which distinguishes it from the cursor of a scan.
+    fileprivate static let cursorKind = UInt8(ascii: "R")
+
+    static func cursor(at key: Key) -> Bytes { Base64.encodeForURL([cursorKind] + key.bytes) }
+}
+
+extension RegionDescriptor {
+    /// The range in the keys of `/v1/raw`. Regions split only at such keys.
+    var rawKeys: KeyRange {
+        func userKey(_ stored: Key) -> Key {
+            stored.bytes.withUnsafeBytes { Key(Bytes(RawSpace.userKey($0))) }
+        }
+        return KeyRange(start: userKey(range.start), end: range.end.map(userKey))
+    }
+}
+
+extension Router {
+    static func regions(_ query: ArraySlice<UInt8>?) throws(Problem) -> Operation {
+        let fields = try Fields(
+            query: query, allowed: FieldNames(.pretty, .key, .keyBase64, .limit, .cursor))
+        let pretty = try fields.flag(.pretty) ?? false
+        let limit = try fields.integer(.limit, in: 1...UInt64(RegionQuery.limitMax))
+        let from = try position(fields)
+        guard try fields.bytes(.key) != nil else {
+            let count = limit.map { Int($0) } ?? RegionQuery.limitMax
+            return .stores(.regions(.page(from: from ?? .least, limit: count)), pretty: pretty)
+        }
+        guard from == nil else {
+            throw fields.mistake(.invalidArgument, .cursor, "Give a key or a cursor, not both.")
+        }
+        return .stores(.regions(.key(try fields.key())), pretty: pretty)
+    }
+
+    private static func position(_ fields: Fields) throws(Problem) -> Key? {
+        guard let text = try fields.text(.cursor, { Bytes($0) }), !text.isEmpty else { return nil }
+        let invalid = fields.mistake(
+            .invalidCursor, .cursor, "Must be the next_cursor of a page of regions, unchanged.")
+        let bytes: Bytes
+        do throws(DecodeError) { bytes = try Base64.decode(text) } catch { throw invalid }
+        guard bytes.first == RegionQuery.cursorKind else { throw invalid }
+        return Key(Bytes(bytes.dropFirst()))
+    }
+
+    static func splitKey(_ request: Request) throws(Problem) -> Key {
+        try readBody(request, allowed: FieldNames(.key, .keyBase64)) {
+            (_, fields) throws(Problem) in try fields.key()
+        }
+    }
+}

@@ -1,0 +1,174 @@
+/// `martlet region`: shows, lists and splits the regions of a cluster.
+internal import ArgumentParser
+internal import Base
+internal import HTTP
+internal import Terminal
+
+struct RegionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "region",
+        abstract: "Show, list or split the regions: key ranges with their own leaders.",
+        discussion: """
+              martlet region
+              martlet region list
+              martlet region split users/m
+            """,
+        subcommands: [ShowRegionCommand.self, ListRegionsCommand.self, SplitRegionCommand.self],
+        defaultSubcommand: ShowRegionCommand.self)
+}
+
+struct ShowRegionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show",
+        abstract: "Print the leader of a region and the progress of its replicas.",
+        discussion: """
+              martlet region show 2
+            """)
+
+    @Argument(help: "The region's number.") var region = StoreNumber.first
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        let server = try connection.connect()
+        let target = Bytes("/v1/regions/\(region)".utf8)
+        let body = try await server.call("GET", target, json: output.isJSON).body
+        guard !output.isDocument else { return try output.emitDocument(body) }
+        let view = try await ClusterView.current(connection, output).view
+        ClusterVerdict(view, connection).show()
+        // Only the leader knows the progress of the followers.
+        let leader = await leadersView(view, target)
+        try Self.show(body, of: server.origin, output, leader: leader)
+    }
+
+    private func leadersView(_ view: ClusterView, _ target: Bytes) async -> AnswerObject? {
+        do throws(CommandFailure) {
+            let leader = try await view.leader(ofRegion: "\(region)", connection, output)
+            let body = try await leader.call("GET", target).body
+            return try AnswerObject(body, of: leader.origin)
+        } catch {
+            // The table then shows which replicas the queried store can reach.
+            return nil
+        }
+    }
+
+    /// - Parameter leader: the same region as its leader sees it, if that is another store.
+    static func show(
+        _ body: Bytes, of origin: Origin, _ output: OutputOptions, leader: AnswerObject? = nil
+    ) throws {
+        if output.isDocument { return try output.emitDocument(body) }
+        let answer = try AnswerObject(body, of: origin)
+        let progress = leader ?? answer
+        var table = Table("name", "value")
+        table.add("region", answer.text("region_id") ?? "-")
+        for name in ["start", "end"] {
+            if let key = answer.bytes(name) { table.addPrintable(name, Table.printable(key)) }
+        }
+        table.add("leader", answer.text("leader_store_id") ?? "-")
+        for name in ["term", "commit_index", "applied_index"] {
+            table.add(name, answer.number(name).map(String.init) ?? "-")
+        }
+        for replica in answer.objects("replicas") {
+            let store = replica.text("store_id") ?? "-"
+            table.add("store \(store)", replica.text("role") ?? "-")
+            let seen = progress.objects("replicas").first { $0.text("store_id") == store }
+            guard let seen, let text = Self.progress(of: seen, progress) else { continue }
+            table.add("store \(store) progress", text)
+        }
+        emit(Bytes(table.text(aligned: output.isAligned).utf8))
+    }
+
+    /// Returns nil for a node of an earlier version, which does not report progress.
+    private static func progress(of replica: AnswerObject, _ region: AnswerObject) -> String? {
+        guard let isReachable = replica.flag("reachable") else { return nil }
+        let behind = replica.number("match_index").map { index in
+            let commit = region.number("commit_index") ?? 0
+            return index >= commit ? "has all entries" : "\(commit - index) entries behind"
+        }
+        let parts = [isReachable ? nil : "unreachable", behind].compactMap(\.self)
+        return parts.isEmpty ? "reachable" : parts.joined(separator: ", ")
+    }
+}
+
+struct ListRegionsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List the regions in the order of their raw keys.",
+        discussion: """
+              martlet region list
+              martlet region list --key users/42
+            """)
+
+    @Option(help: "Only the region that contains this raw key.") var key: String?
+    @OptionGroup var form: TextForm
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        let server = try connection.connect()
+        var query: String? = try form.parameter("key", key)
+        var regions: [AnswerObject] = []
+        while let parameter = query {
+            let target = "/v1/regions" + (parameter.isEmpty ? "" : "?" + parameter)
+            let body = try await server.call("GET", Bytes(target.utf8), json: output.isJSON).body
+            if output.isDocument { try output.emitDocument(body, isFirst: regions.isEmpty) }
+            let page = try AnswerObject(body, of: server.origin)
+            regions += page.objects("regions")
+            query = page.text("next_cursor").map { "cursor=" + percentEncoded($0) }
+        }
+        if !output.isDocument { Self.show(regions, form, output) }
+    }
+
+    static func show(_ regions: [AnswerObject], _ form: TextForm, _ output: OutputOptions) {
+        var table = Table("region", "start", "end", "leader", "voters")
+        for region in regions {
+            func bound(_ name: String) -> String {
+                region.bytes(name).map { Table.printable(form.text($0)) } ?? "-"
+            }
+            let voters = region.objects("replicas").filter { $0.text("role") != "learner" }
+            table.addPrintable(
+                Table.printable(region.text("region_id") ?? "-"), bound("start"), bound("end"),
+                Table.printable(region.text("leader_store_id") ?? "-"),
+                Table.printable(voters.compactMap { $0.text("store_id") }.joined(separator: ",")))
+        }
+        emit(Bytes(table.text(aligned: output.isAligned).utf8))
+    }
+}
+
+struct SplitRegionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "split",
+        abstract: "Split the region of a raw key, so that a region starts at it.",
+        discussion: """
+              martlet region split users/m
+
+            No data is copied, and requests continue. A split cannot be undone. After the
+            first split, the nodes cannot return to a version without regions.
+            """)
+
+    @Argument(help: "The first key of the upper half. It need not exist.") var key: String
+    @OptionGroup var form: TextForm
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func run() async throws {
+        let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
+        let view = try await ClusterView.current(connection, output).view
+        let server = try view.leader(connection)
+        let target = Bytes("/v1/regions?key_base64=\(percentEncoded(encoded))".utf8)
+        let found = try await server.call("GET", target, json: output.isJSON).body
+        // If the store lacks the region, region 1 refuses the key with an explanation.
+        let region =
+            try AnswerObject(found, of: server.origin).objects("regions").first?.text("region_id")
+            ?? "1"
+        let leader = try await view.leader(ofRegion: region, connection, output)
+        let response = try await leader.call(
+            "POST", Bytes("/v1/regions/\(region)/split".utf8),
+            headers: [ClientHeader("content-type", "application/json")],
+            body: Bytes(#"{"key_base64":"\#(encoded)"}"#.utf8), changes: .regions,
+            json: output.isJSON)
+        if output.isDocument { return try output.emitDocument(response.body) }
+        let halves = try AnswerObject(response.body, of: leader.origin).objects("regions")
+        ListRegionsCommand.show(halves, form, output)
+    }
+}
