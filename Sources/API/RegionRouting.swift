@@ -17,26 +17,29 @@ package enum RegionQuery: Hashable, Sendable {
     /// bytes for one, so the response stays below 4 MiB.
     private static let keyBytesMax = 128 << 10
 
-    /// Returns the requested regions in key order, and the raw key at which the next page starts.
-    package func select(from regions: [RegionDescriptor]) -> (page: [RegionDescriptor], next: Key?)
-    {
+    /// The raw key of the first region, and the number of regions that `select` needs from there.
+    package var extent: (start: Key, count: Int) {
         switch self {
-        case .key(let key):
-            let stored = RawSpace.key(key)
-            return (regions.filter { $0.range.contains(stored) }, nil)
-        case .page(let from, let limit):
-            let rest = KeyRange(start: RawSpace.key(from))
-            var page: [RegionDescriptor] = []
+        case .key(let key): (key, 1)
+        case .page(let from, let limit): (from, limit + 1)
+        }
+    }
+
+    /// Returns the number of regions in the response, and the raw key at which the next page starts.
+    /// - Parameter regions: the regions of `extent` in key order. A store that is still receiving
+    ///   snapshots lacks some.
+    package func select(from regions: [RegionDescriptor]) -> (count: Int, next: Key?) {
+        switch self {
+        case .key(let key): return (regions.first?.rawRange.contains(key) == true ? 1 : 0, nil)
+        case .page(_, let limit):
             var keyBytes = 0
-            for region in regions.sorted(by: { $0.range.start < $1.range.start })
-            where region.range.overlaps(rest) {
-                guard page.count < limit, keyBytes < Self.keyBytesMax else {
-                    return (page, region.rawKeys.start)
+            for (count, region) in regions.enumerated() {
+                guard count < limit, keyBytes < Self.keyBytesMax else {
+                    return (count, region.rawRange.start)
                 }
-                page.append(region)
                 keyBytes += region.range.start.bytes.count
             }
-            return (page, nil)
+            return (regions.count, nil)
         }
     }
 
@@ -44,16 +47,6 @@ package enum RegionQuery: Hashable, Sendable {
     fileprivate static let cursorKind = UInt8(ascii: "R")
 
     static func cursor(at key: Key) -> Bytes { Base64.encodeForURL([cursorKind] + key.bytes) }
-}
-
-extension RegionDescriptor {
-    /// The range in the keys of `/v1/raw`. Regions split only at such keys.
-    var rawKeys: KeyRange {
-        func userKey(_ stored: Key) -> Key {
-            stored.bytes.withUnsafeBytes { Key(Bytes(RawSpace.userKey($0))) }
-        }
-        return KeyRange(start: userKey(range.start), end: range.end.map(userKey))
-    }
 }
 
 extension Router {

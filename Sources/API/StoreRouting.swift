@@ -271,7 +271,7 @@ extension RegionReport {
     fileprivate func write(to json: inout JSONWriter) {
         json.beginObject()
         json.member("region_id", "\(region.route.region)")
-        let keys = region.rawKeys
+        let keys = region.rawRange
         if keys.start != .least { json.twin("start", "start_base64", keys.start.bytes) }
         if let end = keys.end { json.twin("end", "end_base64", end.bytes) }
         json.member("epoch", region.route.epoch)

@@ -6,7 +6,10 @@
 /// before. No entry is dropped, because each may have been acknowledged. The new term is one above
 /// the last known term. No replica has voted in it, and the lost replicas cannot return, because
 /// the cluster gets a new id at the same time (`StoreIdentity`).
-internal import Base
+///
+/// Region 1 decides whether a recovery is allowed. Every other region gets the same membership in
+/// the same batch, so a crash never leaves some regions in the old cluster.
+package import Base
 package import Raft
 internal import Storage
 
@@ -20,12 +23,21 @@ package struct QuorumRecovery: Sendable {
     package let hardState: HardState
     /// The new table, without the other stores. Their numbers are not reused.
     package let table: StoreTable
+    /// The other regions whose data the store has, by id.
+    package let others: [RecoveredReplica]
+    /// The raw keys that are in none of the store's regions, because their snapshots had not arrived.
+    package let missing: [KeyRange]
+    /// The new registry; nil if the cluster has one region.
+    private let registry: RegionRegistry?
 
     /// The new term.
     package var term: Term { hardState.term + 1 }
 
+    /// - Parameter others: the other replicas of the store, including the children of all splits in
+    ///   its logs.
     package init(
-        of recovered: RecoveredReplica, _ stored: StoreTable, lost: [StoreID]
+        of recovered: RecoveredReplica, others: [RecoveredReplica] = [], _ stored: StoreTable,
+        lost: [StoreID]
     ) throws(QuorumLoss.Refusal) {
         let everyone = recovered.membership.everyone
         loss = try QuorumLoss(
@@ -38,18 +50,37 @@ package struct QuorumRecovery: Sendable {
         applied = recovered.applied
         hardState = recovered.hardState
         let known = recovered.lastTable ?? stored
-        let greatest = everyone.map(\.store.number).max() ?? 0
+        let members = everyone + others.flatMap(\.membership.everyone)
+        let greatest = members.map(\.store.number).max() ?? 0
         var table = StoreTable()
         // The numbers of removed stores are never reused.
         table.next = max(known.next, greatest + 1)
         table[recovered.id.store] = known[recovered.id.store]
         self.table = table
+        self.others = others.filter(\.region.isInitialized)
+        missing = Self.gaps(between: ([recovered] + self.others).map(\.region.rawRange))
+        // History that this prevents: (1) this store has a split, but lacks the entry of region 1
+        // that granted its id, (2) the recovered cluster grants the id again. No store is leaving
+        // any more: the only one that remains must not remove itself.
+        registry = others.map(\.group).max().map { last in
+            var registry = RegionRegistry()
+            registry.lastRegion = last
+            return registry
+        }
+    }
+
+    /// The last range is that of region 1, which has no end.
+    private static func gaps(between ranges: [KeyRange]) -> [KeyRange] {
+        let sorted = ranges.sorted { $0.start < $1.start }
+        return zip([Key.least] + sorted.compactMap(\.end), sorted)
+            .map { KeyRange(start: $0, end: $1.start) }.filter { !$0.isEmpty }
     }
 
     /// All entries in one batch, which is written atomically.
     package var batch: LogBatch {
         var stores = WriteBatch()
         stores.put(.meta, StoreTable.key, table.encoded)
+        if let registry { stores.put(.raw, RegionRegistry.key, registry.encoded) }
         let command = CommandRecord.encode(stores)
         let entries = [
             Entry(term: term, .membership(loss.after)),
@@ -64,6 +95,16 @@ package struct QuorumRecovery: Sendable {
             firstIndex: first, entries: entries)
         var batch = LogBatch()
         batch.add(write, of: group, replica: loss.replica) { records[Int($0 - first)] }
+        for other in others {
+            // A region whose split is only in its parent's log has no log yet.
+            batch.setBase(other.base, of: other.group)
+            let entry = Entry(term: other.hardState.term + 1, .membership(loss.after))
+            let write = LogWrite(
+                token: DurabilityToken(number: 0),
+                hardState: HardState(term: entry.term, vote: nil),
+                firstIndex: other.last.index + 1, entries: [entry])
+            batch.add(write, of: other.group, replica: other.id) { _ in EntryRecord.encode(entry) }
+        }
         return batch
     }
 }

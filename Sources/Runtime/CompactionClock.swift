@@ -1,9 +1,9 @@
 /// The expiry time up to which compactions drop values: those that have expired for every reader,
 /// including earlier ones and those of slow replicas.
 ///
-/// It comes from the record of the group's time (`TimeRecord`), which the core with the replica
-/// reads. A local clock could be ahead. Values that other stores still return would then be
-/// deleted, and would be missing after this store becomes the leader.
+/// It is the earliest recorded time of all regions (`TimeRecord`), because a compaction does not
+/// know the region of a value. A local clock could be ahead. Values that other stores still return
+/// would then be deleted, and would be missing after this store becomes the leader.
 package import Base
 internal import Failpoints
 package import Injection

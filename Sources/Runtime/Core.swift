@@ -95,6 +95,7 @@ final class Core: Serving, @unchecked Sendable {
         var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void
         var peers: PeerHub
         var stores: StoreDirectory
+        var splits: SplitChecker
         var outbox: PeerOutbox
     }
 
@@ -214,6 +215,7 @@ final class Core: Serving, @unchecked Sendable {
         switch consume effect {
         case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
         case .sendFromLog(let group, let message): services.outbox.send(group, message)
+        case .changed(SplitChecker.changeID, let result): services.splits.changed(result)
         case .changed(let id, let result): services.stores.changed(id, result)
         case .commandStores(let token, let command):
             services.stores.perform(command, core: index, token)
@@ -244,14 +246,7 @@ final class Core: Serving, @unchecked Sendable {
             }
             logged.append(.append(core: index, append))
         case .compact(let group, let base): logged.append(.compact(group, base))
-        case .apply(let apply):
-            services.failpoints.reached(.dataQueue)
-            if appliesUnderWay == 0, let done = services.applyAtOnce(apply) {
-                queue.append(Delivery(to: .shard, done))
-            } else {
-                appliesUnderWay += 1
-                applied.append(.apply(core: index, apply))
-            }
+        case .apply(let apply): execute(apply)
         case .damaged(let error):
             services.damaged(error)
             loop.execute { self.services.peers.refuseAll(because: error.reason) }
@@ -277,6 +272,18 @@ final class Core: Serving, @unchecked Sendable {
         }
     }
 
+    /// The batches of all regions keep one order, so a new region never writes before its split.
+    private func execute(_ apply: LogApply) {
+        services.failpoints.reached(.dataQueue)
+        if let split = apply.split { services.peers.note(split) }
+        if appliesUnderWay == 0, let done = services.applyAtOnce(apply) {
+            queue.append(Delivery(to: .shard, done))
+        } else {
+            appliesUnderWay += 1
+            applied.append(.apply(core: index, apply))
+        }
+    }
+
     /// Calls `whenDone` when all earlier requests of other stores are answered.
     func answerPeers(_ whenDone: @escaping () -> Void) {
         loop.assertInEventLoop()
@@ -285,22 +292,13 @@ final class Core: Serving, @unchecked Sendable {
         openTurn()
     }
 
-    /// The status of the replica on this core; nil if there is none.
-    var groupStatus: GroupStatus? {
-        loop.assertInEventLoop()
-        return units.shard.groupStatus
-    }
+    /// The status of region 1, whose membership is the cluster's; nil on a core without replicas.
+    var groupStatus: GroupStatus? { inspect { $0.groupStatus } }
 
-    /// The same as `Shard.matchIndexes`.
-    var matchIndexes: [ReplicaID: LogIndex] {
+    /// Reads the state of the shard. It must not be called from an effect of a unit.
+    func inspect<Value>(_ read: (borrowing Shard) -> Value) -> Value {
         loop.assertInEventLoop()
-        return units.shard.matchIndexes
-    }
-
-    /// As `Shard.fullReplicas`.
-    var fullReplicas: Set<ReplicaID> {
-        loop.assertInEventLoop()
-        return units.shard.fullReplicas
+        return read(units.shard)
     }
 
     // MARK: Turns

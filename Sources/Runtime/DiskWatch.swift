@@ -53,8 +53,7 @@ final class DiskWatch: Sendable {
     private let logger: Logger
     private let workers: StoreWorkers
     private let failpoints: FailpointRegistry
-    /// The flushed index that was last reported to the replica.
-    private let flushed = Atomic<UInt64>(0)
+    private let flushed = Mutex(FlushedPositions())
     private let queue = DispatchQueue(label: "disk-watch")
     private let state = Mutex(State())
 
@@ -182,18 +181,21 @@ final class DiskWatch: Sendable {
         }
     }
 
-    /// Reports to the replica which part of its log is no longer needed.
+    /// Reports to the replicas which parts of their logs are no longer needed.
     private func noteFlushed() {
         guard !state.withLock({ $0.isStopped }), !workers.hasFailed else { return }
         do throws(StorageError) {
             try failpoints.check(.diskFlushed)
-            let told = flushed.load(ordering: .relaxed)
+            let isFirst = flushed.withLock { $0.isEmpty }
             let logBytes = workers.statistics.logBytes
-            guard let index = try Store.flushed(store.engine), index > told else { return }
-            flushed.store(index, ordering: .relaxed)
+            let advanced = try flushed.withLock { positions throws(StorageError) in
+                try positions.advance(in: store.engine)
+            }
+            guard !advanced.isEmpty else { return }
             // At the first report, some of the data that the start found may be only in memory.
-            if told > 0 { state.withLock { $0.logBytesFlushed = logBytes } }
-            cores[0].post([Delivery(to: .shard, .flushed(Store.group, through: index))])
+            if !isFirst { state.withLock { $0.logBytesFlushed = logBytes } }
+            cores[0].post(
+                advanced.map { Delivery(to: .shard, .flushed($0.key, through: $0.value)) })
             if change(.flushed, to: nil) { logger.notice("the log can be truncated again") }
         } catch {
             // Nothing is lost by a read error; the log is only kept longer.

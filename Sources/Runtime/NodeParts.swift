@@ -27,11 +27,12 @@ struct NodeParts {
     let switchboard = Switchboard()
     let peers: PeerHub
     let stores: StoreDirectory
+    let splits: SplitChecker
     let logger: Logger
 
     init(
         _ settings: NodeSettings, directory: DataDirectory, store: Store,
-        recovered: RecoveredReplica, tls: TLSAcceptor?, clock: CompactionClock,
+        recovered: [RecoveredReplica], tls: TLSAcceptor?, clock: CompactionClock,
         failpoints: FailpointRegistry, logger: Logger,
         storeFailed: @escaping @Sendable (StorageError) -> Void
     ) {
@@ -49,10 +50,9 @@ struct NodeParts {
         let switchboard = switchboard
         let applied = AppliedStores(engine)
         let workers = StoreWorkers(
-            log: store.log, engine: engine, stores: applied, reserve: store.reserve,
-            replica: recovered.id, logBytes: recovered.logBytes, receiver: receiver,
-            threads: threads,
-            failpoints: failpoints,
+            log: store.log, engine: engine, stores: applied, directory: directory,
+            logBytes: recovered.reduce(0) { $0 + $1.logBytes }, receiver: receiver,
+            threads: threads, failpoints: failpoints,
             report: { core, events in
                 switchboard.post(core, events.map { Delivery(to: .shard, $0) })
             },
@@ -73,6 +73,8 @@ struct NodeParts {
             tls, using: &generator)
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard)
+        splits = SplitChecker(
+            regionBytes: settings.regionBytes, engine: engine, thread: threads.upkeep, peers: peers)
         let services = Core.Services(
             append: workers.append, apply: workers.apply, damaged: workers.fail,
             applyAtOnce: workers.applyAtOnce,
@@ -80,18 +82,17 @@ struct NodeParts {
             readers: ReaderPool(threads: threads.readers, engine: engine, failpoints: failpoints),
             coreCount: coreCount, clock: clock, failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
-            scrape: scraper.scrape, peers: peers,
-            stores: stores,
+            scrape: scraper.scrape, peers: peers, stores: stores, splits: splits,
             outbox: PeerOutbox(log: store.log, thread: threads.catchUp, peers: peers))
         let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)
-        let replica = recovered.start(
-            Self.raftSettings, generator: SeededGenerator(seed: generator.next()),
-            at: Clocks.monotonic())
+        let replicas = recovered.map {
+            $0.start(Self.raftSettings, generator: generator.split(), at: Clocks.monotonic())
+        }
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
             return Self.core(
-                index, loop, frontSettings, info, engine, index == 0 ? replica : nil,
+                index, loop, frontSettings, info, engine, index == 0 ? replicas : [],
                 coreCount: coreCount, services, logger, using: &generator)
         }
         switchboard.connect(cores)
@@ -99,7 +100,7 @@ struct NodeParts {
 
     private static func core(
         _ index: Int, _ loop: any EventLoop, _ front: FrontSettings, _ info: NodeInfo,
-        _ engine: RocksEngine, _ replica: Replica?, coreCount: Int, _ services: Core.Services,
+        _ engine: RocksEngine, _ replicas: [Replica], coreCount: Int, _ services: Core.Services,
         _ logger: Logger, using generator: inout SeededGenerator
     ) -> Core {
         let core = Core(
@@ -112,7 +113,8 @@ struct NodeParts {
                 shard: UnitAddress(core: 0, unit: .shard), info: info, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
-                replica: replica, settings: ShardSettings(cores: coreCount)),
+                replica: replicas.first, others: Array(replicas.dropFirst()),
+                settings: ShardSettings(cores: coreCount)),
             services: services)
         core.front.serving = core
         return core
@@ -133,7 +135,7 @@ struct NodeParts {
             identity: PeerIdentity(
                 cluster: identity.cluster, store: StoreID(UInt32(clamping: identity.store)),
                 incarnation: generator.next(), former: identity.former),
-            created: identity.created,
+            created: identity.created, isSplit: { directory.allowsRegions },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
             openView: engine.view, snapshotThread: threads.snapshots, failpoints: failpoints)
         var loops = group.makeIterator()

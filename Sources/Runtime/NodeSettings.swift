@@ -29,6 +29,8 @@ package struct NodeSettings: Sendable {
     package var takesClearFromAnywhere: Bool
     /// The size of the block cache; nil selects a share of the memory.
     package var cacheBytes: Int?
+    /// The size above which a region is split; see `SplitChecker`.
+    package var regionBytes: Int?
     /// Maximum number of open connections of the node, which the limit of file descriptors
     /// determines.
     package var connections: Int
@@ -49,7 +51,7 @@ package struct NodeSettings: Sendable {
 
     package init(
         dataDirectory: String, listen: [Endpoint], cores: Int, tls: ServeSettings.TLSFiles?,
-        takesClearFromAnywhere: Bool, cacheBytes: Int?, connections: Int,
+        takesClearFromAnywhere: Bool, cacheBytes: Int?, regionBytes: Int? = nil, connections: Int,
         allowedHosts: [String], allowedOrigins: [String] = [], build: BuildFacts,
         logLinesDropped: @escaping @Sendable () -> UInt64, servesFailpoints: Bool,
         advertise: String? = nil, peers: [StoreID: String] = [:]
@@ -60,6 +62,7 @@ package struct NodeSettings: Sendable {
         self.tls = tls
         self.takesClearFromAnywhere = takesClearFromAnywhere
         self.cacheBytes = cacheBytes
+        self.regionBytes = regionBytes
         self.connections = connections
         self.allowedHosts = allowedHosts
         self.allowedOrigins = allowedOrigins

@@ -131,18 +131,18 @@ extension PeerHub {
         gateway.connection = stream.connection
         let delivery: Envelope
         switch envelope.body {
-        case .raft(let message):
+        case .raft(var message):
             guard message.message.from.store == store else {
                 return .malformed("a message of store \(message.message.from.store)")
             }
             if settings.failpoints.reached(.peerReceive) != nil { return nil }
             // The replica must not be told of a snapshot that is not complete here. The leader
             // repeats the message.
-            if case .snapshot(let identity, _) = message.message.body,
-                !isForReplica(message)
-                    || settings.receiver.offer(identity, of: message.group) == nil
-            {
-                return nil
+            if case .snapshot(let identity, _) = message.message.body {
+                guard isForReplica(message),
+                    let region = settings.receiver.offer(identity, of: message.group)
+                else { return nil }
+                message.region = region
             }
             let from = UnitAddress(core: 0, unit: .shard, store: store)
             delivery = Envelope(from: from, to: shard, body: .raft(message))
@@ -166,8 +166,7 @@ extension PeerHub {
     /// Whether the message is for the replica of this store. The replica would ignore others and
     /// never decide about their snapshot.
     private func isForReplica(_ message: PeerMessage) -> Bool {
-        message.group == Store.group
-            && message.message.to == ReplicaID(on: settings.identity.store)
+        message.message.to == ReplicaID(on: settings.identity.store)
     }
 
     /// Extends the window after the shard has taken the data. The core is looked up only then,
@@ -186,6 +185,7 @@ extension PeerHub {
         let isRemoved = hasRemoved(hello.store)
         if isRemoved { forget(hello.store) }
         let now = Clocks.monotonic()
+        if settings.isSplit() { table.levelMin = .regions }
         switch table.open(
             name, on: stream.connection, hello, isRemoved: isRemoved, at: now
         ) {

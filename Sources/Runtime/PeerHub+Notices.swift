@@ -46,4 +46,15 @@ extension PeerHub {
                     + "\(caller)",
                 refusesKeys: true))
     }
+
+    func note(_ split: RegionSplit) {
+        let isFirst = split.parent.route.epoch == RegionRoute.first.epoch + 1
+        let effect = isFirst ? "; versions without regions cannot run in this cluster any more" : ""
+        logger.notice(
+            "a region was split\(effect)",
+            metadata: [
+                "event": "region_split", "region": "\(split.parent.route.region)",
+                "new_region": "\(split.child.route.region)",
+            ])
+    }
 }

@@ -28,6 +28,8 @@ final class PeerHub: @unchecked Sendable {
         var identity: PeerIdentity
         /// The creation time of the store.
         var created: WallTime
+        /// Whether this store has seen a split, after which it refuses programs without regions.
+        var isSplit: @Sendable () -> Bool
         var trust: PeerTrust
         /// The TLS context for outgoing connections with the current certificate; nil without TLS.
         var makeContext: @Sendable () -> TLSContext?

@@ -2,7 +2,7 @@
 /// in memory. A separate thread reads them from the log, because it may have to wait for the disk.
 /// If reading fails, the message is lost, and the leader repeats it or sends a snapshot.
 ///
-/// Appends keep their order, so appends with entries from memory wait for those that are being
+/// The appends of a region keep their order, so those from memory wait for those that are being
 /// read. History: (1) the former arrived first and were refused, (2) all of them were sent again
 /// for each entry that was read from the disk: 300 MB for 70 MB that a follower lacked.
 internal import Base
@@ -20,12 +20,17 @@ internal import Storage
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`, which is that
 /// of the core with the replica.
 final class PeerOutbox: @unchecked Sendable {
+    private struct Follower: Hashable {
+        var group: GroupID
+        var store: StoreID
+    }
+
     private let log: any RaftLogStore
     /// One thread, so that the order is kept.
     private let thread: NIOThreadPool
     private let peers: PeerHub
-    /// The number of appends on the thread, by store.
-    private var underWay: [StoreID: Int] = [:]
+    /// The number of appends on the thread, by follower.
+    private var underWay: [Follower: Int] = [:]
     /// Set after the first failure is logged, so that retries do not repeat it.
     private var isUnreadable = false
 
@@ -36,7 +41,8 @@ final class PeerOutbox: @unchecked Sendable {
     }
 
     func send(_ group: GroupID, _ message: RaftMessage) {
-        pass(to: message.to.store) { [self] () throws(StorageError) in
+        let follower = Follower(group: group, store: message.to.store)
+        pass(to: follower) { [self] () throws(StorageError) in
             guard case .append(let append) = message.body,
                 let records = try records(of: group, append)
             else { return nil }
@@ -53,9 +59,10 @@ final class PeerOutbox: @unchecked Sendable {
         var free: [Envelope] = []
         for envelope in envelopes {
             if case .raft(let message) = envelope.body, case .append = message.message.body,
-                let store = envelope.to.store, underWay[store] != nil
+                let store = envelope.to.store,
+                underWay[Follower(group: message.group, store: store)] != nil
             {
-                pass(to: store) { envelope }
+                pass(to: Follower(group: message.group, store: store)) { envelope }
             } else {
                 free.append(envelope)
             }
@@ -64,19 +71,19 @@ final class PeerOutbox: @unchecked Sendable {
     }
 
     private func pass(
-        to store: StoreID, _ make: @escaping @Sendable () throws(StorageError) -> Envelope?
+        to follower: Follower, _ make: @escaping @Sendable () throws(StorageError) -> Envelope?
     ) {
         peers.loop.assertInEventLoop()
-        underWay[store, default: 0] += 1
+        underWay[follower, default: 0] += 1
         thread.submit { [self] state in
             let made = Result { () throws(StorageError) in state == .active ? try make() : nil }
             peers.loop.execute { [self] in
-                let left = underWay[store, default: 1] - 1
-                underWay[store] = left > 0 ? left : nil
+                let left = underWay[follower, default: 1] - 1
+                underWay[follower] = left > 0 ? left : nil
                 switch made {
                 case .success(let envelope?): peers.send([envelope])
                 case .success(nil): break
-                case .failure(let error): lost(to: store, error)
+                case .failure(let error): lost(to: follower.store, error)
                 }
             }
         }

@@ -57,7 +57,7 @@ package final class RunningNode: Sendable {
             directory,
             Self.options(
                 settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock))
-        try Self.refuseUnprovable(recovered, settings.tls)
+        try Self.refuseUnprovable(recovered[0], settings.tls)
         let parts = NodeParts(
             settings, directory: directory, store: store, recovered: recovered, tls: tls,
             clock: clock, failpoints: failpoints, logger: logger,
@@ -81,6 +81,7 @@ package final class RunningNode: Sendable {
                 parts, directory: directory, tls: tls, listeners: listeners, addresses: addresses,
                 diskWatch: watch, failpoints: failpoints)
             parts.peers.start(address: settings.advertise ?? node.defaultAddress)
+            parts.splits.start()
             return node
         } catch {
             await watch.stop()
@@ -139,6 +140,7 @@ package final class RunningNode: Sendable {
         notice: Duration = .zero, grace: TimeAmount = .seconds(30)
     ) async throws {
         await failpoints.reachedAside(.drainBegin)
+        parts.splits.stop()
         // This comes first, while all ports are open. Load balancers that read /readyz then stop
         // sending requests, and those that still arrive are served normally.
         for core in parts.cores { core.post([Delivery(to: .gateway, .stopping)]) }

@@ -9,19 +9,27 @@ package import Storage
 package struct StoppedStore {
     package let directory: DataDirectory
     private let store: Store
-    private let recovered: RecoveredReplica
+    /// The replicas as they will be once all entries of their logs are committed.
+    private let replicas: [RecoveredReplica]
+    /// The replica of region 1, whose membership is the cluster's.
+    private var recovered: RecoveredReplica { replicas[0] }
 
     package init(_ directory: DataDirectory) throws(StorageError) {
-        self.directory = directory
-        (store, recovered) = try Store.open(directory, Self.options(directory))
+        try self.init(directory, Store.open(directory, Self.options(directory)).0)
     }
 
     /// Opens the store read-only. Returns nil if its data is incomplete, because the installation
     /// of a snapshot was interrupted; the next start continues it.
     package init?(lookingAt directory: DataDirectory) throws(StorageError) {
         guard let found = try Store.look(at: directory, Self.options(directory)) else { return nil }
+        try self.init(directory, found)
+    }
+
+    private init(_ directory: DataDirectory, _ store: Store) throws(StorageError) {
         self.directory = directory
-        (store, recovered) = found
+        self.store = store
+        replicas = try RecoveredReplica.all(
+            log: store.log, data: store.engine, mending: false, assumesCommitted: true)
     }
 
     private static func options(
@@ -35,19 +43,25 @@ package struct StoppedStore {
     /// A small cache, because each block is read once.
     private static let cacheBytes = 8 << 20
 
+    package var regionCount: Int { replicas.count(where: \.region.isInitialized) }
     package var replica: ReplicaID { recovered.id }
     package var membership: Membership { recovered.membership }
 
     package func recovery(
         without lost: [StoreID]
     ) throws -> QuorumRecovery {
-        try QuorumRecovery(of: recovered, AppliedStores.table(in: store.engine), lost: lost)
+        try QuorumRecovery(
+            of: recovered, others: Array(replicas.dropFirst()),
+            AppliedStores.table(in: store.engine), lost: lost)
     }
 
     /// Executes all steps of the recovery.
     package func recover(
         _ recovery: QuorumRecovery, as identity: StoreIdentity, record: String
     ) throws(StorageError) {
+        if replicas.count > 1 { try directory.allowRegions() }
+        var identity = identity
+        identity.format = directory.identity.format
         try directory.beginRecovery(as: identity, store.log, record: record)
         try store.log.write(recovery.batch)
         try directory.finishRecovery(as: identity, stores: recovery.table.encoded)

@@ -1,4 +1,4 @@
-/// The persistent parts of a node: the log, the data, and the state of its replica.
+/// The persistent parts of a node: the log, the data, and the state of its replicas.
 internal import Base
 internal import Failpoints
 internal import Injection
@@ -8,9 +8,6 @@ internal import RocksStorage
 internal import Storage
 
 struct Store: Sendable {
-    /// The id of the only group, which contains all data.
-    static let group = GroupID(1)
-
     let engine: RocksEngine
     let log: RocksLog
     let reserve: DiskReserve
@@ -18,33 +15,32 @@ struct Store: Sendable {
     /// Maximum resident memory of log and data.
     let memoryBound: Int
 
-    /// Opens the store. The recovered replica is returned separately, because it contains every
-    /// entry that has to be applied again.
+    /// Opens the store. The recovered replicas are returned separately, because they contain
+    /// every entry that has to be applied again. Region 1 is the first.
     static func open(
         _ directory: DataDirectory, _ options: RocksOptions
-    ) throws(StorageError) -> (Store, RecoveredReplica) {
+    ) throws(StorageError) -> (Store, [RecoveredReplica]) {
         let (log, engine) = try directory.openStore(options) { log throws(StorageError) in
             let store = StoreID(UInt32(clamping: directory.identity.store))
             // The first store creates the group. Other stores wait until they are added.
             let isFounder = store == StoreID(1)
             try RecoveredReplica.begin(
-                group, log, replica: ReplicaID(on: store),
+                .first, log, replica: ReplicaID(on: store),
                 membership: isFounder ? Membership(voters: [ReplicaID(on: store)]) : Membership())
         }
         try directory.finishInstall(engine)
         try options.failpoints.check(.startRecover)
-        let recovered = try RecoveredReplica(of: group, log: log, data: engine)
+        let recovered = try RecoveredReplica.all(log: log, data: engine)
         return (Store(directory, options, log, engine), recovered)
     }
 
     /// Opens the store read-only. Returns nil if the installation of a snapshot is incomplete.
     static func look(
         at directory: DataDirectory, _ options: RocksOptions
-    ) throws(StorageError) -> (Store, RecoveredReplica)? {
+    ) throws(StorageError) -> Store? {
         let (log, engine) = try directory.lookAtStore(options)
         guard try !directory.unfinishedInstall(engine) else { return nil }
-        let recovered = try RecoveredReplica(of: group, log: log, data: engine, mending: false)
-        return (Store(directory, options, log, engine), recovered)
+        return Store(directory, options, log, engine)
     }
 
     private init(
@@ -61,11 +57,5 @@ struct Store: Sendable {
     /// Checks the disk for the needs of both databases.
     func lookAtDisk() throws(StorageError) -> DiskGuard {
         try engine.lookAtDisk(log: log.spaceNeeds)
-    }
-
-    /// The applied position on disk; nil if there is none.
-    static func flushed(_ engine: RocksEngine) throws(StorageError) -> LogIndex? {
-        let found = try engine.persistedGet(.meta, AppliedRecord.key(of: group))
-        return try RecoveredReplica.decode(found, group)?.snapshot.position.index
     }
 }

@@ -1,5 +1,5 @@
-/// Handles `/v1/stores`: reports the stores from the view of this node and, on the leader, changes
-/// them one at a time.
+/// Handles `/v1/stores` and `/v1/regions`: reports the stores and regions from the view of this node
+/// and, on a leader, changes them one at a time.
 ///
 /// It runs on the event loop of the core with the replica. A new store is added to the table of
 /// stores and then becomes a learner. The leader makes it a voter when it has all data.
@@ -23,6 +23,8 @@ final class StoreDirectory: @unchecked Sendable {
     private let peers: PeerHub
     private let switchboard: Switchboard
     private var changes = StoreChanges()
+    /// The changes that `changes` has not answered yet.
+    private var pending: [StoreChanges.Asker: StoreChanges.Change] = [:]
     private var timer: Scheduled<Void>?
     private var ending: EventLoopPromise<Void>?
 
@@ -58,29 +60,32 @@ final class StoreDirectory: @unchecked Sendable {
     private func begin(
         _ command: StoreCommand, core: Int, _ token: ScrapeToken
     ) -> Result<ClusterReport, Problem>? {
-        guard let status = switchboard.all.first?.groupStatus else {
+        guard var status = switchboard.all.first?.groupStatus else {
             return .failure(Problem(.notReady, "The node is stopping."))
         }
         do throws(Problem) {
             let change: StoreChanges.Change
             switch command {
             case .list: return .success(.stores(report(status, try readTable(), about: own)))
-            case .regions(let number):
-                let region = report(status)
-                guard let number else { return .success(.regions([region])) }
-                guard number == region.region else {
-                    throw Problem(.regionNotFound, "There is no region \(number).")
-                }
-                return .success(.region(region))
+            case .regions(let query): return .success(report(query))
+            case .region(let region): return .success(.region(report(try self.status(of: region))))
+            case .split(let region, let key):
+                status = try self.status(of: region)
+                try mustContain(key, status.region)
+                change = .split(region: region, at: key)
             case .join(let address, let nonce, let shown):
                 try mayAsk(shown)
                 change = .join(address: address, nonce: nonce)
             case .remove(let store): change = .remove(store)
             case .drain(let store): change = .drain(store)
-            case .transfer(let region, let store): change = .transfer(region: region, to: store)
+            case .transfer(let region, let store):
+                status = try self.status(of: region)
+                change = .transfer(region: region, to: store)
             }
             let asker = StoreChanges.Asker(core: core, token: token)
-            step(.asked(change, asker, try view(status)))
+            let view = try view(status)
+            pending[asker] = change
+            step(.asked(change, asker, view))
             return nil
         } catch {
             return .failure(error)
@@ -131,7 +136,7 @@ final class StoreDirectory: @unchecked Sendable {
                     "address": "\(peers.addresses.address(of: store) ?? "unknown")",
                 ])
             peers.forget(store)
-        case .done(let asker, let store): answer(outcome(about: store), asker)
+        case .done(let asker, let store): answer(outcome(of: pending[asker], about: store), asker)
         case .refused(let asker, let problem): answer(.failure(problem), asker)
         case .yielded:
             ending?.succeed()
@@ -142,6 +147,7 @@ final class StoreDirectory: @unchecked Sendable {
     private func answer(
         _ result: Result<ClusterReport, Problem>, _ asker: StoreChanges.Asker
     ) {
+        pending[asker] = nil
         guard failpoints.reached(.changeAnswer) == nil else { return }
         answer(result, core: asker.core, asker.token)
     }
@@ -152,14 +158,21 @@ final class StoreDirectory: @unchecked Sendable {
         peers.loop.execute { self.step(.told(id, result)) }
     }
 
-    private func outcome(about store: StoreID?) -> Result<ClusterReport, Problem> {
+    private func outcome(of change: StoreChanges.Change?, about store: StoreID?) -> Result<
+        ClusterReport, Problem
+    > {
         guard let status = switchboard.all.first?.groupStatus else {
             return .failure(
                 Problem(.outcomeUnknown, "It was done, and this node is stopping."))
         }
-        guard let store else { return .success(.region(report(status))) }
         do throws(Problem) {
-            return .success(.stores(report(status, try readTable(), about: store)))
+            switch change {
+            case .transfer(let region, _):
+                return .success(.region(report(try self.status(of: region))))
+            case .split(_, let key): return .success(report(around: key))
+            case .join, .remove, .drain, nil:
+                return .success(.stores(report(status, try readTable(), about: store ?? own)))
+            }
         } catch {
             return .failure(error)
         }
@@ -183,7 +196,7 @@ final class StoreDirectory: @unchecked Sendable {
     private func report(
         _ status: GroupStatus, _ table: StoreTable, about store: StoreID
     ) -> StoresReport {
-        let full = switchboard.all.first?.fullReplicas ?? []
+        let full = switchboard.all.first?.inspect { $0.fullReplicas } ?? []
         let stores = status.membership.everyone.map { replica -> StoreReport in
             let address =
                 replica.store == own
@@ -200,10 +213,49 @@ final class StoreDirectory: @unchecked Sendable {
             stores: stores)
     }
 
+    // MARK: Regions
+
+    private func status(of region: UInt64) throws(Problem) -> GroupStatus {
+        guard let status = switchboard.all.first?.inspect({ $0.status(of: GroupID(region)) }),
+            status.region.isInitialized
+        else { throw Problem(.regionNotFound, "There is no region \(region).") }
+        return status
+    }
+
+    private func statuses(from key: Key, limit: Int) -> [GroupStatus] {
+        switchboard.all.first?.inspect { $0.statuses(from: RawSpace.key(key), limit: limit) } ?? []
+    }
+
+    /// Ranges only shrink, so this refusal is also right on a store that lags.
+    private func mustContain(_ key: Key, _ region: RegionDescriptor) throws(Problem) {
+        guard !region.rawRange.contains(key) else { return }
+        throw Problem(
+            .wrongRegion,
+            "The key is not in region \(region.route.region). Nothing was done. "
+                + "GET /v1/regions?key=KEY returns its region.")
+    }
+
+    private func report(_ query: RegionQuery) -> ClusterReport {
+        let found = statuses(from: query.extent.start, limit: query.extent.count)
+        let (count, next) = query.select(from: found.map(\.region))
+        return .regions(found.prefix(count).map { report($0) }, next: next)
+    }
+
+    /// The region that ends at the key and the one that starts there.
+    private func report(around key: Key) -> ClusterReport {
+        // A lower key such that no key of a legal length lies between the two.
+        var below = key.bytes
+        if let last = below.popLast(), last > 0 {
+            below += [last - 1] + Bytes(repeating: 0xFF, count: Limits.keyBytes)
+        }
+        let halves = statuses(from: Key(below), limit: 2).filter { $0.region.rawRange.start <= key }
+        return .regions(halves.map { report($0) }, next: nil)
+    }
+
     private func report(_ status: GroupStatus) -> RegionReport {
-        let indexes = switchboard.all.first?.matchIndexes ?? [:]
+        let indexes = switchboard.all.first?.inspect { $0.matchIndexes(of: status.group) } ?? [:]
         return RegionReport(
-            region: status.group.number, leader: status.leader?.store, term: status.term,
+            region: status.region, leader: status.leader?.store, term: status.term,
             commit: status.commit, applied: status.applied,
             replicas: status.membership.everyone.map {
                 let isReachable = $0.store == own || peers.reaches($0.store)

@@ -20,12 +20,21 @@ final class StoreWorkers: Sendable {
     enum LogItem: Sendable {
         case append(core: Int, LogAppend)
         case compact(GroupID, GroupBase)
+
+        /// Whether the write needs the directory format of several regions.
+        var needsRegions: Bool {
+            if case .append(_, let append) = self { append.group != .first } else { false }
+        }
     }
 
     enum DataItem: Sendable {
         case apply(core: Int, LogApply)
         /// Replaces the data of a region by a snapshot, and then writes its part of the log.
         case install(InstallOrder<LogItem>.Install)
+
+        var isSplit: Bool {
+            if case .apply(_, let apply) = self { apply.split != nil } else { false }
+        }
     }
 
     struct Statistics: Sendable {
@@ -48,8 +57,7 @@ final class StoreWorkers: Sendable {
     private let log: any RaftLogStore
     private let engine: RocksEngine
     private let stores: AppliedStores
-    private let reserve: DiskReserve
-    private let replica: ReplicaID
+    private let directory: DataDirectory
     private let report: @Sendable (_ core: Int, _ events: [Event]) -> Void
     private let failed: @Sendable (StorageError) -> Void
     private let state: Mutex<State>
@@ -62,8 +70,8 @@ final class StoreWorkers: Sendable {
     /// - report: called on the workers' threads, once per core and round.
     /// - failed: called on a worker's thread, once.
     init(
-        log: any RaftLogStore, engine: RocksEngine, stores: AppliedStores, reserve: DiskReserve,
-        replica: ReplicaID, logBytes: Int, receiver: SnapshotReceiver, threads: NodeThreads,
+        log: any RaftLogStore, engine: RocksEngine, stores: AppliedStores,
+        directory: DataDirectory, logBytes: Int, receiver: SnapshotReceiver, threads: NodeThreads,
         failpoints: FailpointRegistry,
         report: @escaping @Sendable (_ core: Int, _ events: [Event]) -> Void,
         failed: @escaping @Sendable (StorageError) -> Void
@@ -72,8 +80,7 @@ final class StoreWorkers: Sendable {
         self.engine = engine
         self.stores = stores
         state = Mutex(State(statistics: Statistics(logBytes: logBytes)))
-        self.reserve = reserve
-        self.replica = replica
+        self.directory = directory
         self.receiver = receiver
         logWorker = BatchWorker(thread: threads.log)
         dataWorker = BatchWorker(thread: threads.data)
@@ -113,6 +120,7 @@ final class StoreWorkers: Sendable {
 
     private func write(_ items: [LogItem]) {
         failpoints.reached(.logTake)
+        if items.contains(where: \.needsRegions), !attempt(directory.allowRegions) { return }
         var rest = items[...]
         while !rest.isEmpty {
             var batch = LogBatch()
@@ -129,9 +137,7 @@ final class StoreWorkers: Sendable {
     private func add(_ item: LogItem, to batch: inout LogBatch, _ events: inout [Int: [Event]]) {
         switch item {
         case .append(let core, let append):
-            batch.add(append.write, of: append.group, replica: replica) { index in
-                append.records[Int(index - append.write.firstIndex)]
-            }
+            batch.add(append)
             events[core, default: []].append(.logged(append.group, append.write.token))
         case .compact(let group, let base):
             failpoints.reached(.logCut)
@@ -144,7 +150,7 @@ final class StoreWorkers: Sendable {
         attempt { () throws(StorageError) in
             let start = Clocks.monotonic()
             try failpoints.check(.logSync)
-            reserve.lookBeforeWriting()
+            directory.reserve.lookBeforeWriting()
             try log.write(batch)
             try failpoints.check(.logSynced)
             let end = Clocks.monotonic()
@@ -159,6 +165,7 @@ final class StoreWorkers: Sendable {
     // MARK: The data
 
     private func write(_ items: [DataItem]) {
+        if items.contains(where: \.isSplit), !attempt(directory.allowRegions) { return }
         var rest = items[...]
         while let first = rest.popFirst() {
             switch first {
@@ -199,6 +206,7 @@ final class StoreWorkers: Sendable {
             guard let files = receiver.staged(snapshot, of: group) else {
                 throw .failed("the snapshot of \(snapshot.position) is not here any more")
             }
+            if files.record?.region != .whole { try directory.allowRegions() }
             try engine.install(files)
             stores.reload()
             receiver.installed(snapshot, of: group)
@@ -215,7 +223,7 @@ final class StoreWorkers: Sendable {
     /// waking two threads. The caller ensures that no earlier batches are pending.
     /// - Returns: nil if the batch has to be applied by the worker.
     func applyAtOnce(_ apply: LogApply) -> Event? {
-        guard apply.batch.byteCount <= Limits.appliedAtOnceBytes,
+        guard apply.batch.byteCount <= Limits.appliedAtOnceBytes, apply.split == nil,
             state.withLock({ $0.order.isIdle }), !failpoints.isSet(.dataWrite),
             !failpoints.isSet(.dataApplied)
         else { return nil }

@@ -26,6 +26,8 @@ package struct ServeSettings: Hashable, Sendable {
     package let cores: Int?
     /// Nil: the storage chooses a size from the available memory.
     package let cacheBytes: Int?
+    /// Nil: regions split at the default size, and only after a first requested split.
+    package let regionBytes: Int?
     package let tls: TLSFiles?
     package let insecure: Bool
     /// Lower case, without port.
@@ -48,13 +50,16 @@ package struct ServeSettings: Hashable, Sendable {
     package static let coresMax = 1024
     /// With less, RocksDB spends most of its time evicting index blocks.
     package static let cacheBytesMin = 1 << 20
+    /// Sizes are estimated from whole blocks of several tables, which is too coarse below this.
+    static let regionBytesMin = 1 << 20
 
     package init(_ layers: LayeredSettings) throws(SettingsError) {
         let reader = ValueReader(layers: layers)
         dataDirectory = try reader.text(.dataDir) ?? ""
         listen = try reader.listenAddresses()
         cores = try reader.cores()
-        cacheBytes = try reader.cacheBytes()
+        cacheBytes = try reader.bytes(.cacheSize, atLeast: Self.cacheBytesMin)
+        regionBytes = try reader.bytes(.regionSize, atLeast: Self.regionBytesMin)
         tls = try reader.tlsFiles()
         insecure = try reader.boolean(.insecure)
         join = try reader.urls(.join)
@@ -124,11 +129,11 @@ private struct ValueReader {
         return cores
     }
 
-    func cacheBytes() throws(SettingsError) -> Int? {
-        guard let text = layers.stated[.cacheSize]?.texts.last else { return nil }
-        guard let size = ByteSize(text), size.bytes >= ServeSettings.cacheBytesMin else {
+    func bytes(_ name: SettingName, atLeast least: Int) throws(SettingsError) -> Int? {
+        guard let text = layers.stated[name]?.texts.last else { return nil }
+        guard let size = ByteSize(text), size.bytes >= least else {
             throw invalid(
-                .cacheSize, text, "a size of 1MiB or more, as in 512MiB", example: "512MiB")
+                name, text, "a size of \(least >> 20)MiB or more, as in 512MiB", example: "512MiB")
         }
         return size.bytes
     }

@@ -8,6 +8,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case listen
     case cores
     case cacheSize = "cache_size"
+    case regionSize = "region_size"
     case tlsCert = "tls_cert"
     case tlsKey = "tls_key"
     case peerCA = "peer_ca"
@@ -51,7 +52,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .dataDir, .tlsCert, .tlsKey, .peerCA, .advertise, .failpoints: .text
         case .listen, .allowHost, .allowOrigin, .join: .list
         case .cores: .integer
-        case .cacheSize: .size
+        case .cacheSize, .regionSize: .size
         case .insecure, .enableFailpoints: .boolean
         case .logFormat: .choice(LogFormat.allCases.map(\.rawValue))
         case .logLevel: .choice(LogThreshold.allCases.map(\.rawValue))
@@ -66,7 +67,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .insecure, .enableFailpoints: "false"
         case .logLevel: LogThreshold.info.rawValue
         case .cores, .cacheSize, .tlsCert, .tlsKey, .peerCA, .allowHost, .allowOrigin, .join,
-            .advertise, .logFormat, .failpoints:
+            .advertise, .logFormat, .failpoints, .regionSize:
             nil
         }
     }
@@ -94,6 +95,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .cores: "one fewer than the machine has cores"
         case .cacheSize: "a quarter of the memory"
+        case .regionSize: "1GiB, once a split has been requested"
         case .tlsCert, .tlsKey: "no TLS"
         case .peerCA: "with TLS, connections from other stores are refused"
         case .allowHost:

@@ -230,7 +230,7 @@ struct Connection {
 
     /// What a request changes. It determines the advice after a lost response.
     enum Change {
-        case nothing, key, stores
+        case nothing, key, stores, regions
     }
 
     /// Sends a request and returns the response, whatever its status.
@@ -322,6 +322,8 @@ struct Connection {
             return ended("outcome_unknown", .outcomeUnknown, "read the key before writing again")
         case _ where changes == .stores:
             return ended("outcome_unknown", .outcomeUnknown, storesAdvice)
+        case _ where changes == .regions:
+            return ended("outcome_unknown", .outcomeUnknown, regionsAdvice)
         case .responseTimedOut: return ended("timeout", .tryAgain, "--timeout 60s")
         default: return ended("unreachable", .unreachable, "curl -v \(client.origin)/livez")
         }
@@ -338,6 +340,8 @@ struct Connection {
     }
 
     var storesAdvice: String { command("stores", because: "before asking again") }
+
+    var regionsAdvice: String { command("region list", because: "shows the regions") }
 
     private var authority: String { client.origin.authority }
 

@@ -71,10 +71,11 @@ extension StartChecks {
                 let advice = emptyRestart(leaving: "removed").command
                 return .warning(Diagnosis(.warning, "store_removed", reason, advice: advice))
             }
-            guard try StoppedStore(lookingAt: directory) != nil else {
+            guard let store = try StoppedStore(lookingAt: directory) else {
                 return .fine("the next start completes the installation of a snapshot")
             }
-            return .fine("the log and the data open")
+            let regions = store.regionCount > 1 ? ", with \(store.regionCount) regions" : ""
+            return .fine("the log and the data open" + regions)
         } catch let error as StorageError {
             return .failed(startError(error))
         } catch let error as DataDirectoryError {

@@ -150,7 +150,7 @@ struct NodeStart {
             },
             cores: settings.cores ?? MachineResources.measured().eventLoops,
             tls: settings.tls, takesClearFromAnywhere: settings.insecure,
-            cacheBytes: settings.cacheBytes,
+            cacheBytes: settings.cacheBytes, regionBytes: settings.regionBytes,
             connections: DescriptorBudget.raised().connections,
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
             build: BuildFacts(

@@ -117,6 +117,10 @@ struct RecoverCommand: ParsableCommand {
     ) throws -> (recovery: QuorumRecovery, text: RecoveryText) {
         do {
             let recovery = try store.recovery(without: lost?.stores ?? [])
+            guard recovery.missing.isEmpty else {
+                throw CommandFailure(
+                    RecoveryText.diagnosis(missing: recovery.missing), .configuration)
+            }
             return (recovery, RecoveryText(recovery, store.directory.identity))
         } catch let refusal as QuorumLoss.Refusal {
             throw CommandFailure(RecoveryText.diagnosis(refusal, store, dataDir), .usage)

@@ -39,6 +39,11 @@ struct RecoveryText {
         table.add("term", "\(recovery.hardState.term)")
         table.add("last entry", "\(recovery.last.index), of term \(recovery.last.term)")
         table.add("on disk as data", "up to entry \(recovery.applied), which is committed")
+        for other in recovery.others {
+            table.add(
+                "region \(other.group)",
+                "last entry \(other.last.index), of term \(other.last.term)")
+        }
         return table.text(aligned: true)
     }
 
@@ -57,6 +62,15 @@ struct RecoveryText {
             lines += [
                 "The last \(uncertain) entries of its log are not known as committed: they will",
                 "count, even one that was never acknowledged.",
+            ]
+        }
+        if !recovery.others.isEmpty {
+            lines += [
+                "",
+                "All \(recovery.others.count + 1) regions are recovered. The unlabelled entries "
+                    + "above belong to region 1.",
+                "Each region has its own log, so an earlier write may be lost in one region while a",
+                "later write is kept in another.",
             ]
         }
         if !recovery.loss.leftBehind.isEmpty {
@@ -94,6 +108,7 @@ struct RecoveryText {
         object.add("last_index", Int(clamping: recovery.last.index))
         object.add("last_term", Int(clamping: recovery.last.term))
         object.add("applied_index", Int(clamping: recovery.applied))
+        object.add("regions", recovery.others.count + 1)
         object.add("try", next)
         return object
     }
@@ -138,6 +153,18 @@ struct RecoveryText {
     }
 
     // MARK: Refusals
+
+    static func diagnosis(missing: [KeyRange]) -> Diagnosis {
+        let ranges = missing.map { range in
+            "from \"\(Table.printable(range.start.bytes))\" "
+                + "to \"\(Table.printable(range.end?.bytes ?? []))\""
+        }
+        return Diagnosis(
+            .error, "regions_missing",
+            "this store was still receiving snapshots, and lacks the raw keys "
+                + ranges.joined(separator: ", "),
+            advice: "martlet recover --data-dir DIR   # of a store that has all regions")
+    }
 
     static func diagnosis(
         _ refusal: QuorumLoss.Refusal, _ store: StoppedStore, _ path: String

@@ -34,6 +34,12 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
+            "Split a region whose raw keys need more disk space. A split cannot be undone. "
+                + "[1GiB, once a split has been requested]", valueName: "size"))
+    var regionSize: String?
+
+    @Option(
+        help: ArgumentHelp(
             "The certificate for https with its whole chain, in PEM form.", valueName: "file"),
         completion: .file())
     var tlsCert: String?
@@ -116,6 +122,7 @@ struct ServeOptions: ParsableArguments {
             case .listen: flags[name] = listen.isEmpty ? nil : listen
             case .cores: flags[name] = cores.map { [$0] }
             case .cacheSize: flags[name] = cacheSize.map { [$0] }
+            case .regionSize: flags[name] = regionSize.map { [$0] }
             case .tlsCert: flags[name] = tlsCert.map { [$0] }
             case .tlsKey: flags[name] = tlsKey.map { [$0] }
             case .peerCA: flags[name] = peerCA.map { [$0] }

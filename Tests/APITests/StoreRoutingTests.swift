@@ -115,8 +115,11 @@ import Testing
                 Issue.record("\(text) is no query of regions")
                 continue
             }
-            let found = query.select(from: regions)
-            #expect(found.page.map(\.route.region.number) == ids, "\(text)")
+            let (start, count) = query.extent
+            let given = Array(
+                regions.reversed().drop { !$0.rawRange.contains(start) }.prefix(count))
+            let found = query.select(from: given)
+            #expect(given.prefix(found.count).map(\.route.region.number) == ids, "\(text)")
             #expect(found.next == next.map { Key(utf8: $0) }, "\(text)")
         }
         #expect(code(route(.get, "/v1/regions?cursor=AQID")) == .invalidCursor)

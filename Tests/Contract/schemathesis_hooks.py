@@ -220,6 +220,10 @@ def broken_rule(case):
             judge(*BODIES[where], case.body, conditions)
         if case.path == "/v1/undo" and isinstance(case.body, dict):
             judge_undo(case.body)
+        if case.path == "/v1/regions":
+            judge_range("scan", query)
+            if keys := {name: query[name] for name in query.keys() & {"key", "key_base64"}}:
+                judge(RAW, "get", keys)
         if case.path == "/v1/version" and query.keys() & {"time", "age_seconds"}:
             raise Wrong("a time that is over, or an age")
         if where in LISTS and isinstance(case.body, dict):
