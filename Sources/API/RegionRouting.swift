@@ -25,7 +25,7 @@ package enum RegionQuery: Hashable, Sendable {
         }
     }
 
-    /// Returns the number of regions in the response, and the raw key at which the next page starts.
+    /// Returns the number of regions in the response, and the first raw key of the next page.
     /// - Parameter regions: the regions of `extent` in key order. A store that is still receiving
     ///   snapshots lacks some.
     package func select(from regions: [RegionDescriptor]) -> (count: Int, next: Key?) {

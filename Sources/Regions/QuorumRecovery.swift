@@ -25,7 +25,7 @@ package struct QuorumRecovery: Sendable {
     package let table: StoreTable
     /// The other regions whose data the store has, by id.
     package let others: [RecoveredReplica]
-    /// The raw keys that are in none of the store's regions, because their snapshots had not arrived.
+    /// The raw keys that are in none of the store's regions: their snapshots had not arrived.
     package let missing: [KeyRange]
     /// The new registry; nil if the cluster has one region.
     private let registry: RegionRegistry?

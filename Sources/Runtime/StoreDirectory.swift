@@ -1,4 +1,4 @@
-/// Handles `/v1/stores` and `/v1/regions`: reports the stores and regions from the view of this node
+/// Handles `/v1/stores` and `/v1/regions`: reports stores and regions from the view of this node
 /// and, on a leader, changes them one at a time.
 ///
 /// It runs on the event loop of the core with the replica. A new store is added to the table of

@@ -69,7 +69,7 @@ struct RecoveryText {
                 "",
                 "All \(recovery.others.count + 1) regions are recovered. The unlabelled entries "
                     + "above belong to region 1.",
-                "Each region has its own log, so an earlier write may be lost in one region while a",
+                "Each region has its own log: an earlier write may be lost in one region while a",
                 "later write is kept in another.",
             ]
         }

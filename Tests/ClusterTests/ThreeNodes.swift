@@ -91,10 +91,11 @@ final class ThreeNodes {
     /// Starts a node with the same arguments each time, as a service manager does.
     /// - Parameters:
     ///   - dying: a failpoint at which the node crashes, possibly before it is ready.
+    ///   - passes: how often the node passes that failpoint before it crashes.
     ///   - flags: replace the TLS flags.
     func start(
         _ node: Int, joining other: Int? = nil, failpoints: String = "", dying point: String? = nil,
-        flags: [String]? = nil
+        after passes: Int = 0, flags: [String]? = nil
     ) throws {
         var arguments = [
             "serve", "--data-dir", "n\(node)", "--listen", place(node),
@@ -104,7 +105,8 @@ final class ThreeNodes {
         if network != nil { arguments += ["--insecure"] }
         if let other { arguments += ["--join", url(other)] }
         if !failpoints.isEmpty { arguments += ["--failpoints", failpoints] }
-        if let point { arguments += ["--failpoints", "\(point)=panic"] }
+        let crash = passes > 0 ? "\(passes)*off->panic" : "panic"
+        if let point { arguments += ["--failpoints", "\(point)=\(crash)"] }
         // No test reads the stack trace of a crash.
         let wanted = Program(arguments: arguments).with("SWIFT_BACKTRACE", "enable=no").in(folder)
         let program = try (network?.placed(wanted, at: node) ?? placed(wanted, node)).start()

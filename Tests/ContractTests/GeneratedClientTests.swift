@@ -24,6 +24,9 @@ import Testing
             let versioned = try Tool.succeed(
                 Tool.python("client_versioned.py", client, node.url), within: .seconds(60))
             #expect(versioned.hasSuffix("undo\n"), "\(versioned)")
+            let regions = try Tool.succeed(
+                Tool.python("client_regions.py", client, node.url), within: .seconds(60))
+            #expect(regions == "regions\n")
         }
     }
 

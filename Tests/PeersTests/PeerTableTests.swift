@@ -38,6 +38,14 @@ import Testing
         }
     }
 
+    @Test func aSplitClusterRefusesProgramsWithoutRegions() {
+        var table = PeerTable(own: Self.own)
+        table.levelMin = .regions
+        let (old, new) = (Self.hello { $0.level = .commits }, Self.hello { $0.level = .regions })
+        #expect(table.open(Self.name(1), on: 1, old, at: .origin) == .refused(.outdated(old.store)))
+        #expect(table.open(Self.name(2), on: 2, new, at: .origin) == .welcome(ending: []))
+    }
+
     @Test func aDamagedStoreRefusesAllPeers() {
         let fault = PeerFault.damaged(StoreID(1), reason: "its log ends at entry 5")
         var table = PeerTable(own: Self.own)

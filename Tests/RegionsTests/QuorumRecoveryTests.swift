@@ -95,4 +95,46 @@ struct QuorumRecoveryTests {
         #expect(host.data[Bytes("k".utf8)] == Bytes("v".utf8))
         #expect(host.sent.isEmpty, "there is no other voter")
     }
+
+    private static let split = RegionSplit(of: .whole, at: Key(utf8: "m"), child: GroupID(7))
+
+    private func recoveryOfAll(_ log: MemoryLog, _ data: MemoryEngine) throws -> QuorumRecovery {
+        let all = try RecoveredReplica.all(
+            log: log, data: data, mending: false, assumesCommitted: true)
+        return try QuorumRecovery(
+            of: all[0], others: Array(all.dropFirst()), StoreTable(),
+            lost: [StoreID(2), StoreID(3)])
+    }
+
+    /// The child would otherwise inherit the lost voters when the parent applies the split.
+    @Test func aSplitThatIsOnlyInTheLogIsRecoveredToo() throws {
+        let (log, data) = (try storedLog(), MemoryEngine())
+        let command = CommandRecord.encode(Self.split.command(inheriting: TimeRecord()))
+        let entry = Entry(term: 4, .command(byteCount: command.count))
+        let write = LogWrite(
+            token: DurabilityToken(number: 2), hardState: nil, firstIndex: 3, entries: [entry])
+        var batch = LogBatch()
+        batch.add(write, of: Self.group, replica: ReplicaID(1)) { _ in
+            EntryRecord.encode(entry, command: command)
+        }
+        try log.write(batch)
+        let recovery = try recoveryOfAll(log, data)
+        #expect(recovery.missing.isEmpty)
+        try log.write(recovery.batch)
+        let after = try RecoveredReplica.all(log: log, data: data)
+        #expect(after.map(\.region) == [Self.split.parent, Self.split.child])
+        #expect(after.allSatisfy { $0.membership == Membership(voters: [ReplicaID(1)]) })
+        let last = try log.entries(of: Self.group, in: 5..<6, byteLimit: .max)[0]
+        try data.write(#require(try CommandRecord.batch(ofEntry: last)), sync: false)
+        let registry = try RegionRegistry(data.get(.raw, RegionRegistry.key, tier: .disk))
+        #expect(registry.lastRegion == GroupID(7), "the id is not granted again")
+    }
+
+    @Test func aRegionWithoutItsSnapshotIsReportedAsMissing() throws {
+        let data = MemoryEngine()
+        var batch = WriteBatch()
+        batch.put(.meta, RegionDescriptor.key(of: .first), Self.split.parent.encoded)
+        try data.write(batch, sync: true)
+        #expect(try recoveryOfAll(storedLog(), data).missing == [KeyRange(end: Key(utf8: "m"))])
+    }
 }

@@ -111,4 +111,17 @@ import Testing
         try second.finishInstall(restarted)
         #expect(try content(restarted) == content(expected))
     }
+
+    @Test func eachRegionReportsItsFlushedPositionOnce() throws {
+        let engine = try directory("first").openStore(.small).engine
+        var positions = FlushedPositions()
+        for id: UInt64 in 1...2 { try engine.write(state(of: id, at: 10 + id), sync: false) }
+        #expect(try positions.advance(in: engine).isEmpty)
+        try engine.flush()
+        for id: UInt64 in 2...3 { try engine.write(state(of: id, at: 20 + id), sync: false) }
+        #expect(try positions.advance(in: engine) == [GroupID(1): 11, GroupID(2): 12])
+        #expect(try positions.advance(in: engine).isEmpty)
+        try engine.flush()
+        #expect(try positions.advance(in: engine) == [GroupID(2): 22, GroupID(3): 23])
+    }
 }

@@ -2,6 +2,22 @@
 rule_files: [martlet.rules.yml]
 evaluation_interval: 1m
 tests:
+  # Two of five regions lose their leader.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_raft_regions{job="martlet",instance="a",role="leader"}', values: "3x20"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="a",role="follower"}', values: "2x20"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="b",role="leader"}', values: "2x10 0x9"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="b",role="follower"}', values: "3x10 5x9"}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: MartletRegionsWithoutLeader, exp_alerts: []}
+      - eval_time: 15m
+        alertname: MartletRegionsWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: martlet}
+            exp_annotations:
+              summary: "2 regions of martlet have no leader: their keys are unavailable"
+              runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
   # Errors, a node that is gone, a disk that is nearly full.
   - interval: 1m
     input_series:

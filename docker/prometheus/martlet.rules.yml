@@ -20,7 +20,7 @@ groups:
           summary: "node {{ $labels.instance }} does not respond to /metrics"
           runbook: "Read the node's log: its last lines contain the reason and the next step."
 
-      # One region has one leader. If no node responds, MartletNodeDown fires instead.
+      # If no node responds, MartletNodeDown fires instead.
       - alert: MartletNoLeader
         expr: sum by (job) (martlet_raft_regions{role="leader"}) == 0
         for: 1m
@@ -28,6 +28,17 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: writes are refused"
           runbook: "A majority of the voters must be able to connect to each other. Run martlet stores on each node, and read the warnings in their logs."
+
+      # Every store has a replica of every region, and every region needs one leader.
+      - alert: MartletRegionsWithoutLeader
+        expr: >-
+          max by (job) (sum by (job, instance) (martlet_raft_regions))
+          - (sum by (job) (martlet_raft_regions{role="leader"}) > 0) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} regions of {{ $labels.job }} have no leader: their keys are unavailable"
+          runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
 
       - alert: MartletStoreRefused
         expr: sum by (instance, reason) (increase(martlet_peer_refused_total[5m])) > 0

@@ -1,0 +1,74 @@
+// Three nodes with many regions under load: splits, kills, pauses, restarts and a new store.
+import Foundation
+import Glibc
+import Testing
+
+@Suite(.serialized) struct RegionLoadTests {
+    @Test func noRequestFailsDuringAHundredSplits() async throws {
+        try await withThreeNodes { nodes in
+            let writers = SpreadWriters(of: nodes)
+            try await writers.beside(6) {
+                for count in 0..<100 {
+                    // This order splits old and new regions.
+                    try await nodes.split(at: SpreadWriters.borders[count * 74 % 200])
+                    if count == 8 { try await nodes.placeLeaders { 1 + $0 % 3 } }
+                    try await writers.awaitWrites(5, nodes)
+                }
+            }
+            #expect(writers.failures.isEmpty)
+            try await nodes.awaitRegions(101)
+            try await writers.expectNothingLost(nodes)
+        }
+    }
+
+    @Test func twoHundredRegionsSurviveFaults() async throws {
+        let seed = UInt64.random(in: 0..<UInt64.max)
+        try await withThreeNodes { nodes in
+            // The first two borders separate the keys of the recorded clients.
+            for key in ["b", "b/"] + SpreadWriters.borders.prefix(197) {
+                try await nodes.split(at: key)
+            }
+            try await nodes.awaitRegions(200)
+            try await nodes.placeLeaders { 1 + $0 % 3 }
+            let recorded = try RecordedClients(of: ThreeNodes.all.map { nodes.url($0) })
+            let writers = SpreadWriters(of: nodes)
+            var count = 200
+            try await writers.beside(3) {
+                try await recorded.beside(4, seed: seed) {
+                    try await nodes.undergoFaults { phase in
+                        try await recorded.goOn(nodes, phase)
+                        guard !phase.hasSuffix("is paused") else { return }
+                        try await writers.awaitWrites(20, nodes)
+                        // The next fault follows this split at once. The key "a" moves each time.
+                        try await nodes.split(at: "a\(999 - count)")
+                        count += 1
+                    }
+                }
+                try await nodes.awaitRegions(count)
+                try await replaceStoreThree(nodes)
+                try await nodes.awaitRegions(count, voters: [1, 2, 4])
+            }
+            recorded.expectLinearizable(readsAtLeast: 100, seed: seed)
+            try await writers.expectNothingLost(nodes)
+        }
+    }
+
+    private func replaceStoreThree(_ nodes: ThreeNodes) async throws {
+        try await nodes.lead(1)
+        try nodes.signal(3, SIGKILL)
+        try nodes.command("stores --remove 3 --timeout 60s", at: 2)
+        try FileManager.default.removeItem(at: nodes.folder.appending(path: "n3"))
+        try nodes.start(3, joining: 2)
+    }
+
+    @Test func aStoppingNodeHandsOverAllItsRegions() async throws {
+        try await withThreeNodes { nodes in
+            for key in SpreadWriters.borders.prefix(20) { try await nodes.split(at: key) }
+            try await nodes.awaitRegions(21)
+            // Store 2 leads all regions except region 1, which is the last.
+            try await nodes.placeLeaders { $0 < 20 ? 2 : 1 }
+            try nodes.signal(2, SIGTERM)
+            #expect(try await nodes.regions(at: 1).allSatisfy { $0.leader != 2 })
+        }
+    }
+}

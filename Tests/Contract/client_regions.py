@@ -1,0 +1,26 @@
+#!/usr/bin/env python3
+"""Splits and lists regions with the generated Python client: client_regions.py FOLDER URL"""
+from client_versioned import client, fails, same
+from martlet_client import ClusterApi, models
+
+cluster = ClusterApi(client)
+
+
+def split(region, **key):
+    return cluster.split_region(region, models.RegionSplit(**key)).regions
+
+
+lower, upper = split("1", key="é+ /")
+same((lower.start, lower.end, upper.start, upper.end), (None, "é+ /", "é+ /", None))
+same([each.region_id for each in split("1", key="é+ /")], [lower.region_id, "1"])
+middle, last = split("1", key_base64="/wA=")
+same((middle.end_base64, last.start_base64, last.epoch), ("/wA=", "/wA=", upper.epoch + 1))
+fails(409, "wrong_region", split, "1", key="a")
+fails(404, "region_not_found", split, "99", key="a")
+same([each.region_id for each in cluster.list_regions(key="é+ /").regions], [middle.region_id])
+page = cluster.list_regions(limit=2)
+same([each.region_id for each in page.regions], [lower.region_id, middle.region_id])
+page = cluster.list_regions(cursor=page.next_cursor)
+same(([each.region_id for each in page.regions], page.next_cursor), (["1"], None))
+fails(400, "invalid_cursor", cluster.list_regions, cursor="AQID")
+print("regions")
