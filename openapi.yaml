@@ -1194,7 +1194,7 @@ paths:
         respond with `not_leader` and its address.
 
         A split cannot be undone. The first one needs all stores reachable and upgraded
-        (`store_outdated`); afterwards no node can return to a version without regions.
+        (`membership_conflict`); afterwards no node can return to a version without regions.
       parameters:
         - { $ref: '#/components/parameters/RegionId' }
         - { $ref: '#/components/parameters/Pretty' }

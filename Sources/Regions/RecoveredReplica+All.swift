@@ -84,7 +84,8 @@ extension RecoveredReplica {
         return replicas.sorted { $0.group < $1.group }
     }
 
-    private static func storedGroups(in data: any KeyValueEngine) throws(StorageError) -> [GroupID]
+    /// The regions that the data contains, by id.
+    package static func storedGroups(in data: any KeyValueEngine) throws(StorageError) -> [GroupID]
     {
         var groups = [GroupID.first]
         let keys = RegionDescriptor.keys

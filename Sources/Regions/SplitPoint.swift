@@ -14,10 +14,10 @@ package enum SplitPoint {
     /// - Parameter size: estimates the bytes in a range of stored keys.
     package static func find(
         in region: RegionDescriptor, above limit: UInt64, view: any EngineView,
-        size: (KeyRange) -> UInt64
+        size: (KeyRange) throws(StorageError) -> UInt64
     ) throws(StorageError) -> Key? {
         let all = RawSpace.range(region.rawRange)
-        let total = size(all)
+        let total = try size(all)
         guard total > limit, var low = try firstKey(of: all, in: view),
             var high = try firstKey(of: all, reverse: true, in: view), low < high
         else { return nil }
@@ -29,7 +29,7 @@ package enum SplitPoint {
             let found = try firstKey(of: upper, in: view)
             guard let key = found == nil ? try firstKey(of: lower, reverse: true, in: view) : found
             else { break }
-            if size(KeyRange(start: all.start, end: key)) < total / 2 {
+            if try size(KeyRange(start: all.start, end: key)) < total / 2 {
                 low = key
             } else {
                 high = key
