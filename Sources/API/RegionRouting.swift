@@ -69,7 +69,7 @@ extension Router {
     private static func position(_ fields: Fields) throws(Problem) -> Key? {
         guard let text = try fields.text(.cursor, { Bytes($0) }), !text.isEmpty else { return nil }
         let invalid = fields.mistake(
-            .invalidCursor, .cursor, "Must be the next_cursor of a page of regions, unchanged.")
+            .cursorInvalid, .cursor, "Must be the next_cursor of a page of regions, unchanged.")
         let bytes: Bytes
         do throws(DecodeError) { bytes = try Base64.decode(text) } catch { throw invalid }
         guard bytes.first == RegionQuery.cursorKind else { throw invalid }

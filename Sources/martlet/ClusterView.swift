@@ -82,11 +82,11 @@ struct ClusterView {
         guard region != "\(GroupID.first)" else { return try leader(options) }
         let target = Bytes("/v1/regions/\(region)".utf8)
         let body = try await connect(to: own, options).call("GET", target, json: output.isJSON).body
-        let leader = try AnswerObject(body, of: origin).text("leader_store_id").flatMap {
+        let store = try AnswerObject(body, of: origin).text("leader_store_id").flatMap {
             UInt32($0)
         }
         // Without a leader, the queried store explains why it refuses the request.
-        return try connect(to: leader.map { StoreID($0) } ?? own, options)
+        return try connect(to: store.map { StoreID($0) } ?? own, options)
     }
 
     func connect(

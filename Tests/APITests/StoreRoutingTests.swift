@@ -122,7 +122,7 @@ import Testing
             #expect(given.prefix(found.count).map(\.route.region.number) == ids, "\(text)")
             #expect(found.next == next.map { Key(utf8: $0) }, "\(text)")
         }
-        #expect(code(route(.get, "/v1/regions?cursor=AQID")) == .invalidCursor)
+        #expect(code(route(.get, "/v1/regions?cursor=AQID")) == .cursorInvalid)
         #expect(code(route(.get, "/v1/regions?cursor=UmY&key=a")) == .invalidArgument)
         #expect(code(route(.get, "/v1/regions?limit=1001")) == .invalidArgument)
     }
