@@ -29,6 +29,7 @@ extension Router {
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
+                .split,
                 .failpoints, .failpoint, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
@@ -111,7 +112,8 @@ extension Router {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .failpoints, .failpoint,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
+            .failpoint,
             .unknown:
             return []
         }

@@ -44,6 +44,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case regions
     case region
     case transferLeader
+    case split
     case failpoints
     case failpoint
     /// Any other path.
@@ -74,7 +75,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-            .regions, .region, .transferLeader, .failpoints, .failpoint, .unknown:
+            .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .unknown:
             nil
         }
     }
@@ -108,6 +109,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .regions: "/v1/regions"
         case .region: "/v1/regions/{region_id}"
         case .transferLeader: "/v1/regions/{region_id}/transfer-leader"
+        case .split: "/v1/regions/{region_id}/split"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
         case .unknown: "unknown"
@@ -122,7 +124,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
         case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .drain,
-            .transferLeader:
+            .transferLeader, .split:
             [.post]
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .regions, .region:
@@ -149,7 +151,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .failpoints, .failpoint,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
+            .failpoint,
             .unknown:
             false
         }
@@ -163,6 +166,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let drainSuffix = Bytes("/drain".utf8)
     private static let regionPrefix = Bytes("/v1/regions/".utf8)
     private static let transferSuffix = Bytes("/transfer-leader".utf8)
+    private static let splitSuffix = Bytes("/split".utf8)
     private static let failpointPrefix = Bytes("/v1/debug/failpoints/".utf8)
     /// The paths whose template has no `{…}`.
     private static let fixed: [(path: Bytes, route: Route)] = allCases.compactMap { route in
@@ -192,6 +196,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         }
         if path.starts(with: regionPrefix) {
             let tail = path.dropFirst(regionPrefix.count)
+            if tail.hasSuffix(splitSuffix) { return (.split, tail.dropLast(splitSuffix.count)) }
             return tail.hasSuffix(transferSuffix)
                 ? (.transferLeader, tail.dropLast(transferSuffix.count)) : (.region, tail)
         }

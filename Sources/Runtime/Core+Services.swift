@@ -25,6 +25,7 @@ extension Core {
         var scrape: @Sendable (_ core: Int, _ token: ScrapeToken) -> Void
         var peers: PeerHub
         var stores: StoreDirectory
+        var splits: SplitChecker
         var outbox: PeerOutbox
     }
 }
