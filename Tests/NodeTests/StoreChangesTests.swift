@@ -276,7 +276,8 @@ struct StoreChangesTests {
 
     @Test mutating func afterASplitAFollowerOfTheFirstRegionYieldsToo() throws {
         var status = try Self.view([1, 2], leads: false).status
-        status.region = RegionSplit(of: .whole, at: Key(utf8: "m"), child: GroupID(2)).parent
+        status.region =
+            RegionSplit(of: .whole, border: RawSpace.key(Key(utf8: "m")), child: GroupID(2)).parent
         expect(.ends(status), makes: [.change(.first, GroupChangeID(1), .yield, nil)])
     }
 
