@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func largeRegionsSplitByThemselves() async throws {
+    @Test func largeRegionsSplitAndReachANewStore() async throws {
         let folder = try makeFolder()
         defer { try? FileManager.default.removeItem(at: folder) }
         let nodes = try await ThreeNodes(in: folder, started: 1) { program, _ in
@@ -106,6 +106,11 @@ import Testing
         try await nodes.wait("four regions") { try await nodes.regions(at: 1).count >= 4 }
         #expect(try await nodes.rawKeys("", at: 1) == keys)
         #expect(try await nodes.regions(at: 1).count <= 16)
+        try nodes.start(2, joining: 1)
+        try await nodes.wait("store 2 to vote in all regions") {
+            try await nodes.regions(at: 1).allSatisfy { $0.voters.contains(2) }
+        }
+        #expect(try await nodes.rawKeys("", "&replica=any", at: 2) == keys)
     }
 
     /// After SIGKILL the splits are only in the logs, and after SIGTERM also in the data.
