@@ -113,7 +113,7 @@ extension Region {
 
     mutating func searchExpiries(at now: Now, on shard: inout ShardState) {
         readElsewhere(
-            .expiries(from: expiries.start, through: commitTime(at: now)), .expire, at: now,
+            .expiries(from: expiries.start, through: commitTime(at: now)), .expire(slot), at: now,
             on: &shard)
     }
 
@@ -150,7 +150,7 @@ extension Region {
         guard !own.isEmpty else { return expiries.phase = .indexing(entry: entriesProposed + 1) }
         let transaction = Transaction(then: own.map { .expire($0) })
         let request = RegionRequest(
-            number: 0, deadline: .distantFuture, commands: [.transaction(transaction)])
+            number: group.number, deadline: .distantFuture, commands: [.transaction(transaction)])
         begin(writes: request, from: shard.address, at: now, on: &shard)
     }
 

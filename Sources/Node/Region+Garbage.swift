@@ -197,7 +197,7 @@ extension Region {
         let isOfOutcomes = start.map { OutcomeSpace.all.contains($0) } ?? false
         let limit = isOfOutcomes ? garbage.outcomesBelow : removedBelow
         readElsewhere(
-            .garbage(limit, from: start, keys: keys.versioned), .collect, at: now, on: &shard)
+            .garbage(limit, from: start, keys: keys.versioned), .collect(slot), at: now, on: &shard)
     }
 
     mutating func collect(

@@ -26,9 +26,9 @@ enum PendingRead: Sendable {
     /// The count of a range that is then deleted.
     case countRange(WriteTask.Handle)
     /// Old versions, which are then deleted.
-    case collect
+    case collect(RegionSlot)
     /// Expired values, which are then replaced by expiry records.
-    case expire
+    case expire(RegionSlot)
 }
 
 /// The outcome of an inline read, and the role of the replica that served it.

@@ -108,6 +108,6 @@ extension Region {
         } else {
             versionedRanges.leave(epoch: task.epoch)
         }
-        shard.runnable.append(.transactionsMayBegin)
+        if !versionedRanges.closed.isEmpty { shard.runnable.append(.transactionsMayBegin(slot)) }
     }
 }

@@ -167,8 +167,8 @@ package struct Shard {
             withRegion(state.region(of: request), at: now) {
                 $0.recordTime(for: request, at: $1, on: &$2)
             }
-        case .transactionsMayBegin:
-            withFirst(at: now) { $0.startReadyTransactions(at: $1, on: &$2) }
+        case .transactionsMayBegin(let slot):
+            withRegion(slot, at: now) { $0.startReadyTransactions(at: $1, on: &$2) }
         case .startChild(let child, let start, let parent):
             startChild(child, after: start, of: parent, at: now)
         case .allocation(let allocation): handle(allocation, from: nil, at: now)

@@ -20,7 +20,7 @@ extension Shard {
         scrape.add(.readsWaiting, UInt64(state.reads.count))
         scrape.add(.latchWaits, state.counters.latchWaits)
         scrape.add(.lockWaits, state.counters.lockWaits)
-        scrape.add(.locks, UInt64(first.locks.count))
+        scrape.add(.locks, UInt64(table.regions.reduce(0) { $0 + $1.locks.count }))
         scrape.add(.versionsCollected, state.counters.versionsCollected)
         scrape.add(.versionsExpired, state.counters.versionsExpired)
         scrape.add(.transactionConflicts, state.counters.conflicts)

@@ -121,7 +121,8 @@ struct ShardState {
         switch reads[PendingRead.Handle(number: token)] {
         case .answer(let place, _): region(of: place.request)
         case .decide(let write), .countRange(let write): region(of: write)
-        case .collect, .expire, nil: RegionTable.firstSlot
+        case .collect(let slot), .expire(let slot): slot
+        case nil: RegionTable.firstSlot
         }
     }
 
@@ -218,7 +219,7 @@ enum Runnable: Sendable {
     /// The request needs the record of the group's time.
     case recordTime(PendingRequest.Handle)
     /// A transaction is over, and others may have waited for it before they began.
-    case transactionsMayBegin
+    case transactionsMayBegin(RegionSlot)
     /// The data includes the split that creates this region.
     indirect case startChild(RegionDescriptor, SnapshotIdentity, parent: RegionSlot)
     /// A local request or grant of a region id.

@@ -20,6 +20,15 @@ import Testing
         #expect(record.term == 2)
     }
 
+    /// Otherwise each snapshot read would write an entry, which moves the time on again.
+    @Test func theBoundCoversTheRecordedTime() throws {
+        var recorded = RecordedTime()
+        recorded.raiseBound(to: time(10))
+        let taken = recorded.take(at: time(12), in: 1)
+        recorded.applied(try #require(taken))
+        #expect(recorded.covers(recorded.record.start))
+    }
+
     @Test func nothingIsWrittenUnlessItIsAskedFor() {
         var recorded = RecordedTime()
         let early = recorded.take(at: time(10), in: 1)
