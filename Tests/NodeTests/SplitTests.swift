@@ -102,6 +102,29 @@ import Testing
         #expect(store.installed.isEmpty)
     }
 
+    /// The followers commit the split without the leader's log, so the leader has its lease and its
+    /// old range while the child accepts writes.
+    @Test func aLeaderThatIsSlowToPersistDoesNotUseItsLease() throws {
+        let cluster = try RegionCluster(3)
+        let store = cluster[1]
+        try cluster.put("a", "1")
+        let last = try #require(store.shard.groupStatus?.last)
+        store.ask(middle)
+        for _ in 0..<20 where store.shard.groupStatus?.applied == last { try cluster.turn() }
+        store.heldLogs = [.first]
+        try cluster.pass(.seconds(3)) {
+            cluster[2].notices[GroupID(2)]?.leader ?? .unknown != .unknown
+        }
+        try cluster.put("a", "2")
+        let read = store.send(.get("a"), by: .first)
+        try cluster.settle()
+        #expect(store.shard.groupStatus?.isServing == true && store.starts == [""])
+        #expect(store.outcome(read) == nil)
+        store.heldLogs = []
+        try cluster.settle()
+        #expect(store.outcome(read)?.letsSendAgain == true)
+    }
+
     @Test func aFollowerReadThatWaitsForTheSplitIsRefused() throws {
         let cluster = try RegionCluster(3)
         try cluster.put("a", "1")
