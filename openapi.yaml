@@ -769,6 +769,7 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/TxnResult' }
               example: { succeeded: true, results: [{ ok: true }], version: '464200000000000007' }
+        '413': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/commit:
     post:
@@ -804,6 +805,7 @@ paths:
               example: { version: '464200000000000009' }
         '409': { $ref: '#/components/responses/Problem' }
         '410': { $ref: '#/components/responses/Problem' }
+        '413': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/txns/{txn_id}:
     get:
@@ -813,7 +815,8 @@ paths:
       description: |
         A request with an Idempotency-Key whose outcome is unknown gets an id in `txn_id`. After
         `not_committed` the request is refused, even if a copy of it arrives later. To carry it out
-        instead, send it again with the same Idempotency-Key: that needs no id.
+        instead, send it again with the same Idempotency-Key: that needs no id. Ask within 24 hours:
+        after that the record is deleted, and a committed request appears as `not_committed`.
       parameters:
         - { $ref: '#/components/parameters/TxnId' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -827,6 +830,53 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/TxnOutcome' }
               example: { txn_id: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU, state: committed, version: '464200000000000007' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/locks:
+    get:
+      operationId: listLocks
+      tags: [Transactions]
+      summary: List the locks of running transactions
+      description: |
+        A transaction of more than 1000 keys or 1 MiB is divided into parts, and holds a lock for
+        each part until it ends. This request never waits for a lock.
+      parameters:
+        - { $ref: '#/components/parameters/RecordLimit' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The oldest locks.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/LockList' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/debug/versions:
+    get:
+      operationId: listVersions
+      tags: [Transactions]
+      summary: List the stored versions of a key, and the lock on it
+      description: |
+        Needs `key` or `key_base64`. The list includes deletions and expiries that are not cleaned
+        up yet. It contains no values: read them with `at`. This request never waits for a lock,
+        and does not need `--enable-failpoints`.
+      parameters:
+        - { $ref: '#/components/parameters/Key' }
+        - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/RecordLimit' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The newest versions. The lists are empty for an unknown key.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/KeyVersions' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/delete-range:
     post:
@@ -877,6 +927,7 @@ paths:
           headers:
             ETag: { $ref: '#/components/headers/VersionTag' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/KvTouchResult' }
@@ -926,12 +977,14 @@ paths:
         response contains `next`: send it as the body of the next request, until it is absent.
 
         A value returns only if its expiry time is still in the future. A request that is repeated
-        after a lost response also undoes what was written in between. To prevent this, set `until`
-        to the current version (of `getVersion` or a dry run) and repeat the request unchanged.
+        after a lost response also undoes what was written in between. To prevent this, send an
+        Idempotency-Key (a new one for each `next`), or set `until` to the current version (of
+        `getVersion` or a dry run) and repeat the request unchanged.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/IdempotencyKey' }
       requestBody:
         required: true
         content:
@@ -943,6 +996,7 @@ paths:
           description: What has changed, or with `dry_run` would change.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Undone' }
@@ -977,6 +1031,7 @@ paths:
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/IdempotencyKey' }
       requestBody:
         required: true
         content:
@@ -988,6 +1043,7 @@ paths:
           description: All settings after the change.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/Settings' }
@@ -1157,11 +1213,18 @@ paths:
       operationId: listRegions
       tags: [Cluster]
       summary: The regions of the cluster
-      description: The view of the node that responds. At present one region contains all keys.
+      description: |
+        The regions that the responding node has, in the order of their raw keys. With `key`, only
+        the region that contains this raw key. Region 1 also contains all keys of `/v1/kv`.
       parameters:
+        - { $ref: '#/components/parameters/Key' }
+        - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/RegionLimit' }
+        - { $ref: '#/components/parameters/Cursor' }
         - { $ref: '#/components/parameters/Pretty' }
       responses:
         '200': { $ref: '#/components/responses/RegionList' }
+        '400': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/regions/{region_id}:
     get:
@@ -1174,6 +1237,34 @@ paths:
       responses:
         '200': { $ref: '#/components/responses/Region' }
         '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/regions/{region_id}/split:
+    post:
+      operationId: splitRegion
+      tags: [Cluster]
+      summary: Split a region at a raw key
+      description: |
+        The keys before `key` become a new region, and the response lists both halves. If the region
+        already starts at the key, nothing changes, so the request can be repeated. A key of another
+        region returns `wrong_region`. Send the request to the leader of the region; other stores
+        respond with `not_leader` and its address.
+
+        A split cannot be undone. The first one needs all stores reachable and upgraded
+        (`membership_conflict`); afterwards no node can return to a version without regions.
+      parameters:
+        - { $ref: '#/components/parameters/RegionId' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RegionSplit' }
+      responses:
+        '200': { $ref: '#/components/responses/RegionList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/regions/{region_id}/transfer-leader:
     post:
@@ -1353,6 +1444,12 @@ components:
       description: The maximum number of entries and common prefixes on a page; 1000 by default.
       schema: { type: integer, format: int32, minimum: 1, maximum: 10000 }
       example: 100
+    RecordLimit:
+      name: limit
+      in: query
+      description: The maximum number of locks or versions; 100 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 500 }
+      example: 20
     Cursor:
       name: cursor
       in: query
@@ -1484,6 +1581,12 @@ components:
       description: The number of the store in its cluster.
       schema: { type: string, pattern: '^[1-9][0-9]{0,8}$' }
       example: '3'
+    RegionLimit:
+      name: limit
+      in: query
+      description: The maximum number of regions on a page; 1000 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 1000 }
+      example: 100
     RegionId:
       name: region_id
       in: path
@@ -1650,7 +1753,7 @@ components:
         application/json:
           schema: { $ref: '#/components/schemas/StoreList' }
     RegionList:
-      description: All regions.
+      description: Regions in the order of their keys.
       content:
         application/json:
           schema: { $ref: '#/components/schemas/RegionList' }
@@ -1951,6 +2054,69 @@ components:
       example:
         compare: [{ key: seat/12, exists: false }]
         then: [{ op: put, key: seat/12, value: ada }]
+    TxnLock:
+      type: object
+      description: The lock of one part of a transaction, on everything that the part reads or writes.
+      required: [start_version, age_seconds, part, key_count, range_count, write_count]
+      properties:
+        start_version: { type: string, description: The same in all locks of a transaction. }
+        age_seconds:
+          type: integer
+          format: int64
+          description: The time since `start_version`. It may be up to two seconds too low.
+        primary_key: { type: string, description: The first key of the primary part. }
+        primary_key_base64: { type: string }
+        part:
+          type: integer
+          format: int32
+          description: |
+            The number of the part. Part 0 is the primary, which decides the outcome. In a request
+            with an Idempotency-Key it locks only this name.
+        first_key: { type: string, description: The first key of this part. }
+        first_key_base64: { type: string }
+        key_count: { type: integer, format: int32, description: The number of locked keys. }
+        range_count: { type: integer, format: int32, description: The number of locked ranges. }
+        write_count: { type: integer, format: int32, description: The number of keys that it writes. }
+      example: { start_version: '464200000000000007', age_seconds: 1, primary_key: users/1000, part: 1, first_key: users/2000, key_count: 1000, range_count: 0, write_count: 1000 }
+    LockList:
+      type: object
+      required: [locks, truncated]
+      properties:
+        locks:
+          type: array
+          description: Sorted by `start_version` and `part`.
+          items: { $ref: '#/components/schemas/TxnLock' }
+        truncated: { type: boolean, description: Whether there are more locks than `limit`. }
+      example: { locks: [], truncated: false }
+    StoredVersion:
+      type: object
+      required: [version, time, change]
+      properties:
+        version: { type: string }
+        time: { type: string, format: date-time, description: When it was committed. }
+        change: { type: string, description: '`put`, `delete` or `expire`.' }
+        value_bytes: { type: integer, format: int32, description: The size of the value of a `put`. }
+        expires_at: { type: string, format: date-time }
+      example: { version: '471859200000000000', time: '2027-01-15T08:00:00.000Z', change: put, value_bytes: 3 }
+    KeyVersions:
+      type: object
+      required: [versions, pending_write, locks, truncated]
+      properties:
+        key: { type: string }
+        key_base64: { type: string }
+        versions:
+          type: array
+          description: The newest first.
+          items: { $ref: '#/components/schemas/StoredVersion' }
+        pending_write:
+          type: boolean
+          description: Whether the transaction that has locked the key writes it if it commits.
+        locks:
+          type: array
+          description: The locks on the key or on a range that contains it.
+          items: { $ref: '#/components/schemas/TxnLock' }
+        truncated: { type: boolean, description: Whether there are more versions than `limit`. }
+      example: { key: users/42, versions: [{ version: '471859200000000000', time: '2027-01-15T08:00:00.000Z', change: delete }], pending_write: false, locks: [], truncated: false }
     TxnOutcome:
       type: object
       required: [txn_id, state]
@@ -2011,7 +2177,7 @@ components:
         key: { type: string }
         key_base64: { type: string }
         change: { type: string, description: '`put`, `delete` or `expire`.' }
-        version: { type: string, description: Of the change; of an expired value its own. }
+        version: { type: string, description: The version of the change or of the expired value. }
       example: { key: seat/12, change: put, version: '464200000000000008' }
     TxnResult:
       type: object
@@ -2346,6 +2512,11 @@ components:
         store_id:
           type: string
           description: The number of this store, as in Martlet-Served-By and /v1/stores.
+        start: { type: string, description: The first raw key. Absent in the first region. }
+        start_base64: { type: string }
+        end: { type: string, description: The start of the next region. Absent in the last one. }
+        end_base64: { type: string }
+        epoch: { type: integer, format: int64, description: Increases when the range changes. }
         leader_store_id: { type: string, description: Absent while no leader is known. }
         started_at: { type: string, format: date-time }
         uptime_seconds: { type: integer, format: int64 }
@@ -2435,6 +2606,7 @@ components:
       required: [regions]
       properties:
         regions: { type: array, items: { $ref: '#/components/schemas/Region' } }
+        next_cursor: { type: string, description: Absent on the last page. }
       example:
         regions:
           - region_id: '1'
@@ -2480,6 +2652,13 @@ components:
             The index of the last log entry that is known to be on its disk. The leader knows it for
             replicas that have responded since it became leader, other stores only for their own.
       example: { store_id: '1', role: leader, reachable: true, match_index: 412 }
+    RegionSplit:
+      type: object
+      additionalProperties: false
+      properties:
+        key: { type: string, minLength: 1, description: The first key of the upper half. }
+        key_base64: { type: string, minLength: 1 }
+      example: { key: users/m }
     LeaderTransfer:
       type: object
       additionalProperties: false

@@ -27,6 +27,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case increment
     case undo
     case settings
+    case locks
+    case storedVersions
     case limits
     case status
     case root
@@ -42,6 +44,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case regions
     case region
     case transferLeader
+    case split
     case failpoints
     case failpoint
     /// Any other path.
@@ -67,10 +70,12 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .increment: .increment
         case .undo: .undo
         case .settings: .settings
+        case .locks: .locks
+        case .storedVersions: .storedVersions
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-            .regions, .region, .transferLeader, .failpoints, .failpoint, .unknown:
+            .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .unknown:
             nil
         }
     }
@@ -78,8 +83,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     package var template: String {
         switch self {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings:
+            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             versioned?.rawValue ?? ""
         case .rawValue: "/v1/raw/kv/{key}"
         case .rawEntry: "/v1/raw/entry"
@@ -105,6 +109,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .regions: "/v1/regions"
         case .region: "/v1/regions/{region_id}"
         case .transferLeader: "/v1/regions/{region_id}/transfer-leader"
+        case .split: "/v1/regions/{region_id}/split"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
         case .unknown: "unknown"
@@ -114,13 +119,12 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     package var methods: [Method] {
         switch self {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings:
+            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
         case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .drain,
-            .transferLeader:
+            .transferLeader, .split:
             [.post]
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .regions, .region:
@@ -144,11 +148,12 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             true
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
-            .outcome, .deleteRange, .touch,
-            .increment, .undo, .settings, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
-            .liveness, .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
-            .transferLeader, .failpoints, .failpoint, .unknown:
+        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
+            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
+            .failpoint,
+            .unknown:
             false
         }
     }
@@ -161,6 +166,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let drainSuffix = Bytes("/drain".utf8)
     private static let regionPrefix = Bytes("/v1/regions/".utf8)
     private static let transferSuffix = Bytes("/transfer-leader".utf8)
+    private static let splitSuffix = Bytes("/split".utf8)
     private static let failpointPrefix = Bytes("/v1/debug/failpoints/".utf8)
     /// The paths whose template has no `{…}`.
     private static let fixed: [(path: Bytes, route: Route)] = allCases.compactMap { route in
@@ -190,6 +196,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         }
         if path.starts(with: regionPrefix) {
             let tail = path.dropFirst(regionPrefix.count)
+            if tail.hasSuffix(splitSuffix) { return (.split, tail.dropLast(splitSuffix.count)) }
             return tail.hasSuffix(transferSuffix)
                 ? (.transferLeader, tail.dropLast(transferSuffix.count)) : (.region, tail)
         }

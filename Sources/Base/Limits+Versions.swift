@@ -61,6 +61,9 @@ extension Limits {
     package static let bytesPerPart = 1 << 20
     /// Number of parts that a coordinator sends at a time: one is decided while one is written.
     package static let partsInFlight = 2
+    /// Maximum size of a transaction's body that an event loop parses itself, which takes up to
+    /// about three milliseconds.
+    package static let transactionBytesParsedInline = 1 << 20
     /// How long the primary lock of a transaction lives without a heartbeat. With an election
     /// before it, the keys of a dead coordinator are free within five seconds.
     package static let lockTimeToLive = Duration.seconds(2)
@@ -75,4 +78,11 @@ extension Limits {
     /// Number of two-phase commits in progress on one core. The gateway searches their steps
     /// linearly.
     package static let coordinatorsPerCore = 1_024
+
+    /// Number of requests that wait for timestamps in one region, like the reads that wait for an
+    /// index.
+    package static let timestampsPerGrant = readsForIndex
+    /// Milliseconds by which a timestamp for another region may lag behind the clock, and so by which
+    /// a time to live there may be short. Region 1 writes at most two log entries in this period.
+    package static let grantedTimeLag: UInt64 = 20
 }

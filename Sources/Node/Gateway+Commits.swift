@@ -13,11 +13,17 @@ struct HostedCommit: Sendable {
     var coordinator: TwoPhaseCommit
     var exchange: RawExchange.Handle
     var deadline: Instant
+    var hasStarted = false
 }
 
 struct Commits: Sendable {
     let limits: CommitLimits
+    let mutations: Mutations
     var hosted = Slab<HostedCommit>()
+    /// The coordinators of transactions with more bytes than `Limits.partsInFlight` parts, oldest
+    /// first. Only the first one runs, because the parts of several would share large log entries,
+    /// which stall the event loop. The others hold no locks, so it never waits for them.
+    var large: [HostedCommit.Handle] = []
     var steps = Slab<PendingStep>()
     /// The locks for which a step of the resolver is pending.
     var resolving: Set<LockID> = []
@@ -30,14 +36,16 @@ struct Commits: Sendable {
     var isIdle: Bool { hosted.isEmpty && deletions.isEmpty && steps.isEmpty }
 }
 
-extension Gateway {
+extension CommitLimits {
     /// The plan of a request that needs two phases.
-    func commitPlan(of request: borrowing RawRequest) -> CommitPlan? {
-        guard request.commands.count == 1, case .transaction(let transaction) = request.commands[0]
+    func plan(of run: [RawCommand], in regions: RegionMap) -> CommitPlan? {
+        guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
-        return CommitPlan(transaction, limits: commits.limits)
+        return CommitPlan(transaction, limits: self, borders: regions.versionedBorders(in: run[0]))
     }
+}
 
+extension Gateway {
     mutating func beginCommit(
         _ plan: CommitPlan, of exchange: RawExchange.Handle, until deadline: Instant, at now: Now,
         into effects: inout Effects
@@ -50,6 +58,18 @@ extension Gateway {
         let handle = commits.hosted.insert(
             HostedCommit(coordinator: TwoPhaseCommit(plan), exchange: exchange, deadline: deadline))
         exchanges[exchange]?.commit = handle
+        if plan.byteCount / Limits.partsInFlight > commits.limits.bytes {
+            commits.large.append(handle)
+            guard commits.large.count == 1 else { return }
+        }
+        startCommit(handle, at: now, into: &effects)
+    }
+
+    private mutating func startCommit(
+        _ handle: HostedCommit.Handle, at now: Now, into effects: inout Effects
+    ) {
+        guard commits.hosted[handle]?.hasStarted == false else { return }
+        commits.hosted[handle]?.hasStarted = true
         stepCommit(handle, .started, at: now, into: &effects)
     }
 
@@ -74,6 +94,8 @@ extension Gateway {
         if commit.coordinator.isDone {
             counters.commits.restarts += UInt64(commit.coordinator.restartCount)
             commits.hosted.remove(handle)
+            commits.large.removeAll { $0 == handle }
+            if let next = commits.large.first { startCommit(next, at: now, into: &effects) }
         } else if let due = commit.coordinator.nextDeadline {
             commits.nextDeadline = min(commits.nextDeadline, due)
         }
@@ -83,11 +105,16 @@ extension Gateway {
         _ handle: RawExchange.Handle, _ outcome: RawOutcome, at now: Now,
         into effects: inout Effects
     ) {
-        guard var exchange = exchanges.remove(handle) else { return }
+        guard let run = exchanges[handle]?.run else { return }
+        exchanges[handle]?.commit = nil
+        // A region has split inside a part. Nothing was committed, and the parts are cut anew.
+        if case .refused(.staleRoute) = outcome {
+            return send(run, of: handle, at: now, into: &effects)
+        }
         counters.commits.count(outcome)
-        if case .refused = outcome { exchange.served = nil }
-        exchange.batch.received([outcome])
-        finish(exchange, at: now, into: &effects)
+        if case .refused = outcome { exchanges[handle]?.served = nil }
+        let isUnknown = if case .refused(.outcomeUnknown) = outcome { true } else { false }
+        proceed(handle, with: [outcome], endsRequest: isUnknown, at: now, into: &effects)
     }
 
     mutating func continueDueCommits(at now: Now, into effects: inout Effects) {
@@ -97,7 +124,7 @@ extension Gateway {
         for handle in commits.deletions.handles {
             stepDeletion(handle, .deadlineReached, at: now, into: &effects)
         }
-        for handle in commits.hosted.handles {
+        for handle in commits.hosted.handles where commits.hosted[handle]?.hasStarted == true {
             stepCommit(handle, .deadlineReached, at: now, into: &effects)
         }
     }
@@ -151,7 +178,7 @@ extension CommitStep {
         switch self {
         case .timestamp, .prewrite: true
         case .finish(let id, let verdict, _): id.part == 0 && verdict != .rolledBack
-        case .heartbeat, .status: false
+        case .heartbeat, .status, .grant: false
         }
     }
 }

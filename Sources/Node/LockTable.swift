@@ -22,6 +22,7 @@ struct LockTable: Sendable {
 
     typealias Handle = Slab<Entry>.Handle
 
+    var timeToLive = Limits.lockTimeToLive
     private var entries = Slab<Entry>()
     private var byID: [LockID: Handle] = [:]
     private var byKey: [Key: Handle] = [:]
@@ -34,6 +35,7 @@ struct LockTable: Sendable {
 
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
+    var all: [PartLock] { entries.handles.compactMap { entries[$0]?.lock } }
     var isFull: Bool { byKey.count + byName.count + ranges.count >= Limits.lockedKeys }
     /// The space that the commits of all locks will need.
     var reservedBytes: Int {
@@ -116,7 +118,7 @@ struct LockTable: Sendable {
 
     mutating func extend(_ id: LockID, at now: Instant) {
         guard let handle = byID[id], entries[handle]?.claimant == nil else { return }
-        let end = now + Limits.lockTimeToLive
+        let end = now + timeToLive
         entries[handle]?.expiresAt = end
         entries[handle]?.checkAt = end
         nextCheck = min(nextCheck, end)
@@ -133,7 +135,7 @@ struct LockTable: Sendable {
         for handle in entries.handles {
             if let entry = entries[handle], entry.checkAt <= now {
                 due.append(entry.lock)
-                entries[handle]?.checkAt = now + Limits.lockHeartbeat
+                entries[handle]?.checkAt = now + min(Limits.lockHeartbeat, timeToLive)
             }
             nextCheck = min(nextCheck, entries[handle]?.checkAt ?? nextCheck)
         }
@@ -145,6 +147,13 @@ struct LockTable: Sendable {
     mutating func remove(_ id: LockID, claimant: WriteTask.Handle?) -> [WriteTask.Handle] {
         guard let handle = byID[id], entries[handle]?.claimant == claimant else { return [] }
         return remove(handle)
+    }
+
+    /// Removes the locks that a split has given away, and returns the writes that waited.
+    mutating func removeAll(outside keys: KeyRange) -> [WriteTask.Handle] {
+        all.filter { !keys.contains($0.id.anchor) }.compactMap { byID[$0.id] }.flatMap {
+            remove($0)
+        }
     }
 
     private mutating func remove(_ handle: Handle) -> [WriteTask.Handle] {

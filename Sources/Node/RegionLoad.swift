@@ -14,7 +14,7 @@ struct RegionLoad: Sendable {
 
     /// Commands per second in the last window.
     private(set) var rate: UInt64 = 0
-    /// A raw key with at least a quarter of the load on each side.
+    /// A border with at least a quarter of the load on each side.
     private(set) var splitKey: Key?
 
     private var count: UInt64 = 0
@@ -28,7 +28,7 @@ struct RegionLoad: Sendable {
     // Hot path: every command of a split region.
     mutating func record(_ command: RawCommand) {
         count += 1
-        guard isSampling, count % Self.sampleInterval == 0, let key = command.rawExtent?.start
+        guard isSampling, count % Self.sampleInterval == 0, let key = command.storedExtent?.start
         else { return }
         if samples.count < Self.sampleCount {
             samples.append(key)

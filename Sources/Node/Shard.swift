@@ -245,6 +245,8 @@ package struct ShardSettings: Sendable {
     package var garbageRoundPause = Limits.garbageRoundPause
     /// How long a replica leads before it may be moved for balance; nil disables balancing.
     package var leaderTenure: Duration? = Limits.leaderTenure
+    /// The simulator shortens it, so that a run resolves many locks.
+    package var lockTimeToLive = Limits.lockTimeToLive
     /// Commands per second from which a store gives load to other stores.
     package var busyStoreLoad = Limits.busyStoreLoad
     package var mutations = Mutations()

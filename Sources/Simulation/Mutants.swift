@@ -51,9 +51,22 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     package var isOfCluster: Bool {
         switch self {
         case .raft, .hostOfCluster: true
-        case .node(let mutation): mutation.isOfCluster
+        case .node(let mutation): mutation.isOfCluster || mutation.isOfRegions
         case .host: false
         }
+    }
+
+    /// Whether the bug needs a split.
+    package var isOfRegions: Bool {
+        switch self {
+        case .node(let mutation): mutation.isOfRegions
+        case .hostOfCluster(let bug): HostBug.ofRegions.contains(bug)
+        case .raft, .host: false
+        }
+    }
+
+    private var needsTwoPhases: Bool {
+        if case .node(let mutation) = self { mutation.needsTwoPhases } else { false }
     }
 
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
@@ -64,10 +77,13 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
             isOfExpiry = mutation.isOfExpiry
             isOfVersions = mutation.isOfVersions
         }
-        let seconds: Int64 = isOfCluster ? 4 : isOfExpiry ? 3 : 1
+        let seconds: Int64 = isOfCluster ? 4 : isOfExpiry || needsTwoPhases ? 3 : 1
         var options = WorldOptions(seed: seed, duration: .seconds(seconds))
         // Enough clients for frequent conflicts.
         if isOfVersions { options.versionedClients = 12 }
+        // Stopped coordinators would only delay the search for other bugs.
+        if !needsTwoPhases { options.keysPerPart = Limits.keysPerPart }
+        options.splits = isOfRegions ? SplitShape.countMax : 0
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
         switchOn(in: &options)
         return options
@@ -112,7 +128,9 @@ package struct Trial: Sendable {
         var trial = Trial(seed: seed)
         if bug.isOfCluster {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
-                let scenario = GeneratedScenario.text(seed: number)
+                let scenario =
+                    bug.isOfRegions
+                    ? GeneratedSplits.text(seed: number) : GeneratedScenario.text(seed: number)
                 trial.checkers = Scenario.play(scenario, bug: bug, sink: sink).checkers
             }
             guard trial.checkers.isEmpty else { return trial }

@@ -1,6 +1,6 @@
-// A scenario controls a simulated cluster with one command per line. Each command is followed by
-// its observable results: leader changes, responses and membership changes.
-//
+/// A scenario controls a simulated cluster with one command per line. Each command is followed by
+/// its observable results: leader changes, responses and membership changes.
+///
 ///     cluster 3 spare 1      stores 1 to 3 begin, 4 is empty; `set NAME N` before it
 ///     lead 2                 leadership is handed on until store 2 has it
 ///     await leader 2 3       until one of those serves; without numbers: any
@@ -14,6 +14,12 @@
 ///     keep V                 V is the version that a client was told last
 ///     past V get a at 2      reads at that version; `ahead 500 get a at 2`: at one that is so many
 ///                            milliseconds ahead of it
+///     commit V a=1 at 2      an optimistic transaction that has read at version V
+///     outcome K at 2         asks for the outcome of the request that ended with `as K`
+///     await step commit 0    until a coordinator sends `timestamp`, or `prewrite`, `commit` or
+///                            `rollback` for a part (0 is the primary; `set part-keys 1`). After
+///                            `crash` a forwarded step is lost, and after `pause` it arrives.
+///     locks                  how many parts are locked
 ///     versions               how many versions of each key the log has left
 ///     partition 1 | 2 3      nothing passes from one side to another
 ///     cut 1 > 2 / cut 1 2    nothing passes that way, or between them; `heal` ends all cuts
@@ -29,6 +35,8 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     status                 a line for each node
 ///
+/// `World+RegionScenario` has the commands for regions.
+///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
 internal import Base
@@ -42,6 +50,7 @@ package struct Scenario {
     private var seed: UInt64 = 1
     private var world: World?
     private var lines: [String] = []
+    private var trace: ((String) -> Void)?
     private let bug: KnownBug?
     private let sink: ((CheckerName) -> Void)?
     /// The checkers that reported a violation.
@@ -59,7 +68,8 @@ package struct Scenario {
     /// The names of the scenario files.
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
-        "disks", "clocks", "transactions", "versions",
+        "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
+        "regions",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -78,9 +88,11 @@ package struct Scenario {
     /// Runs a scenario and returns its commands, each followed by its output.
     /// - Parameter sink: receives each violation immediately, in case the run ends in a trap.
     package static func play(
-        _ text: String, bug: KnownBug? = nil, sink: ((CheckerName) -> Void)? = nil
+        _ text: String, bug: KnownBug? = nil, trace: ((String) -> Void)? = nil,
+        sink: ((CheckerName) -> Void)? = nil
     ) -> (text: String, checkers: Set<CheckerName>) {
         var scenario = Scenario(bug: bug, sink: sink)
+        scenario.trace = trace
         for line in text.split(separator: "\n") where !line.hasPrefix(" ") {
             scenario.lines.append(String(line))
             let words = line.split(separator: " ").map(String.init)
@@ -109,8 +121,10 @@ package struct Scenario {
                 world.submit(asked.commands, at: asked.node)
                 return true
             }
-            if ["txn", "past", "ahead"].contains(verb) { return world.submit(verb, words) }
-            return play(verb, words, in: world)
+            if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
+                return world.submit(verb, words)
+            }
+            return world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
         }
     }
@@ -118,12 +132,14 @@ package struct Scenario {
     private mutating func set(_ name: String, _ value: Int) -> Bool {
         switch name {
         case "seed": seed = UInt64(value)
+        case "outdated": shape.splits.outdatedNode = value - 1
         case "cores": shape.cores = value
         case "election": shape.electionMilliseconds = Int64(value)
         case "log-bytes": shape.logBytesKept = value
         case "window-entries": shape.windowEntries = value
         case "apply": shape.applyMicroseconds = UInt64(value)
         case "targeted-faults": shape.targetedFaultsOfTen = UInt64(value)
+        case "part-keys": shape.commits.keysPerPart = value
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)
         case "network": shape.networkMicroseconds = UInt64(value)
@@ -141,6 +157,7 @@ package struct Scenario {
         let world = World(options)
         world.isRecording = true
         world.violationSink = sink
+        world.trace.sink = trace
         world.begin()
         self.world = world
     }
@@ -173,6 +190,9 @@ package struct Scenario {
             node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
         case "keep": world.versioned.named[words[0]] = world.versioned.lastVersion
         case "versions": world.output.append(world.shownVersions)
+        case "locks": world.output.append("locks: \(world.commits.locks.count)")
+        case "await" where words[0] == "step":
+            world.waitForStep(words.dropFirst().joined(separator: " "))
         case "run": world.advance(ScenarioSyntax.nanoseconds(words[0]))
         case "await" where words[0] == "leader": world.waitForLeader(numbers.map { $0 - 1 })
         case "await" where words[0] == "candidate": world.waitForCandidate()

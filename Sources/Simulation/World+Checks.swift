@@ -19,7 +19,7 @@ extension World {
     }
 
     /// Describes the unfinished work for a report.
-    private var unfinishedWork: String {
+    var unfinishedWork: String {
         var found: [String] = []
         if events.now < endsAt { found.append("clients may begin until \(endsAt.nanoseconds)") }
         for (number, client) in clients.clients.enumerated() {
@@ -28,17 +28,19 @@ extension World {
             }
         }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
+        if commits.locks.count > 0 { found.append("\(commits.locks.count) parts are locked") }
+        for asked in splits.asked { found.append("the operator got no result for \(asked)") }
+        if intents.count > 0 { found.append("\(intents.count) ranges are closed") }
         if network.underWay != 0 { found.append("\(network.underWay) messages are in flight") }
         for node in nodes {
-            guard node.isUp, let status = node.status else {
-                found.append("node \(node.id) is down")
-                continue
+            found.append("node \(node.id) \(node.isUp ? node.work ?? "idle" : "is down")")
+            for status in node.replicas.compactMap(\.status) {
+                found.append(
+                    "\(status.region.route): \(status.role) of "
+                        + "\(status.leader?.description ?? "no leader") in term \(status.term), log "
+                        + "\(status.base) to \(status.last), commit \(status.commit), applied "
+                        + "\(status.applied), \(status.membership)")
             }
-            found.append(
-                "node \(node.id) \(node.work ?? "idle"), \(status.role) of "
-                    + "\(status.leader?.description ?? "no leader") in term \(status.term), log "
-                    + "\(status.base) to \(status.last), commit \(status.commit), applied "
-                    + "\(status.applied), \(status.membership)")
         }
         return found.joined(separator: "; ")
     }
@@ -93,7 +95,7 @@ extension World {
     /// Checks the stored data of a node that has restarted.
     func checkRestart(_ node: SimNode, crashedAt: Instant?) {
         var stored: [Key: Bytes] = [:]
-        for key in SimKeys.sorted {
+        for key in SimKeys.sorted where !intents.isDeleting(key) {
             do {
                 let record = try node.disk.engine.get(.raw, RawSpace.key(key), tier: .disk)
                 guard case .found(let bytes) = record else { continue }

@@ -18,7 +18,7 @@ struct RecoverCommand: ParsableCommand {
         commandName: "recover",
         abstract: "Continue with one store after a majority is lost permanently.",
         discussion: """
-            Stop the store first. Without --confirm the command only prints the store's last
+            Stop the store first. Without --confirm the command only prints its last
             entry and what may be lost. Run it on every remaining store, and
             take the one with the greatest last entry.
 
@@ -117,6 +117,10 @@ struct RecoverCommand: ParsableCommand {
     ) throws -> (recovery: QuorumRecovery, text: RecoveryText) {
         do {
             let recovery = try store.recovery(without: lost?.stores ?? [])
+            guard recovery.missing.isEmpty else {
+                throw CommandFailure(
+                    RecoveryText.diagnosis(missing: recovery.missing), .configuration)
+            }
             return (recovery, RecoveryText(recovery, store.directory.identity))
         } catch let refusal as QuorumLoss.Refusal {
             throw CommandFailure(RecoveryText.diagnosis(refusal, store, dataDir), .usage)

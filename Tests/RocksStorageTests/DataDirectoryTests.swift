@@ -52,8 +52,8 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: path + "/JOINING"))
     }
 
-    // History: killed between its identity and the removal of what it had asked with, a store kept
-    // that for ever; and once wiped but for that file it would have got its old number again.
+    // History: (1) a store was killed after writing its identity and kept its join nonce, (2) all
+    // other files were deleted, (3) it would have joined with its old number.
     @Test func whatAStoreAskedWithGoesWithItsNextStartAtTheLatest() throws {
         _ = try take()
         var generator = SeededGenerator(seed: 1)
@@ -167,9 +167,9 @@ import Testing
         let body =
             String(decoding: identity.encoded, as: UTF8.self)
             .split(separator: "\n").dropLast().joined(separator: "\n")
-            .replacingOccurrences(of: "format: 2", with: "format: 3") + "\nnew: thing\n"
+            .replacingOccurrences(of: "format: 2", with: "format: 4") + "\nnew: thing\n"
         try write(body + "checksum: \(checksum(body))\n", "IDENTITY")
-        #expect(refusal() == .newerFormat(path: path, found: 3, supported: 2))
+        #expect(refusal() == .newerFormat(path: path, found: 4, supported: 3))
     }
 
     /// An unreleased format is not converted.

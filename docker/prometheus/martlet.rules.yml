@@ -20,7 +20,7 @@ groups:
           summary: "node {{ $labels.instance }} does not respond to /metrics"
           runbook: "Read the node's log: its last lines contain the reason and the next step."
 
-      # One region has one leader. If no node responds, MartletNodeDown fires instead.
+      # If no node responds, MartletNodeDown fires instead.
       - alert: MartletNoLeader
         expr: sum by (job) (martlet_raft_regions{role="leader"}) == 0
         for: 1m
@@ -28,6 +28,17 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader: writes are refused"
           runbook: "A majority of the voters must be able to connect to each other. Run martlet stores on each node, and read the warnings in their logs."
+
+      # Every store has a replica of every region, and every region needs one leader.
+      - alert: MartletRegionsWithoutLeader
+        expr: >-
+          max by (job) (sum by (job, instance) (martlet_raft_regions))
+          - (sum by (job) (martlet_raft_regions{role="leader"}) > 0) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} regions of {{ $labels.job }} have no leader: their keys are unavailable"
+          runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
 
       - alert: MartletStoreRefused
         expr: sum by (instance, reason) (increase(martlet_peer_refused_total[5m])) > 0
@@ -109,6 +120,34 @@ groups:
         annotations:
           summary: "more than half of all commits conflict"
           runbook: "Divide frequently written keys, read and commit in quicker succession, or use /v1/txn."
+
+      - alert: MartletLocksStuck
+        expr: >-
+          sum by (job) (min_over_time(martlet_txn_locks[2m])) > 0
+          unless sum by (job) (increase(martlet_txn_two_phase_total{result="committed"}[2m])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "keys stay locked, and no large transaction commits"
+          runbook: "Run martlet txn list, and see docs/transactions.md: If a key seems stuck."
+
+      - alert: MartletLocksAbandoned
+        expr: >-
+          sum by (job) (rate(martlet_txn_locks_resolved_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the leader keeps resolving overdue locks"
+          runbook: "Coordinators fail or stall. Look for nodes that restart, lack CPU or lose their connections."
+
+      - alert: MartletSnapshotsExpire
+        expr: >-
+          sum by (job) (rate(martlet_errors_total{code="snapshot_expired"}[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "clients keep asking for versions that are already deleted"
+          runbook: "Raise history_seconds with PATCH /v1/settings, or let the clients read newer versions."
 
       - alert: MartletFileDescriptorsLow
         expr: process_open_fds{job="martlet"} / process_max_fds{job="martlet"} > 0.8
