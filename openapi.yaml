@@ -1510,8 +1510,9 @@ components:
       description: |
         A `version` from an earlier response, which the read must include. A replica that has not
         reached it waits until the request times out (`replica_too_stale`). A version that the
-        region has not reached yet is `invalid_argument`. Versions of different regions cannot be
-        compared.
+        region has not reached yet is `invalid_argument`; after a split it makes the read
+        linearizable instead. Versions of different regions cannot be compared. A response from
+        several regions has the highest of their versions.
       schema: { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' }
       example: '412'
     TimeoutMs:
