@@ -99,6 +99,11 @@ package struct Shard {
                 region.observe(disk, on: &state)
                 region.updatePreference(at: now, on: &state)
             }
+            // The locks of the other regions have reserved space too.
+            if !disk.hasPlenty {
+                state.disk?.charge(
+                    table.regions.dropFirst().reduce(0) { $0 + $1.locks.reservedBytes })
+            }
         case .deadlineReached: handleDeadlines(at: now)
         case .peerLost(let store):
             forgetRequests(of: store, at: now)
