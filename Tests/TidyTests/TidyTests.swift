@@ -51,7 +51,7 @@ import Testing
         #expect(Set(named).subtracting(targets).sorted() == [], "not in Package.swift")
     }
 
-    @Test(arguments: ["ARCHITECTURE.md", "docs/developing.md"])
+    @Test(arguments: ["ARCHITECTURE.md", "docs/developing.md", "docs/internals.md"])
     func documentsNameCodeThatExists(_ path: String) throws {
         #expect(CodeNames.missing(in: try SourceTree.text(path)) == [], "\(path)")
     }
