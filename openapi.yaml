@@ -1214,11 +1214,12 @@ paths:
       tags: [Cluster]
       summary: The regions of the cluster
       description: |
-        The regions that the responding node has, in the order of their raw keys. With `key`, only
-        the region that contains this raw key. Region 1 also contains all keys of `/v1/kv`.
+        The regions that the responding node has, in key order: all raw keys precede the keys of
+        `/v1/kv`. With `key`, only the region that contains this key.
       parameters:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/Space' }
         - { $ref: '#/components/parameters/RegionLimit' }
         - { $ref: '#/components/parameters/Cursor' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -1242,7 +1243,7 @@ paths:
     post:
       operationId: splitRegion
       tags: [Cluster]
-      summary: Split a region at a raw key
+      summary: Split a region at a key
       description: |
         The keys before `key` become a new region, and the response lists both halves. If the region
         already starts at the key, nothing changes, so the request can be repeated. A key of another
@@ -1581,6 +1582,11 @@ components:
       description: The number of the store in its cluster.
       schema: { type: string, pattern: '^[1-9][0-9]{0,8}$' }
       example: '3'
+    Space:
+      name: space
+      in: query
+      description: The key space of `key`, either `raw` (the default) or `kv`.
+      schema: { type: string, pattern: '^(raw|kv)$' }
     RegionLimit:
       name: limit
       in: query
@@ -2512,10 +2518,12 @@ components:
         store_id:
           type: string
           description: The number of this store, as in Martlet-Served-By and /v1/stores.
-        start: { type: string, description: The first raw key. Absent in the first region. }
+        start: { type: string, description: The first key. Absent in the first region. }
         start_base64: { type: string }
+        start_space: { type: string, description: 'The key space of the start: `raw` or `kv`.' }
         end: { type: string, description: The start of the next region. Absent in the last one. }
         end_base64: { type: string }
+        end_space: { type: string, description: The key space of the end. }
         epoch: { type: integer, format: int64, description: Increases when the range changes. }
         leader_store_id: { type: string, description: Absent while no leader is known. }
         started_at: { type: string, format: date-time }
@@ -2658,6 +2666,7 @@ components:
       properties:
         key: { type: string, minLength: 1, description: The first key of the upper half. }
         key_base64: { type: string, minLength: 1 }
+        space: { type: string, pattern: '^(raw|kv)$', description: The key space; `raw` by default. }
       example: { key: users/m }
     LeaderTransfer:
       type: object

@@ -31,6 +31,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case address
     case storeID
     case nonce
+    case space
     case consistency
     case stalenessMax
     case replica
@@ -88,6 +89,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .address: "address"
         case .storeID: "store_id"
         case .nonce: "nonce"
+        case .space: "space"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"
         case .replica: "replica"

@@ -4,11 +4,11 @@
 package import Base
 package import Regions
 
-/// The parameters of `GET /v1/regions`.
+/// The parameters of `GET /v1/regions`. All keys here are borders (`KeySpace`).
 package enum RegionQuery: Hashable, Sendable {
-    /// The region that contains a raw key.
+    /// The region that contains a key.
     case key(Key)
-    /// The regions from the one that contains a raw key on.
+    /// The regions from the one that contains a key on.
     case page(from: Key, limit: Int)
 
     /// The default and maximum number of regions on a page: about 400 KB with three replicas.
@@ -17,7 +17,7 @@ package enum RegionQuery: Hashable, Sendable {
     /// bytes for one, so the response stays below 4 MiB.
     private static let keyBytesMax = 128 << 10
 
-    /// The raw key of the first region, and the number of regions that `select` needs from there.
+    /// The key of the first region, and the number of regions that `select` needs from there.
     package var extent: (start: Key, count: Int) {
         switch self {
         case .key(let key): (key, 1)
@@ -25,17 +25,17 @@ package enum RegionQuery: Hashable, Sendable {
         }
     }
 
-    /// Returns the number of regions in the response, and the first raw key of the next page.
+    /// Returns the number of regions in the response, and the first key of the next page.
     /// - Parameter regions: the regions of `extent` in key order. A store that is still receiving
     ///   snapshots lacks some.
     package func select(from regions: [RegionDescriptor]) -> (count: Int, next: Key?) {
         switch self {
-        case .key(let key): return (regions.first?.rawRange.contains(key) == true ? 1 : 0, nil)
+        case .key(let key): return (regions.first?.range.contains(key) == true ? 1 : 0, nil)
         case .page(_, let limit):
             var keyBytes = 0
             for (count, region) in regions.enumerated() {
                 guard count < limit, keyBytes < Self.keyBytesMax else {
-                    return (count, region.rawRange.start)
+                    return (count, region.range.start)
                 }
                 keyBytes += region.range.start.bytes.count
             }
@@ -52,10 +52,11 @@ package enum RegionQuery: Hashable, Sendable {
 extension Router {
     static func regions(_ query: ArraySlice<UInt8>?) throws(Problem) -> Operation {
         let fields = try Fields(
-            query: query, allowed: FieldNames(.pretty, .key, .keyBase64, .limit, .cursor))
+            query: query, allowed: FieldNames(.pretty, .key, .keyBase64, .space, .limit, .cursor))
         let pretty = try fields.flag(.pretty) ?? false
         let limit = try fields.integer(.limit, in: 1...UInt64(RegionQuery.limitMax))
         let from = try position(fields)
+        let space = try space(fields)
         guard try fields.bytes(.key) != nil else {
             let count = limit.map { Int($0) } ?? RegionQuery.limitMax
             return .stores(.regions(.page(from: from ?? .least, limit: count)), pretty: pretty)
@@ -63,7 +64,7 @@ extension Router {
         guard from == nil else {
             throw fields.mistake(.invalidArgument, .cursor, "Give a key or a cursor, not both.")
         }
-        return .stores(.regions(.key(try fields.key())), pretty: pretty)
+        return .stores(.regions(.key(space.border(at: try fields.key()))), pretty: pretty)
     }
 
     private static func position(_ fields: Fields) throws(Problem) -> Key? {
@@ -76,9 +77,17 @@ extension Router {
         return Key(Bytes(bytes.dropFirst()))
     }
 
-    static func splitKey(_ request: Request) throws(Problem) -> Key {
-        try readBody(request, allowed: FieldNames(.key, .keyBase64)) {
-            (_, fields) throws(Problem) in try fields.key()
+    private static func space(_ fields: Fields) throws(Problem) -> KeySpace {
+        let name = try fields.text(.space) { String(decoding: $0, as: UTF8.self) }
+        guard let found = KeySpace(rawValue: name ?? KeySpace.raw.rawValue) else {
+            throw fields.mistake(.invalidArgument, .space, "Must be raw or kv.")
+        }
+        return found
+    }
+
+    static func splitBorder(_ request: Request) throws(Problem) -> Key {
+        try readBody(request, allowed: FieldNames(.key, .keyBase64, .space)) {
+            (_, fields) throws(Problem) in try space(fields).border(at: fields.key())
         }
     }
 }

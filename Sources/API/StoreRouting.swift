@@ -12,8 +12,8 @@ package enum StoreCommand: Hashable, Sendable {
     case drain(StoreID)
     case regions(RegionQuery)
     case region(UInt64)
-    /// Gives the raw keys before this one to a new region.
-    case split(region: UInt64, at: Key)
+    /// Gives the keys before the border to a new region.
+    case split(region: UInt64, border: Key)
     case transfer(region: UInt64, to: StoreID)
 
     package var changes: Bool {
@@ -67,7 +67,7 @@ package struct RegionReport: Hashable, Sendable {
 
 package enum ClusterReport: Hashable, Sendable {
     case stores(StoresReport)
-    /// `next` is the raw key at which the next page starts.
+    /// `next` is the border at which the next page starts.
     case regions([RegionReport], next: Key?)
     case region(RegionReport)
 }
@@ -134,7 +134,8 @@ extension Router {
         case .region: return .stores(.region(try Self.region(tail)), pretty: pretty)
         case .split:
             let region = try Self.region(tail)
-            return .stores(.split(region: region, at: try Self.splitKey(request)), pretty: pretty)
+            return .stores(
+                .split(region: region, border: try Self.splitBorder(request)), pretty: pretty)
         case .transferLeader:
             let region = try Self.region(tail)
             let store = try Self.readBody(request, allowed: FieldNames(.storeID)) {
@@ -271,9 +272,16 @@ extension RegionReport {
     fileprivate func write(to json: inout JSONWriter) {
         json.beginObject()
         json.member("region_id", "\(region.route.region)")
-        let keys = region.rawRange
-        if keys.start != .least { json.twin("start", "start_base64", keys.start.bytes) }
-        if let end = keys.end { json.twin("end", "end_base64", end.bytes) }
+        if region.range.start != .least {
+            let (space, key) = KeySpace.position(of: region.range.start)
+            json.twin("start", "start_base64", key.bytes)
+            json.member("start_space", space.rawValue)
+        }
+        if let end = region.range.end {
+            let (space, key) = KeySpace.position(of: end)
+            json.twin("end", "end_base64", key.bytes)
+            json.member("end_space", space.rawValue)
+        }
         json.member("epoch", region.route.epoch)
         if let leader { json.member("leader_store_id", "\(leader)") }
         json.member("term", term)

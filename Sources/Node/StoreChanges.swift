@@ -53,7 +53,7 @@ package struct StoreChanges: Sendable {
         case drain(StoreID)
         /// For this change and the next, `View.status` describes the named region.
         case transfer(region: UInt64, to: StoreID)
-        case split(region: UInt64, at: Key)
+        case split(region: UInt64, border: Key)
     }
 
     package enum Event: Sendable {
@@ -180,7 +180,7 @@ package struct StoreChanges: Sendable {
             ask(.yield, nil, about: view.own, for: asker, view, into: &effects)
         case .split(let region, let key):
             try mayChange(region: region, view)
-            ask(.split(at: key), nil, about: nil, for: asker, view, into: &effects)
+            ask(.split(border: key), nil, about: nil, for: asker, view, into: &effects)
         case .transfer(let region, let store):
             try mayChange(region: region, view)
             try mustBeMember(store, view)

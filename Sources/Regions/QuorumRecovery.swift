@@ -25,7 +25,7 @@ package struct QuorumRecovery: Sendable {
     package let table: StoreTable
     /// The other regions whose data the store has, by id.
     package let others: [RecoveredReplica]
-    /// The raw keys that are in none of the store's regions: their snapshots had not arrived.
+    /// The ranges that are in none of the store's regions: their snapshots had not arrived.
     package let missing: [KeyRange]
     /// The new registry; nil if the cluster has one region.
     private let registry: RegionRegistry?
@@ -58,7 +58,7 @@ package struct QuorumRecovery: Sendable {
         table[recovered.id.store] = known[recovered.id.store]
         self.table = table
         self.others = others.filter(\.region.isInitialized)
-        missing = Self.gaps(between: ([recovered] + self.others).map(\.region.rawRange))
+        missing = Self.gaps(between: ([recovered] + self.others).map(\.region.range))
         // History that this prevents: (1) this store has a split, but lacks the entry of region 1
         // that granted its id, (2) the recovered cluster grants the id again. No store is leaving
         // any more: the only one that remains must not remove itself.

@@ -1,4 +1,4 @@
-/// Splits the regions that this store leads when their raw keys exceed the region size.
+/// Splits the regions that this store leads when their keys exceed the region size.
 ///
 /// It visits the regions in portions and estimates their sizes on a thread that may wait for the
 /// disk. A split that is refused or lost is requested again at the next visit.

@@ -72,7 +72,7 @@ final class StoreDirectory: @unchecked Sendable {
             case .split(let region, let key):
                 status = try self.status(of: region)
                 try mustContain(key, status.region)
-                change = .split(region: region, at: key)
+                change = .split(region: region, border: key)
             case .join(let address, let nonce, let shown):
                 try mayAsk(shown)
                 change = .join(address: address, nonce: nonce)
@@ -223,16 +223,16 @@ final class StoreDirectory: @unchecked Sendable {
     }
 
     private func statuses(from key: Key, limit: Int) -> [GroupStatus] {
-        switchboard.all.first?.inspect { $0.statuses(from: RawSpace.key(key), limit: limit) } ?? []
+        switchboard.all.first?.inspect { $0.statuses(from: key, limit: limit) } ?? []
     }
 
     /// Ranges only shrink, so this refusal is also right on a store that lags.
     private func mustContain(_ key: Key, _ region: RegionDescriptor) throws(Problem) {
-        guard !region.rawRange.contains(key) else { return }
+        guard !region.range.contains(key) else { return }
         throw Problem(
             .wrongRegion,
             "The key is not in region \(region.route.region). Nothing was done. "
-                + "GET /v1/regions?key=KEY returns its region.")
+                + "GET /v1/regions?key=KEY&space=SPACE returns its region.")
     }
 
     private func report(_ query: RegionQuery) -> ClusterReport {
@@ -241,14 +241,14 @@ final class StoreDirectory: @unchecked Sendable {
         return .regions(found.prefix(count).map { report($0) }, next: next)
     }
 
-    /// The region that ends at the key and the one that starts there.
+    /// The region that ends at the stored key and the one that starts there.
     private func report(around key: Key) -> ClusterReport {
         // A lower key such that no key of a legal length lies between the two.
         var below = key.bytes
         if let last = below.popLast(), last > 0 {
-            below += [last - 1] + Bytes(repeating: 0xFF, count: Limits.keyBytes)
+            below += [last - 1] + Bytes(repeating: 0xFF, count: Limits.storedKeyBytes)
         }
-        let halves = statuses(from: Key(below), limit: 2).filter { $0.region.rawRange.start <= key }
+        let halves = statuses(from: Key(below), limit: 2).filter { $0.region.range.start <= key }
         return .regions(halves.map { report($0) }, next: nil)
     }
 

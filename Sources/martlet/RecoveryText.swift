@@ -70,7 +70,7 @@ struct RecoveryText {
                 "All \(recovery.others.count + 1) regions are recovered. The unlabelled entries "
                     + "above belong to region 1.",
                 "Each region has its own log: an earlier write may be lost in one region while a",
-                "later write is kept in another.",
+                "later write is kept in another, and a transaction may be kept only in part.",
             ]
         }
         if !recovery.loss.leftBehind.isEmpty {
@@ -155,13 +155,14 @@ struct RecoveryText {
     // MARK: Refusals
 
     static func diagnosis(missing: [KeyRange]) -> Diagnosis {
-        let ranges = missing.map { range in
-            "from \"\(Table.printable(range.start.bytes))\" "
-                + "to \"\(Table.printable(range.end?.bytes ?? []))\""
+        func text(_ border: Key) -> String {
+            let (space, key) = Regions.KeySpace.position(of: border)
+            return "\(space.rawValue) \"\(Table.printable(key.bytes))\""
         }
+        let ranges = missing.map { "from \(text($0.start)) to \(text($0.end ?? .least))" }
         return Diagnosis(
             .error, "regions_missing",
-            "this store was still receiving snapshots, and lacks the raw keys "
+            "this store was still receiving snapshots, and lacks the keys "
                 + ranges.joined(separator: ", "),
             advice: "martlet recover --data-dir DIR   # of a store that has all regions")
     }

@@ -62,7 +62,7 @@ struct ShowRegionCommand: AsyncParsableCommand {
         var table = Table("name", "value")
         table.add("region", answer.text("region_id") ?? "-")
         for name in ["start", "end"] {
-            if let key = answer.bytes(name) { table.addPrintable(name, Table.printable(key)) }
+            if let key = answer.border(name, shown: { $0 }) { table.addPrintable(name, key) }
         }
         table.add("leader", answer.text("leader_store_id") ?? "-")
         for name in ["term", "commit_index", "applied_index"] {
@@ -93,13 +93,14 @@ struct ShowRegionCommand: AsyncParsableCommand {
 struct ListRegionsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List the regions in the order of their raw keys.",
+        abstract: "List the regions in key order: raw keys, then versioned keys (kv).",
         discussion: """
               martlet region list
               martlet region list --key users/42
             """)
 
-    @Option(help: "Only the region that contains this raw key.") var key: String?
+    @Option(help: "Only the region that contains this key.") var key: String?
+    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
@@ -107,6 +108,7 @@ struct ListRegionsCommand: AsyncParsableCommand {
     func run() async throws {
         let server = try connection.connect()
         var query: String? = try form.parameter("key", key)
+        if kv, key?.isEmpty == false { query?.append("&space=kv") }
         var regions: [AnswerObject] = []
         while let parameter = query {
             let target = "/v1/regions" + (parameter.isEmpty ? "" : "?" + parameter)
@@ -123,7 +125,7 @@ struct ListRegionsCommand: AsyncParsableCommand {
         var table = Table("region", "start", "end", "leader", "voters")
         for region in regions {
             func bound(_ name: String) -> String {
-                region.bytes(name).map { Table.printable(form.text($0)) } ?? "-"
+                region.border(name, shown: form.text) ?? "-"
             }
             let voters = region.objects("replicas").filter { $0.text("role") != "learner" }
             table.addPrintable(
@@ -138,24 +140,27 @@ struct ListRegionsCommand: AsyncParsableCommand {
 struct SplitRegionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "split",
-        abstract: "Split the region of a raw key, so that a region starts at it.",
+        abstract: "Split the region of a key, so that a region starts at it.",
         discussion: """
               martlet region split users/m
+              martlet region split --kv accounts/5000
 
             No data is copied, and requests continue. A split cannot be undone. After the
             first split, the nodes cannot return to a version without regions.
             """)
 
     @Argument(help: "The first key of the upper half. It need not exist.") var key: String
+    @Flag(help: "The key is a versioned key, as in martlet kv.") var kv = false
     @OptionGroup var form: TextForm
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
+        let space = kv ? "kv" : "raw"
         let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
         let view = try await ClusterView.current(connection, output).view
         let server = try view.leader(connection)
-        let target = Bytes("/v1/regions?key_base64=\(percentEncoded(encoded))".utf8)
+        let target = Bytes("/v1/regions?space=\(space)&key_base64=\(percentEncoded(encoded))".utf8)
         let found = try await server.call("GET", target, json: output.isJSON).body
         // If the store lacks the region, region 1 refuses the key with an explanation.
         let region =
@@ -165,10 +170,20 @@ struct SplitRegionCommand: AsyncParsableCommand {
         let response = try await leader.call(
             "POST", Bytes("/v1/regions/\(region)/split".utf8),
             headers: [ClientHeader("content-type", "application/json")],
-            body: Bytes(#"{"key_base64":"\#(encoded)"}"#.utf8), changes: .regions,
+            body: Bytes(#"{"space":"\#(space)","key_base64":"\#(encoded)"}"#.utf8),
+            changes: .regions,
             json: output.isJSON)
         if output.isDocument { return try output.emitDocument(response.body) }
         let halves = try AnswerObject(response.body, of: leader.origin).objects("regions")
         ListRegionsCommand.show(halves, form, output)
+    }
+}
+
+extension AnswerObject {
+    /// The start or the end of a region, with a mark if it is a versioned key.
+    fileprivate func border(_ name: String, shown: (Bytes) -> Bytes) -> String? {
+        guard let key = bytes(name) else { return nil }
+        let mark = text(name + "_space") == "kv" ? " (kv)" : ""
+        return Table.printable(shown(key)) + mark
     }
 }

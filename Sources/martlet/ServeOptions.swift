@@ -34,7 +34,7 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
-            "Split a region whose raw keys need more disk space. A split cannot be undone. "
+            "Split a region that needs more disk space. A split cannot be undone. "
                 + "[1GiB, once a split has been requested]", valueName: "size"))
     var regionSize: String?
 

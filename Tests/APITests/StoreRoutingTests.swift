@@ -88,13 +88,14 @@ import Testing
         #expect(code(route(.post, "/v1/stores", body: body)) == .unknownField)
     }
 
-    @Test func aSplitNamesARawKey() throws {
+    @Test func aSplitNamesAKeyInOneSpace() throws {
         let path = "/v1/regions/7/split"
         #expect(
             try route(.post, path, body: #"{"key_base64":"/wA="}"#).get()
-                == .stores(.split(region: 7, at: Key([255, 0])), pretty: false))
+                == .stores(.split(region: 7, border: Key([0x72, 255, 0])), pretty: false))
         #expect(code(route(.post, path, body: "{}")) == .invalidArgument)
         #expect(code(route(.post, path, body: #"{"key":""}"#)) == .keyEmpty)
+        #expect(code(route(.post, path, body: #"{"key":"a","space":"x"}"#)) == .invalidArgument)
         #expect(code(route(.get, path)) == .methodNotAllowed)
     }
 
@@ -105,8 +106,9 @@ import Testing
             RegionDescriptor(route: RegionRoute(region: GroupID($0), epoch: 3), range: $1)
         }
         let cases: [(String, [UInt64], String?)] = [
-            ("limit=3", [3, 2, 1], nil), ("limit=1", [3], "f"), ("limit=1&cursor=UmY", [2], "p"),
-            ("key=e", [3], nil), ("key=f", [2], nil), ("key_base64=_w", [1], nil),
+            ("limit=3", [3, 2, 1], nil), ("limit=1", [3], "rf"), ("limit=1&cursor=UnJm", [2], "rp"),
+            ("key=e&space=kv", [1], nil), ("key=e", [3], nil), ("key=f", [2], nil),
+            ("key_base64=_w", [1], nil),
         ]
         for (text, ids, next) in cases {
             guard
@@ -117,13 +119,13 @@ import Testing
             }
             let (start, count) = query.extent
             let given = Array(
-                regions.reversed().drop { !$0.rawRange.contains(start) }.prefix(count))
+                regions.reversed().drop { !$0.range.contains(start) }.prefix(count))
             let found = query.select(from: given)
             #expect(given.prefix(found.count).map(\.route.region.number) == ids, "\(text)")
             #expect(found.next == next.map { Key(utf8: $0) }, "\(text)")
         }
         #expect(code(route(.get, "/v1/regions?cursor=AQID")) == .cursorInvalid)
-        #expect(code(route(.get, "/v1/regions?cursor=UmY&key=a")) == .invalidArgument)
+        #expect(code(route(.get, "/v1/regions?cursor=UnJm&key=a")) == .invalidArgument)
         #expect(code(route(.get, "/v1/regions?limit=1001")) == .invalidArgument)
     }
 }

@@ -53,6 +53,34 @@ import Testing
         }
     }
 
+    /// Transfers go to the next few accounts, so many of them cross one of these borders.
+    @Test func theBankKeepsItsTotalAcrossRegions() async throws {
+        try await withThreeNodes { nodes in
+            let tellers = try Tellers(of: ThreeNodes.all.map { nodes.url($0) })
+            try await tellers.open()
+            try nodes.command("region split --kv account/5", at: 2)
+            #expect(try nodes.command("region list", at: 1).contains("1\taccount/5 (kv)\t-"))
+            var count = 2
+            func split() async throws {
+                try await nodes.split(at: "account/\(100 + count * 367 % 900)", in: "kv")
+                count += 1
+            }
+            try await tellers.beside(6) {
+                while count < 30 { try await split() }
+                try await nodes.placeLeaders { 1 + $0 % 3 }
+                try await nodes.undergoFaults { phase in
+                    try await tellers.goOn(nodes, phase)
+                    if !phase.hasSuffix("is paused") { try await split() }
+                }
+                try await nodes.awaitRegions(count)
+                try await replaceStoreThree(nodes)
+                try await nodes.awaitRegions(count, voters: [1, 2, 4])
+                try await tellers.goOn(nodes, "with a new store")
+            }
+            #expect(tellers.mistakes.isEmpty)
+        }
+    }
+
     private func replaceStoreThree(_ nodes: ThreeNodes) async throws {
         try await nodes.lead(1)
         try nodes.signal(3, SIGKILL)

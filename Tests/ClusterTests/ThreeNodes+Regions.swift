@@ -57,14 +57,15 @@ extension ThreeNodes {
     }
 
     /// Repeats the request while leaders change.
-    func split(at key: String) async throws {
+    func split(at key: String, in space: String = "raw") async throws {
         try await wait("a split at \(key)") {
             let asked = try #require(programs.keys.min())
-            guard let region = try await regions("key=\(key)", at: asked).first,
+            guard let region = try await regions("key=\(key)&space=\(space)", at: asked).first,
                 let leader = region.leader, programs[leader] != nil
             else { return false }
             let response = try await post(
-                "/v1/regions/\(region.regionId)/split", #"{"key":"\#(key)"}"#, at: leader)
+                "/v1/regions/\(region.regionId)/split", #"{"key":"\#(key)","space":"\#(space)"}"#,
+                at: leader)
             try #require([200, 404, 409, 503, 504].contains(response.status), "\(response.text)")
             return response.status == 200
         }

@@ -23,4 +23,7 @@ same([each.region_id for each in page.regions], [lower.region_id, middle.region_
 page = cluster.list_regions(cursor=page.next_cursor)
 same(([each.region_id for each in page.regions], page.next_cursor), (["1"], None))
 fails(400, "cursor_invalid", cluster.list_regions, cursor="AQID")
+lower, upper = split("1", key="a", space="kv")
+same((lower.start_space, lower.end_space, upper.start, upper.start_space), ("raw", "kv", "a", "kv"))
+same(cluster.list_regions(key="A", space="kv").regions[0].region_id, lower.region_id)
 print("regions")

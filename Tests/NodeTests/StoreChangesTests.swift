@@ -284,7 +284,7 @@ struct StoreChangesTests {
     @Test mutating func aSplitOrATransferThatTimesOutHasNotHappened() throws {
         let view = try Self.view([1, 2])
         let wanted: [StoreChanges.Change] = [
-            .split(region: 1, at: Key(utf8: "m")), .transfer(region: 1, to: StoreID(2)),
+            .split(region: 1, border: Key(utf8: "rm")), .transfer(region: 1, to: StoreID(2)),
         ]
         for change in wanted {
             let id = try Self.id(step(.asked(change, Self.asker(1), view)))

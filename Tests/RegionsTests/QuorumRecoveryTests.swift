@@ -135,6 +135,6 @@ struct QuorumRecoveryTests {
         var batch = WriteBatch()
         batch.put(.meta, RegionDescriptor.key(of: .first), Self.split.parent.encoded)
         try data.write(batch, sync: true)
-        #expect(try recoveryOfAll(storedLog(), data).missing == [KeyRange(end: Key(utf8: "m"))])
+        #expect(try recoveryOfAll(storedLog(), data).missing == [KeyRange(end: Key(utf8: "rm"))])
     }
 }
