@@ -89,7 +89,7 @@ extension Gateway {
     /// A step whose reply was lost may have taken effect.
     private func outcomeOfLost(_ handle: PendingStep.Handle) -> RawOutcome {
         guard commits.mutations.has(.lostCommitIsRollback),
-            case .finish? = commits.steps[handle]?.step
+            case .step(.finish)? = commits.steps[handle]?.command
         else { return Self.unanswered }
         return .stepped(.finished(.rolledBack))
     }

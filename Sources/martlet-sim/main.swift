@@ -49,12 +49,13 @@ struct Run: ParsableCommand {
             }
         }
         let known = try bug.map(KnownBug.named)
-        let splitsOption = splits.map { " --splits \($0)" } ?? ""
-        let again =
-            (failpoints.map { " --failpoints '\($0)'" } ?? "")
-            + (versionedClients.map { " --versioned-clients \($0)" } ?? "")
-            + (partKeys.map { " --part-keys \($0)" } ?? "")
-            + splitsOption + (bug.map { " --bug \($0)" } ?? "")
+        let given: [String?] = [
+            failpoints.map { " --failpoints '\($0)'" },
+            versionedClients.map { " --versioned-clients \($0)" },
+            partKeys.map { " --part-keys \($0)" }, splits.map { " --splits \($0)" },
+            bug.map { " --bug \($0)" },
+        ]
+        let again: String = given.compactMap { $0 }.joined()
         CrashMessage.prepare()
         var totals = Totals()
         let start = ContinuousClock.now

@@ -55,7 +55,7 @@ package struct RangeIntents {
         let parts = intents.values.filter { $0.id == new.id }.map(\.keys).sorted {
             $0.start < $1.start
         }
-        let starts: [Key?] = parts.map(\.start) + [new.whole.end]
+        let starts: [Key?] = parts.map { $0.start } + [new.whole.end]
         let ends: [Key?] = [new.whole.start] + parts.map(\.end)
         return starts == ends ? nil : "the delete of \(new.whole.shown) is decided with open keys"
     }
