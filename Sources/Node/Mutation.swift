@@ -123,6 +123,8 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case overlappingSnapshotIsInstalled
     /// A new region does not inherit its parent's recorded time.
     case childForgetsTime
+    /// A parent's log is compacted before a majority has the child.
+    case splitIsCompactedEarly
     /// Region 1 removes a store without waiting for the other regions.
     case storeLeavesFirstRegionFirst
     /// A follower serves keys that a range delete across regions has closed.
@@ -240,7 +242,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .staleRouteIsServed, .readsIgnoreSplit, .writesPassSplit,
             .overlappingSnapshotIsInstalled, .childForgetsTime, .storeLeavesFirstRegionFirst,
             .followersIgnoreIntent, .writesPassIntent, .intentIsForgotten, .decidedDeleteExpires,
-            .splitIgnoresIntent, .bordersAreNotMarked:
+            .splitIgnoresIntent, .bordersAreNotMarked, .splitIsCompactedEarly:
             true
         default: false
         }
@@ -249,6 +251,11 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     /// The matching row of docs/bugs.md, if there is one.
     package var row: Int? {
         switch self {
+        case .staleRouteIsServed: 43
+        case .readsIgnoreSplit: 44
+        case .overlappingSnapshotIsInstalled: 49
+        case .writesPassSplit: 54
+        case .childForgetsTime: 55
         case .answeredBeforeDurable: 2
         case .firstCompletionForAll: 20
         case .timeoutMeansNotDone, .lostCommitIsRollback: 95

@@ -142,6 +142,10 @@ extension Shard {
     /// A parent keeps its log from a split on until a majority has the child. History: (1) A and B
     /// commit a split, but B does not learn that, (2) B and C receive snapshots of the parent, (3)
     /// only A has the child's keys.
+    ///
+    /// A store does not know its new children after a restart, or after a snapshot has skipped
+    /// their splits. It then keeps all logs while its disk has room, because C may become the
+    /// leader that sends the snapshot to B.
     mutating func compactLog(of group: GroupID, through flushed: LogIndex, at now: Now) {
         // A flush can include a split whose `applied` event has not arrived yet.
         guard let slot = table.slot(of: group) else { return }
@@ -149,7 +153,12 @@ extension Shard {
             table.regions[$0.slot].replica?.status.applied ?? 0 <= $0.start
         }
         table.regions[slot].newChildren = children
-        let index = min(flushed, children.first?.start ?? flushed)
+        var index = flushed
+        if state.isSplit, first.rules.keepsLogForChildren {
+            let isUnsure = table.hasGap || table.catchingUpCount > 0
+            if isUnsure, state.disk?.hasPlenty != false { return }
+            index = min(flushed, children.first?.start ?? flushed)
+        }
         withRegion(slot, at: now) { $0.stepReplica(.flushed(through: index), at: $1, on: &$2) }
     }
 
