@@ -129,6 +129,9 @@ package struct Gateway {
             case .region(let notice):
                 follow(notice.descriptor, ledFrom: notice.leader, at: now, into: &effects)
             case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
+            case .oracle(let call):
+                let deadline = now.instant + Limits.leaderWait
+                beginStep(.grant(call.request), for: .leader(call), until: deadline, into: &effects)
             case .caughtUp: hasCaughtUp = true
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow
@@ -174,6 +177,13 @@ package struct Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
+        return begin(routed, context, at: now, into: &effects)
+    }
+
+    @inline(__always)
+    mutating func begin(
+        _ routed: Routed, _ context: ExchangeContext, at now: Now, into effects: inout Effects
+    ) -> RawQuestion? {
         switch routed.result {
         case .failure(let problem):
             let response = Response(problem, requestID: routed.requestID)
@@ -217,9 +227,17 @@ package struct Gateway {
     }
 
     mutating func ask(_ question: consuming RawQuestion, at now: Now, into effects: inout Effects) {
+        let plan = commits.limits.plan(of: question.request.commands, in: regions)
+        ask(question, plan: plan, at: now, into: &effects)
+    }
+
+    @inline(__always)
+    mutating func ask(
+        _ question: consuming RawQuestion, plan: CommitPlan?, at now: Now,
+        into effects: inout Effects
+    ) {
         let (rule, deadline) = (question.request.rule, question.deadline)
         let name = question.context.exchange
-        let plan = commitPlan(of: question.request)
         var exchange = RawExchange(question)
         if rule != nil, regions.revision > 0 { exchange.mapRevision = regions.revision }
         let run = exchange.firstRun()
@@ -227,6 +245,7 @@ package struct Gateway {
         places[name] = .raw(handle)
         noteDeadline(deadline)
         if let plan {
+            exchanges[handle]?.run = run
             beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
         } else {
             send(run, of: handle, at: now, into: &effects)

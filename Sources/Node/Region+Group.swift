@@ -42,9 +42,7 @@ extension Region {
         }
         guard settings.cores > 1, takesRequests else { return }
         // Other cores do not know the intents of range deletes across regions.
-        let mayRead =
-            leaseEnd == .distantFuture && changeUnderWay == nil && !shard.hasRestrictedRegions
-            && !isSplit
+        let mayRead = leaseEnd == .distantFuture && changeUnderWay == nil && !isSplit
         guard let number = readers.tell(mayRead) else { return }
         let wall = max(now.wall, time.record.start)
         shard.tellOtherShards(.serving(mayRead, number: number, time: wall))
@@ -60,6 +58,7 @@ extension Region {
         var message = message
         if message.message.body.tellsTime, clock.isKnown { message.time = now.wall }
         if case .readIndex = message.message.body, indexReads.needsTime { message.time = now.wall }
+        if case .heartbeatReply = message.message.body { message.load = shard.loads.own }
         let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
         shard.send(.raft(message), to: peer)
     }

@@ -29,7 +29,6 @@ package struct Shard {
             table.add(Region(other, own: address.core, settings: settings))
         }
         state.isSplit = first.isSplit || !others.isEmpty
-        state.hasRestrictedRegions = !others.isEmpty
     }
 
     /// Region 1.
@@ -148,7 +147,6 @@ package struct Shard {
     private mutating func finishStep(of slot: RegionSlot) {
         table.touch(slot)
         table.update(slot, hasFailed: state.failure != nil)
-        state.hasRestrictedRegions = table.restrictingCount > 0 || table.hasGap
     }
 
     private mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {
@@ -169,8 +167,8 @@ package struct Shard {
             withRegion(state.region(of: request), at: now) {
                 $0.recordTime(for: request, at: $1, on: &$2)
             }
-        case .transactionsMayBegin:
-            withFirst(at: now) { $0.startReadyTransactions(at: $1, on: &$2) }
+        case .transactionsMayBegin(let slot):
+            withRegion(slot, at: now) { $0.startReadyTransactions(at: $1, on: &$2) }
         case .startChild(let child, let start, let parent):
             startChild(child, after: start, of: parent, at: now)
         case .allocation(let allocation): handle(allocation, from: nil, at: now)
@@ -249,6 +247,8 @@ package struct ShardSettings: Sendable {
     package var leaderTenure: Duration? = Limits.leaderTenure
     /// The simulator shortens it, so that a run resolves many locks.
     package var lockTimeToLive = Limits.lockTimeToLive
+    /// Commands per second from which a store gives load to other stores.
+    package var busyStoreLoad = Limits.busyStoreLoad
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.
