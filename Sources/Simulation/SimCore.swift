@@ -32,6 +32,8 @@ final class SimCore {
         var logged: [SimDisk.LogItem] = []
         var applied: [SimDisk.DataItem] = []
         var damage: StorageError?
+        /// The groups that have taken a step.
+        var touched: [GroupID] = []
         var reads: [Read] = []
         var envelopes: [Envelope] = []
         /// Appends whose entries' bytes are in the log only.
@@ -87,6 +89,7 @@ final class SimCore {
         queue.append(contentsOf: inbox.prefix(count))
         inbox.removeFirst(min(count, inbox.count))
         run(at: now, &output, trace)
+        output.touched = units.shard.touchedGroups
         queue.append((.shard, .turnEnded))
         queue.append((.gateway, .turnEnded))
         run(at: now, &output, trace)

@@ -118,14 +118,19 @@ extension World {
     // MARK: Roles
 
     /// Runs after each turn of the core that has the replicas.
-    func checkReplicas(of node: SimNode) {
+    func checkReplicas(of node: SimNode, touched: [GroupID]) {
         var hasNewRange = false
         for group in node.cores[0].units.shard.groups {
             guard let status = node.cores[0].units.shard.status(of: group) else { continue }
             let replica = node[group]
             if replica.status?.region.route != status.region.route { hasNewRange = true }
             checkStatus(status, replica, node)
-            checkTime(of: replica, node)
+            // Without a step, the shown time is only a forecast that the next step may revise.
+            if touched.contains(group) {
+                checkTime(of: replica, node)
+            } else {
+                noteTime(of: replica, node)
+            }
         }
         if hasNewRange { checkRanges(of: node) }
         checkLeases(of: node)

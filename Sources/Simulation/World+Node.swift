@@ -86,7 +86,7 @@ extension World {
             observeSteps(content, node)
         }
         leave(output, core, node)
-        if place.core == 0 { checkReplicas(of: node) }
+        if place.core == 0 { checkReplicas(of: node, touched: output.touched) }
         if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }),
             nodes.count > 1 || node.replicas.allSatisfy({ $0.status?.isServing != false })
         {

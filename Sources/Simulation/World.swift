@@ -132,6 +132,10 @@ package final class World {
         if options.shape == nil {
             shape.splits = SplitShape(for: shape, count: options.splits, from: &splits.generator)
         }
+        if !shape.splits.keys.isEmpty {
+            // As in production, a single count must not exceed the limit.
+            shape.readsWaitingLimit = max(shape.readsWaitingLimit, 2 * Limits.regionsCountedAtOnce)
+        }
         self.shape = shape
         // A fixed workload runs without random clients.
         bank = Bank(tellers: options.script == nil ? 3 : 0, generator: bankStream.split())
