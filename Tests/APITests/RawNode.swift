@@ -50,14 +50,14 @@ struct RawNode {
 
     private func cluster(_ command: StoreCommand) -> ClusterReport {
         let region = RegionReport(
-            region: 1, leader: StoreID(1), term: 2, commit: 7, applied: 7,
+            region: .whole, leader: StoreID(1), term: 2, commit: 7, applied: 7,
             replicas: [
                 RegionReport.Replica(
                     store: StoreID(1), role: .leader, isReachable: true, matchIndex: 7)
             ])
         switch command {
-        case .regions(nil): return .regions([region])
-        case .regions, .transfer: return .region(region)
+        case .regions, .split: return .regions([region], next: nil)
+        case .region, .transfer: return .region(region)
         case .list, .join, .remove, .drain:
             let own = StoreReport(
                 store: StoreID(1), address: "http://a:1", role: .leader, isReachable: true)
