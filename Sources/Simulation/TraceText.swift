@@ -136,7 +136,6 @@ extension Envelope {
         case .servingSeen: return "\(route) serving seen"
         case .region(let notice): return "\(route) \(notice.descriptor.shown): \(notice.leader)"
         case .overdueIntent(let intent): return "\(route) overdue intent \(intent.keys.shown)"
-        case .oracle(let call): return "\(route) \(call)"
         case .caughtUp: return "\(route) caught up"
         case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
         case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"
@@ -161,7 +160,7 @@ extension RawRead {
         case .marks: "border marks"
         case .decide: "decide a transaction"
         case .step(let step, _): "decide \(RawCommand.step(step).shown)"
-        case .garbage(let safePoint, _, _, _): "look for versions before \(safePoint.rawValue)"
+        case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end): "look for values that expire until \(end.milliseconds)"
         }
     }

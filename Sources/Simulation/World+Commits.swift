@@ -141,7 +141,6 @@ extension CommitStep {
         case .grant(let request): "grant \(request.count)"
         case .prewrite(let prewrite): "prewrite \(prewrite.id.part)"
         case .heartbeat: "heartbeat"
-        case .grant: "grant"
         case .status: "status"
         case .finish(let id, .committed, _): "commit \(id.part)"
         case .finish(let id, _, _): "rollback \(id.part)"

@@ -37,7 +37,7 @@ extension World {
             let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
-        case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock, .oracle,
+        case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock,
             .overdueIntent, .oracle, .region:
             invariant(false, "\(envelope.body) does not leave a node")
         }
