@@ -77,7 +77,7 @@ extension Region {
     /// flight will cause another turn.
     var timeDeadline: Instant {
         guard isServing else { return .distantFuture }
-        if time.isDue, proposals.isEmpty { return .origin }
+        if time.isDue { return proposals.isEmpty ? .origin : .distantFuture }
         return time.isBehind ? timeWrittenAt + settings.timeRecordedEvery : .distantFuture
     }
 
