@@ -80,7 +80,9 @@ extension Region {
         guard case .append(let append) = message.message.body else { return true }
         let byteCount = append.entries.reduce(0) { $0 + $1.byteCount }
         guard byteCount > 0 else { return true }
-        let backlog = backlogOfOthers + (replica?.byteCountUnderWay ?? 0)
+        // Uncommitted proposals do not count. History: (1) A and B each lead a region whose
+        // proposals reach the limit, (2) each drops the other's entries, (3) neither ever commits.
+        let backlog = applyingOfOthers + (replica?.byteCountUnderWay ?? 0)
         let isBehind = backlog >= settings.unsyncedBytesLimit
         guard isBehind || shard.disk?.admitReplicated(byteCount) == false else { return true }
         shard.counters.appendsWithoutRoom += 1

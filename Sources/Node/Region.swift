@@ -65,6 +65,8 @@ struct Region {
     var placedAt = Instant.origin
     /// The bytes that the other regions have not applied yet; all regions share one limit.
     var backlogOfOthers = 0
+    /// The committed part of `backlogOfOthers`.
+    var applyingOfOthers = 0
     /// The stored time record, and the applied index at which it was read.
     var cachedTime: (record: TimeRecord, applied: LogIndex)?
 
@@ -142,7 +144,8 @@ struct Region {
         if case .transfer(let target)? = changeUnderWay?.action { leader = target }
         let backlog = max(unappliedBytes + nextBatch.byteCount, replica?.byteCountUnderWay ?? 0)
         return RegionTable.Summary(
-            leader: leader?.store, backlogBytes: backlog, isCatchingUp: catchUp != .done)
+            leader: leader?.store, backlogBytes: backlog,
+            applyingBytes: replica?.byteCountUnderWay ?? 0, isCatchingUp: catchUp != .done)
     }
 
     func nextDeadline(hasFailed: Bool) -> Instant {

@@ -16,6 +16,8 @@ struct RegionTable {
         /// The store that leads or is about to.
         var leader: StoreID?
         var backlogBytes = 0
+        /// The part of the backlog that is committed and waits only for the local disk.
+        var applyingBytes = 0
         var isCatchingUp = false
     }
 
@@ -40,6 +42,7 @@ struct RegionTable {
 
     private(set) var leaderCounts: [StoreID: Int] = [:]
     private(set) var backlogBytes = 0
+    private var applyingBytes = 0
     private(set) var catchingUpCount = 0
 
     var initializedCount: Int { claims.count }
@@ -74,6 +77,7 @@ struct RegionTable {
         guard old != new else { return }
         entries[slot].summary = new
         backlogBytes += new.backlogBytes - old.backlogBytes
+        applyingBytes += new.applyingBytes - old.applyingBytes
         catchingUpCount += (new.isCatchingUp ? 1 : 0) - (old.isCatchingUp ? 1 : 0)
         guard old.leader != new.leader else { return }
         if let store = old.leader { leaderCounts[store, default: 0] -= 1 }
@@ -82,6 +86,10 @@ struct RegionTable {
 
     func backlogBytes(besides slot: RegionSlot) -> Int {
         backlogBytes - entries[slot].summary.backlogBytes
+    }
+
+    func applyingBytes(besides slot: RegionSlot) -> Int {
+        applyingBytes - entries[slot].summary.applyingBytes
     }
 
     // MARK: The current turn

@@ -140,6 +140,7 @@ package struct Shard {
 
     private mutating func prepareStep(of slot: RegionSlot, at now: Now) {
         table.regions[slot].backlogOfOthers = table.backlogBytes(besides: slot)
+        table.regions[slot].applyingOfOthers = table.applyingBytes(besides: slot)
         guard slot != RegionTable.firstSlot else { return }
         table.regions[slot].followStore(at: now, on: &state)
     }
