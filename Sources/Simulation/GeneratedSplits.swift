@@ -79,13 +79,15 @@ package struct GeneratedSplits {
     }
 
     private mutating func addEpisode() {
-        switch pick(0...9) {
+        switch pick(0...11) {
         case 0: lagDuringSplit()
         case 1, 2: missSplits()
         case 3: restartDuringSplits()
         case 4: changeMembers()
         case 5: expireAndSplit()
         case 6: voteBeforeSplit()
+        case 7: readAcrossSplit()
+        case 8: splitDuringRangeDelete()
         default: interruptRangeDelete()
         }
         add("heal")
@@ -107,6 +109,27 @@ package struct GeneratedSplits {
             writeAll(at: slow % founders + 1)
             add("run 40", "read \(key()) at \(slow)")
             readAll(at: slow)
+        }
+    }
+
+    /// Follower reads wait for the entry of a split, while the new region accepts writes.
+    private mutating func readAcrossSplit() {
+        let (late, border) = (pick(min(2, founders)...founders), borders.last ?? "a")
+        add("lead 1 of \(border)", "run 20", "hold 1 > \(late)")
+        split()
+        add("run 80")
+        writeAll(at: 1)
+        add("run 60")
+        let moved = Self.keys.last { $0 < border } ?? border
+        for _ in 0..<8 { add("read \(moved) at \(late)") }
+        add("run 5", "heal", "cut \(late) of \(moved)", "run 100")
+    }
+
+    private mutating func splitDuringRangeDelete() {
+        add("lag \(node()) \(pick(10...100))", "erase-all at \(node())")
+        for _ in 0..<3 {
+            add("run \(pick(1...100))")
+            split()
         }
     }
 
@@ -136,7 +159,7 @@ package struct GeneratedSplits {
     private mutating func restartDuringSplits() {
         for _ in 0..<pick(1...3) {
             split()
-            step()
+            for _ in 0..<pick(1...3) { step() }
             writeAll(at: node())
             for _ in 0..<pick(1...6) { step() }
         }

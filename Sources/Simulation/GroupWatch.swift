@@ -14,6 +14,7 @@ final class GroupWatch {
     var committed = CommittedLog()
     /// The last index that was added to the world's `EffectOrder`.
     var ordered: LogIndex = 0
+    var orderedAt = Instant.origin
     /// The latest time in any entry that was applied.
     var recordedTime = WallTime(milliseconds: 0)
     /// The time up to which applied entries have recorded expiries. A split passes it on.

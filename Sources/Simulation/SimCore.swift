@@ -53,6 +53,8 @@ final class SimCore {
     var pausedUntil: Instant?
     /// The deadline for which an event is scheduled.
     var scheduledDeadline: Instant?
+    /// The number of consecutive turns that ended with a deadline in the past.
+    var overdueTurns = 0
     /// The last arrival time from each source, which keeps the events of a source in order.
     var lastArrivals: [Int: Instant] = [:]
     /// Reads that were cancelled.

@@ -61,6 +61,7 @@ extension World {
     private func noteEffects(of group: GroupWatch) {
         while let record = group.committed.records[group.ordered + 1] {
             group.ordered += 1
+            group.orderedAt = events.now
             guard let batch = batch(record, group.ordered) else { continue }
             noteRegions(in: batch, of: group)
             effectOrder.note(batch, at: events.now)

@@ -12,6 +12,9 @@ extension World {
     static let historyKept = Duration.milliseconds(400)
     private static let garbageRoundPause = Duration.milliseconds(100)
 
+    /// Far more turns than deferred work needs.
+    private static let overdueTurnsMax = 2_000
+
     func start(_ node: SimNode) {
         var settings = ShardSettings(
             cores: shape.cores, unsyncedBytesLimit: shape.unsyncedBytesLimit,
@@ -169,6 +172,10 @@ extension World {
     private func scheduleDeadline(_ core: SimCore, _ node: SimNode) {
         guard let next = core.units.nextDeadline, next < .distantFuture else { return }
         let at = node.clock.trueInstant(of: next, after: events.now)
+        core.overdueTurns = at <= events.now ? core.overdueTurns + 1 : 0
+        guard core.overdueTurns < Self.overdueTurnsMax else {
+            return violate(.liveness, "node \(node.id) spins on a deadline that has passed")
+        }
         if let scheduled = core.scheduledDeadline, scheduled <= at { return }
         core.scheduledDeadline = at
         events.schedule(.deadline(node.place(core.index), at), at: at)

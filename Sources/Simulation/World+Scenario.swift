@@ -179,7 +179,9 @@ extension World {
     }
 
     private var hasSettled: Bool {
-        guard splits.asked.isEmpty, intents.count == 0, network.underWay == 0, clients.areDone,
+        // A removed store may never learn the result of its split.
+        guard splits.asked.allSatisfy({ operation.spent.contains(nodes[$0.node].store) }),
+            intents.count == 0, network.underWay == 0, clients.areDone,
             versioned.isIdle,
             commits.locks.count == 0
         else { return false }

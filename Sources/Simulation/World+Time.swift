@@ -81,7 +81,11 @@ extension World {
     /// Checks that converged nodes agree on the group's time.
     /// A scenario has waited for a heartbeat, so a node without that time uses its wall clock.
     func checkTimesAgree(of members: [SimNode]) {
-        for group in groups { checkTimesAgree(of: members, in: group.id) }
+        // The followers of a sleeping group do not hear how its leader adjusts the time.
+        for group in groups
+        where groups.count == 1 || events.now < group.orderedAt + Self.timeRecordedEvery {
+            checkTimesAgree(of: members, in: group.id)
+        }
     }
 
     private func checkTimesAgree(of members: [SimNode], in group: GroupID) {
