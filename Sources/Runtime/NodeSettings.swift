@@ -39,7 +39,7 @@ package struct NodeSettings: Sendable {
     package var allowedHosts: [String]
     /// Origins whose web pages may use the node.
     package var allowedOrigins: [String]
-    package var build: BuildFacts
+    package var build: BuildInfo
     /// Read at each scrape.
     package var logLinesDropped: @Sendable () -> UInt64
     /// Whether `/v1/debug/failpoints` is served.
@@ -52,7 +52,7 @@ package struct NodeSettings: Sendable {
     package init(
         dataDirectory: String, listen: [Endpoint], cores: Int, tls: ServeSettings.TLSFiles?,
         takesClearFromAnywhere: Bool, cacheBytes: Int?, regionBytes: Int? = nil, connections: Int,
-        allowedHosts: [String], allowedOrigins: [String] = [], build: BuildFacts,
+        allowedHosts: [String], allowedOrigins: [String] = [], build: BuildInfo,
         logLinesDropped: @escaping @Sendable () -> UInt64, servesFailpoints: Bool,
         advertise: String? = nil, peers: [StoreID: String] = [:]
     ) {

@@ -17,7 +17,7 @@ struct Scraper: Sendable {
     let workers: StoreWorkers
     let store: Store
     let storeMemoryBound: Int
-    let build: BuildFacts
+    let build: BuildInfo
     let logLinesDropped: @Sendable () -> UInt64
     /// nil without TLS.
     let tls: TLSAcceptor?
@@ -28,7 +28,7 @@ struct Scraper: Sendable {
 
     init(
         switchboard: Switchboard, workers: StoreWorkers, store: Store, storeMemoryBound: Int,
-        build: BuildFacts, logLinesDropped: @escaping @Sendable () -> UInt64,
+        build: BuildInfo, logLinesDropped: @escaping @Sendable () -> UInt64,
         tls: TLSAcceptor?, failpoints: FailpointRegistry
     ) {
         self.failpoints = failpoints

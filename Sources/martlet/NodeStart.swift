@@ -153,7 +153,7 @@ struct NodeStart {
             cacheBytes: settings.cacheBytes, regionBytes: settings.regionBytes,
             connections: DescriptorBudget.raised().connections,
             allowedHosts: settings.allowedHosts, allowedOrigins: settings.allowedOrigins,
-            build: BuildFacts(
+            build: BuildInfo(
                 version: Build.version, revision: Build.revision, swift: Build.swift),
             logLinesDropped: { log.droppedLines },
             servesFailpoints: settings.enableFailpoints, advertise: settings.advertise)

@@ -17,7 +17,7 @@ struct Cluster {
     var random: SeededGenerator
     var time: UInt64 = 0
     var replicas: [Replica] = []
-    var agenda = Agenda<Happening>()
+    var agenda = EventQueue<Happening>()
     var network = Network()
     var diskDelay: ClosedRange<UInt64> = 0...0
     var snapshotsFail = false

@@ -74,7 +74,7 @@ final class LocalCluster {
             dataDirectory: path, listen: [NodeSettings.Endpoint(host: "127.0.0.1", port: 0)],
             cores: 2, tls: nil, takesClearFromAnywhere: false, cacheBytes: 16 << 20,
             connections: 100, allowedHosts: [],
-            build: BuildFacts(version: "0.0.0", revision: "abc", swift: "6.3"),
+            build: BuildInfo(version: "0.0.0", revision: "abc", swift: "6.3"),
             logLinesDropped: { 0 }, servesFailpoints: false,
             peers: members.reduce(into: [:]) { $0[StoreID(UInt32($1.key))] = $1.value.url })
         let failpoints = FailpointRegistry(

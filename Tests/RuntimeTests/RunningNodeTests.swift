@@ -26,7 +26,7 @@ import Testing
             dataDirectory: path, listen: [NodeSettings.Endpoint(host: host, port: 0)],
             cores: cores, tls: nil, takesClearFromAnywhere: false, cacheBytes: 32 << 20,
             connections: 100, allowedHosts: [],
-            build: BuildFacts(version: "0.0.0", revision: "abc", swift: "6.3"),
+            build: BuildInfo(version: "0.0.0", revision: "abc", swift: "6.3"),
             logLinesDropped: { 0 }, servesFailpoints: false)
         return try await RunningNode.start(
             settings, directory: directory, failpoints: failpoints,

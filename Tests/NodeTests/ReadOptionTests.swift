@@ -6,7 +6,7 @@ import Raft
 import Regions
 import Testing
 
-@Suite struct RuledReadTests {
+@Suite struct ReadOptionTests {
     private let key = RawCommand.get(Key(utf8: "k"))
 
     private static func found(_ text: String) -> RawOutcome {

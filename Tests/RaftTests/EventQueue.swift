@@ -1,6 +1,6 @@
 // The event queue: a binary heap by time. Equal times keep the order in which they were added.
 
-struct Agenda<What> {
+struct EventQueue<What> {
     private struct Item {
         var at: UInt64
         var sequence: UInt64

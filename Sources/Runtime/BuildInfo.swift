@@ -1,6 +1,6 @@
 /// Facts about the build for `/v1/status` and `/metrics`.
 
-package struct BuildFacts: Hashable, Sendable {
+package struct BuildInfo: Hashable, Sendable {
     /// The semantic version.
     package var version: String
     /// The commit; `unknown` if it was not set at build time.
