@@ -16,6 +16,8 @@ struct CommitShape: Sendable {
     var lockTimeToLive = Limits.lockTimeToLive
     /// The ways in which coordinators are stopped.
     var stops: [Stop] = []
+    /// The time without stops at the start of a run.
+    var firstStopAfter = Duration.zero
 
     init() {}
 
@@ -24,6 +26,8 @@ struct CommitShape: Sendable {
         keysPerPart = generator.chance(3, in: 4) ? 1 : 3
         let possible: [Stop] = shape.nodes > 1 ? Stop.allCases : [.crash, .pause]
         stops = Array(possible.shuffled(using: &generator).prefix(1 + Int(generator.next() % 2)))
+        // A stop may block the rest of the run, so the workloads need time before it.
+        firstStopAfter = shape.duration * 3 / 4
         guard generator.chance(3, in: 4) else { return }
         // With the real time to live, one abandoned lock blocks its keys for most of a run. A short
         // one also lets resolvers race with live coordinators. It covers a commit without waits.
@@ -31,6 +35,7 @@ struct CommitShape: Sendable {
             shape.syncMicroseconds + shape.applyMicroseconds + shape.readMicroseconds
             + 4 * shape.networkMicroseconds
         lockTimeToLive = min(lockTimeToLive, .microseconds(50_000 + 15 * step))
+        firstStopAfter = .nanoseconds(generator.next() % (1 + shape.duration.wholeNanoseconds / 2))
     }
 }
 
@@ -65,7 +70,8 @@ extension World {
 
     /// The node has just sent a step, as a coordinator or as a resolver. The step may still arrive.
     private func stopSometimes(_ node: SimNode) {
-        guard commits.nextStopAt <= events.now, events.now < healsAt, commits.locks.count > 0,
+        guard commits.nextStopAt <= events.now, events.now < healsAt,
+            simulatedTime >= shape.commits.firstStopAfter, commits.locks.count > 0,
             commits.generator.chance(1, in: Self.stepsPerStop),
             let stop = shape.commits.stops.randomElement(using: &commits.generator)
         else { return }
