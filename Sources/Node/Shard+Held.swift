@@ -8,9 +8,12 @@ extension Shard {
     package var heldResource: String? {
         if !state.requests.isEmpty { return "\(state.requests.count) requests" }
         if !state.writes.isEmpty { return "\(state.writes.count) writes" }
-        // The leader starts a search for old versions by itself; no client waits for it.
+        // The leader starts searches for old and expired versions by itself; no client waits.
         let clientReads = state.reads.handles.count { handle in
-            if case .collect? = state.reads[handle] { false } else { true }
+            switch state.reads[handle] {
+            case .collect?, .expire?: false
+            default: true
+            }
         }
         if clientReads > 0 { return "\(clientReads) reads" }
         if sweep.removal != nil || !state.drains.isEmpty { return "a change of the stores" }

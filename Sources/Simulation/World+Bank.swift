@@ -36,7 +36,8 @@ extension World {
         do throws(UnreadableResponse) {
             let isOver = try bank.answered(teller, response)
             if isOver {
-                if bankHasLastAudit {
+                // A background search can fill a small reader queue. The audit is repeated then.
+                if bankHasLastAudit, response.status != 429 {
                     let isServed = response.status == 200
                     if !isServed { violate(.liveness, "after all faults, an audit was refused") }
                     bankHasLastAudit = false

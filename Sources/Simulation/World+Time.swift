@@ -60,6 +60,9 @@ extension World {
         guard leads, let before = replica.timeSample, now.instant > look.isOwnUntil,
             let jump = look.jump(since: before)
         else { return }
+        // A new leader must catch up with a recorded time that it has not heard of.
+        let isRecorded = known.milliseconds <= recordedTime.milliseconds + TimeSample.slack
+        if jump > 0, !before.isLeaders, isRecorded { return }
         violate(.expiry, "for node \(node.id), which leads, the time jumps by \(jump) ms")
     }
 
@@ -89,9 +92,12 @@ extension World {
     }
 
     private func checkTimesAgree(of members: [SimNode], in group: GroupID) {
-        let times = members.compactMap { node in
+        let times = members.compactMap { node -> UInt64? in
             let now = node.clock.now(at: events.now)
             let known = node.cores.first?.time(of: group, at: now)
+            // A follower that is ahead of a restarted leader pauses its time instead of going back.
+            let later = node.clock.now(at: events.now + .milliseconds(10))
+            if known != nil, known == node.cores.first?.time(of: group, at: later) { return nil }
             return (known ?? (options.script == nil ? nil : now.wall))?.milliseconds
         }
         guard let low = times.min(), let high = times.max(), high - low > TimeSample.slack else {

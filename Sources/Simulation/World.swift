@@ -207,8 +207,9 @@ package final class World {
     /// Runs until the world is idle or a time limit is reached. The events that remain in an idle
     /// world are deadlines of finished requests.
     private func drain() {
-        // A cluster must converge within this time.
-        let limit = events.now + shape.duration + .seconds(nodes.count > 1 ? 30 : 120)
+        // A cluster must converge within this time. It includes the 30 seconds after which a
+        // request times out whose reply was dropped.
+        let limit = events.now + shape.duration + .seconds(nodes.count > 1 ? 45 : 120)
         while let next = events.nextInstant, next < limit, violations.count < 20, !isAtRest {
             runNextEvent()
         }
