@@ -227,7 +227,9 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
             .futureIsRead, .conflictsAreIgnored, .phantomsAreIgnored, .commitPassesSafePoint,
             .outcomeIsNotRecorded, .questionIsNotRecorded, .snapshotsDoNotWait, .holdsAreForgotten,
             .cleanupStartsAtOnce,
-            .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace:
+            .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace,
+            .regionsIssueTimestamps, .lateWaitersShareGrant, .latestReadPassesWrite,
+            .splitsDivideLocks, .childForgetsSafePoint:
             true
         default: needsTwoPhases
         }

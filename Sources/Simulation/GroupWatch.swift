@@ -14,6 +14,8 @@ final class GroupWatch {
     var committed = CommittedLog()
     /// The last index that was added to the world's `EffectOrder`.
     var ordered: LogIndex = 0
+    /// The leader's last entry at an instant, until that entry is applied.
+    var awaitedEntry: (index: LogIndex, since: Instant)?
     var orderedAt = Instant.origin
     /// The latest time in any entry that was applied.
     var recordedTime = WallTime(milliseconds: 0)
@@ -81,7 +83,9 @@ extension World {
     }
 
     /// The group that has this raw key after all committed splits.
-    func group(with key: Key) -> GroupWatch {
-        self[regions.current.first { $0.range.contains(RawSpace.key(key)) }?.route.region ?? .first]
+    func group(with key: Key) -> GroupWatch { group(withStored: RawSpace.key(key)) }
+
+    func group(withStored key: Key) -> GroupWatch {
+        self[regions.current.first { $0.range.contains(key) }?.route.region ?? .first]
     }
 }

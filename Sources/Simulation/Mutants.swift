@@ -84,6 +84,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         // Stopped coordinators would only delay the search for other bugs.
         if !needsTwoPhases { options.keysPerPart = Limits.keysPerPart }
         options.splits = isOfRegions ? SplitShape.countMax : 0
+        options.versionedSplits = isOfVersions ? SplitShape.countMax : 0
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
         switchOn(in: &options)
         return options

@@ -69,7 +69,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "regions",
+        "regions", "distributed",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.

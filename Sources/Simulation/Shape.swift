@@ -284,7 +284,8 @@ package struct Shape: Sendable {
             short time-outs 1/\(shortTimeoutEvery), leaves 1/\(leavesEvery), \
             \(commits.keysPerPart) keys per part, locks \(commits.lockTimeToLive), \
             stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
-            \(splits.keys.count) splits, faults [\(faults.joined(separator: " "))], \
+            \(splits.keys.count) raw and \(splits.versionedKeys.count) versioned splits, \
+            faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]
             """

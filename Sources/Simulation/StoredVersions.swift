@@ -9,11 +9,13 @@ internal import Transactions
 
 extension VersionedChange {
     /// nil if the batch contains nothing of the versioned space.
-    init?(_ batch: WriteBatch) throws(UnreadableResponse) {
+    init?(_ batch: WriteBatch, of group: GroupID) throws(UnreadableResponse) {
         self.init()
+        region = group.number
+        let safePointKey = group.records.safePoint
         for operation in batch.operations where operation.family == .raw {
             let stored = Bytes(batch.arena[operation.key])
-            if stored == SafePoint.key.bytes, operation.kind == .put {
+            if stored == safePointKey.bytes, operation.kind == .put {
                 safePoint = try Self.safePoint(Bytes(batch.arena[operation.value]))
             }
             if let record = try Self.commitRecord(

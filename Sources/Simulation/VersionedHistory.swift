@@ -202,6 +202,8 @@ package struct VersionedChange: Hashable, Sendable {
     package var writes: [Write]
     package var removals: [Removal]
     package var safePoint: UInt64?
+    /// The region whose log has the entry.
+    package var region: UInt64 = 1
     package var commitRecords: [CommitRecord] = []
 
     /// The versions of the two-phase transactions of which this entry commits a part.
@@ -220,7 +222,7 @@ package struct VersionedChange: Hashable, Sendable {
 
 package struct VersionedHistory: Sendable {
     package var calls: [VersionedCall]
-    /// The changes in log order.
+    /// The changes of all regions, in the order in which they were first applied.
     package var changes: [VersionedChange]
 
     package init(calls: [VersionedCall] = [], changes: [VersionedChange] = []) {

@@ -47,8 +47,7 @@ struct SimCommits {
     var stopCount = 0
     /// The steps that gateways have sent since a scenario began to wait for one.
     var sentSteps: [String] = []
-    /// The leader's last entry at an instant, until that entry is applied.
-    var awaitedEntry: (index: LogIndex, since: Instant)?
+
 }
 
 extension World {
@@ -56,6 +55,7 @@ extension World {
     private static let entryLatencyMax = Duration.milliseconds(250)
     /// A stop hits one step in this many, which is about the number of steps in a transaction.
     private static let stepsPerStop: UInt64 = 8
+    private static let firstVersioned = KeySpace.versioned.border(at: .least)
 
     /// Sees every event and effect of a node.
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
@@ -106,17 +106,34 @@ extension World {
 
     /// A full disk and a dead coordinator are no outage.
     private func detectOutage() -> Bool {
-        guard let leader = presentLeader, let status = leader.status, status.isServing,
-            status.term == groups[0].elections.lastTerm, leader.cores[0].pausedUntil == nil,
+        let owners = regions.current.filter {
+            $0.range.end.map { $0 > Self.firstVersioned } ?? true
+        }
+        let isDown = owners.map { detectOutage(of: self[$0.route.region]) }.contains(true)
+        guard owners.count > 1, !isDown else { return isDown }
+        // A resolver needs the network to reach the primary. A dropped reply costs it a timeout.
+        guard options.script != nil else {
+            return events.now < healsAt
+                + (shape.failpoints.isEmpty ? .zero : Limits.commitStepTimeout)
+        }
+        return nodes.indices.contains { from in
+            nodes.indices.contains { !network.passes(Link(from: from, to: $0)) }
+        }
+    }
+
+    private func detectOutage(of group: GroupWatch) -> Bool {
+        guard let leader = leader(of: group.id), let status = leader[group.id].status,
+            status.isServing,
+            status.term == group.elections.lastTerm, leader.cores[0].pausedUntil == nil,
             events.now >= healsAt || !shape.failpoints.contains(where: { $0.point == .readBegin })
         else {
-            commits.awaitedEntry = nil
+            group.awaitedEntry = nil
             return true
         }
-        if let entry = commits.awaitedEntry, status.applied < entry.index {
+        if let entry = group.awaitedEntry, status.applied < entry.index {
             return entry.since + Self.entryLatencyMax < events.now
         }
-        commits.awaitedEntry = (status.last, events.now)
+        group.awaitedEntry = (status.last, events.now)
         return false
     }
 

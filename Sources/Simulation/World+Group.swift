@@ -65,7 +65,7 @@ extension World {
             guard let batch = batch(record, group.ordered) else { continue }
             noteRegions(in: batch, of: group)
             effectOrder.note(batch, at: events.now)
-            noteVersions(batch)
+            noteVersions(batch, of: group.id)
             noteRecordedTime(in: batch, of: group)
         }
     }

@@ -1,4 +1,5 @@
-/// The scenario commands for regions. A region is named by one of its raw keys.
+/// The scenario commands for regions. A region is named by one of its keys: `b` is a raw key, and
+/// `kv:b` a versioned one.
 ///
 ///     split b            asks the leader of the region with b to split it there
 ///     await splits       until all splits have a result
@@ -20,9 +21,10 @@ extension World {
     /// Returns false for any other command.
     func playRegions(_ verb: String, _ words: [String]) -> Bool {
         let node = nodes.first { words.first == "\($0.id + 1)" }
-        let named = words.count == 3 && words[1] == "of" ? group(with: Key(utf8: words[2])).id : nil
+        let named =
+            words.count == 3 && words[1] == "of" ? group(withStored: border(words[2])).id : nil
         switch (verb, node, named) {
-        case ("split", _, _) where words.count == 1: split(at: Key(utf8: words[0]))
+        case ("split", _, _) where words.count == 1: split(border: border(words[0]))
         case ("await", _, _) where words == ["splits"]: waitFor("result") { splits.asked.isEmpty }
         case ("await", _, _) where words == ["regions"]:
             waitFor("leaders") { groups.allSatisfy { isServed($0.id) } }
@@ -46,6 +48,11 @@ extension World {
         default: return false
         }
         return true
+    }
+
+    private func border(_ word: String) -> Key {
+        let space: KeySpace = word.hasPrefix("kv:") ? .versioned : .raw
+        return space.border(at: Key(utf8: String(word.dropFirst(space == .raw ? 0 : 3))))
     }
 
     private func isServed(_ group: GroupID) -> Bool {

@@ -53,7 +53,10 @@ extension World {
             child.ordered = group.ordered
             child.recordedTime = group.expiredTime
             child.expiredTime = group.expiredTime
-            if let border = half.rawRange.end { history.borders.append((border, events.now)) }
+            noteSafePoint(in: batch, ofChild: child.id)
+            if half.versionedRange.isEmpty, let border = half.rawRange.end {
+                history.borders.append((border, events.now))
+            }
         }
         faultTimes.append((.split, events.now))
         operation.count("splits")

@@ -12,8 +12,9 @@ struct SplitShape: Sendable {
     /// Each region adds its own heartbeats and elections to the cost of a run.
     static let countMax = 5
 
-    /// The keys at which regions split.
+    /// The raw keys and the versioned keys at which regions split.
     var keys: [Key] = []
+    var versionedKeys: [Key] = []
     /// The mean pause between two requests of the operator.
     var everyMilliseconds: UInt64 = 5
     /// Probability, in tenths, of a targeted fault on a node that proposes or applies a split.
@@ -26,6 +27,23 @@ struct SplitShape: Sendable {
     var outdatedNode: Int?
 
     init() {}
+
+    var borders: [Key] {
+        versionedKeys.map(KeySpace.versioned.border) + keys.map(KeySpace.raw.border)
+    }
+
+    /// Replaces all but one of the raw keys, by default in half of the worlds that split.
+    mutating func drawVersionedKeys(count: Int?, from generator: inout SeededGenerator) {
+        guard !keys.isEmpty, count.map({ $0 > 0 }) ?? generator.chance(1, in: 2) else { return }
+        // Borders inside of each workload, and between two of them.
+        let possible = [
+            "bank/account/2", "bank/line/", "list/1", "seat/1", "v/1", "v/1/", "v/3", "v/4", "w",
+        ]
+        versionedKeys = possible.shuffled(using: &generator).prefix(count ?? keys.count).map {
+            Key(utf8: $0)
+        }
+        keys = [keys[0]]
+    }
 
     init(for shape: Shape, count: Int?, from generator: inout SeededGenerator) {
         let drawn =
@@ -72,15 +90,17 @@ extension World {
             after: splits.generator.next() % (shape.splits.everyMilliseconds * 2_000_000))
     }
 
-    private func isBorder(_ key: Key) -> Bool { history.borders.contains { $0.key == key } }
+    private func isBorder(_ border: Key) -> Bool {
+        regions.current.contains { $0.range.start == border }
+    }
 
     /// A fixed workload repeats its splits until all have succeeded.
     var areSplitsDone: Bool {
-        splits.asked.isEmpty && (options.script == nil || shape.splits.keys.allSatisfy(isBorder))
+        splits.asked.isEmpty && (options.script == nil || shape.splits.borders.allSatisfy(isBorder))
     }
 
     func changeRegions() {
-        let wanted = shape.splits.keys.filter { !isBorder($0) }
+        let wanted = shape.splits.borders.filter { !isBorder($0) }
         guard options.script == nil ? events.now < healsAt : !wanted.isEmpty else { return }
         scheduleRegionChange()
         if let old = nodes.first(where: { $0.level < .current }), splits.hasBegun,
@@ -88,7 +108,7 @@ extension World {
         {
             upgrade(old)
         }
-        for key in wanted.prefix(splits.generator.chance(1, in: 4) ? 2 : 1) { split(at: key) }
+        for key in wanted.prefix(splits.generator.chance(1, in: 4) ? 2 : 1) { split(border: key) }
         // On average there is at most one such fault in each election timeout.
         guard shape.splits.hasRegionFaults, groups.count > 1,
             splits.generator.chance(
@@ -105,15 +125,15 @@ extension World {
 
     // MARK: Requests
 
-    func split(at key: Key) {
-        let group = group(with: key).id
+    func split(border: Key) {
+        let group = group(withStored: border).id
         // An older program has no such request.
         guard leader(of: group)?.level == .current else { return }
         if !splits.hasBegun {
             splits.hasBegun = true
             announceLevels()
         }
-        ask(.split(at: key), in: group)
+        ask(.split(border: border), in: group)
     }
 
     func ask(_ change: GroupChange, in group: GroupID) {
@@ -131,7 +151,7 @@ extension World {
         else { return }
         let key = KeySpace.position(of: border).key
         record("operator: split at \(key.shown): \(result)")
-        if result == .done, !isBorder(key) {
+        if result == .done, !isBorder(border) {
             violate(.answers, "the split at \(key.shown) is reported as done before it is applied")
         }
     }

@@ -79,9 +79,21 @@ extension World {
 
     // MARK: The log
 
-    func noteVersions(_ batch: WriteBatch) {
+    /// A split entry contains the first safe point of the new region.
+    func noteSafePoint(in batch: WriteBatch, ofChild group: GroupID) {
         do throws(UnreadableResponse) {
-            guard let change = try VersionedChange(batch) else { return }
+            var change = VersionedChange(
+                safePoint: try VersionedChange(batch, of: group)?.safePoint)
+            change.region = group.number
+            versionedChanges.append(change)
+        } catch {
+            violate(.atomicity, error.reason)
+        }
+    }
+
+    func noteVersions(_ batch: WriteBatch, of group: GroupID) {
+        do throws(UnreadableResponse) {
+            guard let change = try VersionedChange(batch, of: group) else { return }
             versionedChanges.append(change)
             for record in change.commitRecords { commits.locks.apply(record, at: events.now) }
         } catch {

@@ -31,6 +31,8 @@ package struct WorldOptions: Sendable {
     package var keysPerPart: Int?
     /// How many splits are attempted; nil: drawn, and none for half of the seeds.
     package var splits: Int?
+    /// How many splits are at versioned keys, if regions split at all; nil: drawn.
+    package var versionedSplits: Int?
     package var mutations = Mutations()
     package var raftMutations = RaftMutations()
     /// How many of the last lines of the trace are kept for a report.
@@ -131,6 +133,11 @@ package final class World {
         splits = SimSplits(generator: shapeStream.split())
         if options.shape == nil {
             shape.splits = SplitShape(for: shape, count: options.splits, from: &splits.generator)
+            shape.splits.drawVersionedKeys(count: options.versionedSplits, from: &splits.generator)
+            // The borders alone cut transactions into parts then.
+            if !shape.splits.versionedKeys.isEmpty, splits.generator.chance(2, in: 3) {
+                shape.commits.keysPerPart = options.keysPerPart ?? Limits.keysPerPart
+            }
         }
         if !shape.splits.keys.isEmpty {
             // As in production, a single count must not exceed the limit.

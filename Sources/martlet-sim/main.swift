@@ -31,6 +31,8 @@ struct Run: ParsableCommand {
     var partKeys: Int?
     @Option(help: "How many regions split; by default none for half of the seeds.")
     var splits: UInt8?
+    @Option(help: "How many splits are at versioned keys, in worlds that split.")
+    var versionedSplits: UInt8?
     @Option(help: "A known bug that is switched on, by its name in `mutants`.") var bug: String?
     @Flag(help: "Print every event and effect.") var trace = false
     @Flag(help: "Print how often each fault met each operation.") var coverage = false
@@ -53,6 +55,7 @@ struct Run: ParsableCommand {
             failpoints.map { " --failpoints '\($0)'" },
             versionedClients.map { " --versioned-clients \($0)" },
             partKeys.map { " --part-keys \($0)" }, splits.map { " --splits \($0)" },
+            versionedSplits.map { " --versioned-splits \($0)" },
             bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
@@ -64,6 +67,7 @@ struct Run: ParsableCommand {
         while end.map({ ContinuousClock.now < $0 }) ?? (next - seed < seeds) {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
             options.nodes = nodes
+            options.versionedSplits = versionedSplits.map(Int.init)
             options.splits = splits.map(Int.init)
             options.failpoints = set
             options.keysPerPart = partKeys

@@ -44,6 +44,19 @@ import Testing
         #expect(outcomes == [true, false])
     }
 
+    /// The keys of the scenarios are in three regions with different leaders.
+    @Test(arguments: ["transactions", "isolation", "idempotency"])
+    func scenariosAlsoHoldAcrossRegions(_ name: String) throws {
+        let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
+        let splits = ["b", "y"].map { "split kv:\($0)\nawait splits\nawait regions\n" }.joined()
+        let setup = "lead 1\nrun 50\n" + splits + "lead 3 of kv:a\nlead 2 of kv:x\n"
+        for scenario in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
+            let played = Scenario.play(scenario.replacingOccurrences(of: "lead 1\n", with: setup))
+            #expect(played.text.contains("split at y: done"), "\(played.text)")
+            #expect(played.checkers.isEmpty, "\(played.text)")
+        }
+    }
+
     @Test(arguments: ["transactions", "isolation", "versions", "idempotency"])
     func scenariosAlsoHoldInTwoPhases(_ name: String) throws {
         let file = ClusterScenarioTests.folder.appending(path: name + ".txt")

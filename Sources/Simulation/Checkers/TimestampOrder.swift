@@ -1,6 +1,6 @@
 /// Timestamps are unique, and none is lower than a version that any client received before it was
-/// requested. The versions of each key increase in log order, and so do all one-phase commits. The
-/// parts of a two-phase commit may follow entries with higher versions.
+/// requested. The versions of each key increase in log order, and so do the one-phase commits of
+/// each region. The parts of a two-phase commit may follow entries with higher versions.
 ///
 /// A read of the newest version of one key gets no timestamp. It must fit at some version that is
 /// not lower than what was told before, and later requests must not get a lower one.
@@ -17,10 +17,12 @@ package struct TimestampOrder {
     }
 
     private func inLog() -> [Violation] {
-        var last: UInt64 = 0
+        var lastOfRegion: [UInt64: UInt64] = [:]
         var lastOfKey: [Key: UInt64] = [:]
         var found: [Violation] = []
         for change in history.changes {
+            var last = lastOfRegion[change.region] ?? 0
+            defer { lastOfRegion[change.region] = last }
             let before = last
             let twoPhase = change.twoPhaseVersions
             for write in change.writes {
@@ -30,9 +32,12 @@ package struct TimestampOrder {
                     found.append(
                         violation(
                             "\(write.key.shown) was committed at version \(write.version), after "
-                                + "a commit at \(last)"))
+                                + "a commit at \(max(last, previous))"))
                 }
-                last = max(last, write.version)
+                // In other regions, a part may overtake a commit whose timestamp is on its way.
+                if change.region == 1 || !twoPhase.contains(write.version) {
+                    last = max(last, write.version)
+                }
             }
         }
         return found

@@ -15,9 +15,11 @@ package struct VersionCleanup {
     private func inLog() -> [Violation] {
         var all: [Key: [VersionedChange.Write]] = [:]
         var left: [Key: [VersionedChange.Write]] = [:]
-        var safePoint: UInt64 = 0
+        var safePoints: [UInt64: UInt64] = [:]
         var found: [Violation] = []
         for change in history.changes {
+            var safePoint = safePoints[change.region] ?? 0
+            defer { safePoints[change.region] = safePoint }
             for write in change.writes {
                 if write.version <= safePoint {
                     found.append(violation("\(write.key.shown) was committed below the safe point"))
