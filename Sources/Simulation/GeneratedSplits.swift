@@ -92,7 +92,7 @@ package struct GeneratedSplits {
         }
         add("heal")
         for node in 1...founders { add("start \(node)", "resume \(node)", "lag \(node) 0") }
-        add("run 1000", "await regions", "await answers")
+        add("run 1000", "await regions", "await answers", "run 1")
         readAll(at: node())
         add("await answers")
         writeAll(at: node())
@@ -126,9 +126,12 @@ package struct GeneratedSplits {
     }
 
     private mutating func splitDuringRangeDelete() {
-        add("lag \(node()) \(pick(10...100))", "erase-all at \(node())")
+        let coordinator = node()
+        add("erase-all at \(coordinator)")
+        for _ in 0..<pick(1...4) { step() }
+        restart(coordinator)
         for _ in 0..<3 {
-            add("run \(pick(1...100))")
+            add("run \(pick(1...500))")
             split()
         }
     }

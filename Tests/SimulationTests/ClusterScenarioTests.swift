@@ -35,6 +35,14 @@ import Testing
         }
     }
 
+    @Test func generatedSplitsViolateNothing() {
+        for seed in UInt64(1)...50 {
+            let played = Scenario.play(GeneratedSplits.text(seed: seed))
+            #expect(played.checkers.isEmpty, "\(played.text)")
+            #expect(!played.text.contains("no such command"), "\(played.text)")
+        }
+    }
+
     /// Scenarios detect the known bugs that random simulations rarely trigger.
     #if MARTLET_MUTATIONS
         @Test(arguments: [
@@ -64,6 +72,11 @@ import Testing
             ("conflictsAreIgnored", "isolation"), ("phantomsAreIgnored", "isolation"),
             ("commitPassesSafePoint", "isolation"), ("nameIsNotLocked", "idempotency"),
             ("outcomeIsNotRecorded", "idempotency"), ("questionIsNotRecorded", "idempotency"),
+            ("staleRouteIsServed", "regions"), ("readsIgnoreSplit", "regions"),
+            ("writesPassSplit", "regions"), ("storeLeavesFirstRegionFirst", "regions"),
+            ("splitIsCompactedEarly", "regions"), ("decidedDeleteExpires", "regions"),
+            ("splitIgnoresIntent", "regions"), ("cluster.snapshotClearsOldRange", "regions"),
+            ("cluster.unknownRegionIsIgnored", "regions"), ("cluster.levelIsAssumed", "regions"),
             ("raft.snapshotKeepsMembership", "snapshots"),
             ("cluster.flushReportedTooFar", "snapshots"),
             ("raft.ignoresOutgoingVoters", "membership"),

@@ -24,8 +24,9 @@ import Testing
         for seed in firstSeed..<firstSeed + 6 {
             var options = WorldOptions(seed: seed, duration: .seconds(6))
             options.nodes = nodes
+            options.splits = 0
             let report = Report.run(options)
-            let again = "martlet-sim --seed \(seed) --seconds 6 --nodes \(nodes) --trace"
+            let again = "martlet-sim --seed \(seed) --seconds 6 --nodes \(nodes) --splits 0 --trace"
             #expect(report.isGood, "\(report.text(replay: again))")
             leaders += report.leaders
             partitions += report.partitions
@@ -38,6 +39,20 @@ import Testing
         }
         let handedOver = ["transfer done", "yield done"].reduce(0) { $0 + changes[$1, default: 0] }
         #expect(handedOver > 0, "\(changes)")
+    }
+
+    @Test(arguments: [1, 2, 3]) func everyPropertyHoldsAcrossSplits(nodes: Int) {
+        var splits = 0
+        for seed in UInt64(1)...6 {
+            var options = WorldOptions(seed: seed, duration: .seconds(4))
+            options.nodes = nodes
+            options.splits = 4
+            let report = Report.run(options)
+            let again = "martlet-sim --seed \(seed) --seconds 4 --nodes \(nodes) --splits 4"
+            #expect(report.isGood, "\(report.text(replay: again))")
+            splits += report.changes["splits", default: 0]
+        }
+        #expect(splits >= 6)
     }
 
     /// So many clients that their transactions meet.
