@@ -182,6 +182,15 @@ extension Region {
             decideTransaction(write, at: now, on: &shard)
         case .read(let handle):
             guard let request = shard.requests[handle]?.reads else { return }
+            // History: (1) this region's cleanup lags, and it serves a page below the safe point of
+            // region 1, (2) that version cannot be held any more, (3) the next page gets 410.
+            for case .transaction(let read) in request.commands {
+                guard case .version(let named) = read.snapshot, named < grant.safePoint else {
+                    continue
+                }
+                return refuseReads(
+                    handle, .versionExpired(oldest: grant.safePoint.rawValue), on: &shard)
+            }
             shard.requests[handle]?.snapshot = timestamps.last
             if certainlyLeads(for: request, at: now) {
                 read(request, handle, isCold: false, at: now, on: &shard)
