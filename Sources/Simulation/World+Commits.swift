@@ -16,6 +16,8 @@ struct CommitShape: Sendable {
     var lockTimeToLive = Limits.lockTimeToLive
     /// The ways in which coordinators are stopped.
     var stops: [Stop] = []
+    /// The time without stops at the start of a run.
+    var firstStopAfter = Duration.zero
 
     init() {}
 
@@ -24,6 +26,8 @@ struct CommitShape: Sendable {
         keysPerPart = generator.chance(3, in: 4) ? 1 : 3
         let possible: [Stop] = shape.nodes > 1 ? Stop.allCases : [.crash, .pause]
         stops = Array(possible.shuffled(using: &generator).prefix(1 + Int(generator.next() % 2)))
+        // A stop may block the rest of the run, so the workloads need time before it.
+        firstStopAfter = shape.duration * 3 / 4
         guard generator.chance(3, in: 4) else { return }
         // With the real time to live, one abandoned lock blocks its keys for most of a run. A short
         // one also lets resolvers race with live coordinators. It covers a commit without waits.
@@ -31,6 +35,7 @@ struct CommitShape: Sendable {
             shape.syncMicroseconds + shape.applyMicroseconds + shape.readMicroseconds
             + 4 * shape.networkMicroseconds
         lockTimeToLive = min(lockTimeToLive, .microseconds(50_000 + 15 * step))
+        firstStopAfter = .nanoseconds(generator.next() % (1 + shape.duration.wholeNanoseconds / 2))
     }
 }
 
@@ -42,8 +47,7 @@ struct SimCommits {
     var stopCount = 0
     /// The steps that gateways have sent since a scenario began to wait for one.
     var sentSteps: [String] = []
-    /// The leader's last entry at an instant, until that entry is applied.
-    var awaitedEntry: (index: LogIndex, since: Instant)?
+
 }
 
 extension World {
@@ -51,6 +55,7 @@ extension World {
     private static let entryLatencyMax = Duration.milliseconds(250)
     /// A stop hits one step in this many, which is about the number of steps in a transaction.
     private static let stepsPerStop: UInt64 = 8
+    private static let firstVersioned = KeySpace.versioned.border(at: .least)
 
     /// Sees every event and effect of a node.
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
@@ -65,7 +70,8 @@ extension World {
 
     /// The node has just sent a step, as a coordinator or as a resolver. The step may still arrive.
     private func stopSometimes(_ node: SimNode) {
-        guard commits.nextStopAt <= events.now, events.now < healsAt, commits.locks.count > 0,
+        guard commits.nextStopAt <= events.now, events.now < healsAt,
+            simulatedTime >= shape.commits.firstStopAfter, commits.locks.count > 0,
             commits.generator.chance(1, in: Self.stepsPerStop),
             let stop = shape.commits.stops.randomElement(using: &commits.generator)
         else { return }
@@ -100,17 +106,34 @@ extension World {
 
     /// A full disk and a dead coordinator are no outage.
     private func detectOutage() -> Bool {
-        guard let leader = presentLeader, let status = leader.status, status.isServing,
-            status.term == groups[0].elections.lastTerm, leader.cores[0].pausedUntil == nil,
+        let owners = regions.current.filter {
+            $0.range.end.map { $0 > Self.firstVersioned } ?? true
+        }
+        let isDown = owners.map { detectOutage(of: self[$0.route.region]) }.contains(true)
+        guard owners.count > 1, !isDown else { return isDown }
+        // A resolver needs the network to reach the primary. A dropped reply costs it a timeout.
+        guard options.script != nil else {
+            return events.now < healsAt
+                + (shape.failpoints.isEmpty ? .zero : Limits.commitStepTimeout)
+        }
+        return nodes.indices.contains { from in
+            nodes.indices.contains { !network.passes(Link(from: from, to: $0)) }
+        }
+    }
+
+    private func detectOutage(of group: GroupWatch) -> Bool {
+        guard let leader = leader(of: group.id), let status = leader[group.id].status,
+            status.isServing,
+            status.term == group.elections.lastTerm, leader.cores[0].pausedUntil == nil,
             events.now >= healsAt || !shape.failpoints.contains(where: { $0.point == .readBegin })
         else {
-            commits.awaitedEntry = nil
+            group.awaitedEntry = nil
             return true
         }
-        if let entry = commits.awaitedEntry, status.applied < entry.index {
+        if let entry = group.awaitedEntry, status.applied < entry.index {
             return entry.since + Self.entryLatencyMax < events.now
         }
-        commits.awaitedEntry = (status.last, events.now)
+        group.awaitedEntry = (status.last, events.now)
         return false
     }
 

@@ -31,6 +31,8 @@ package struct WorldOptions: Sendable {
     package var keysPerPart: Int?
     /// How many splits are attempted; nil: drawn, and none for half of the seeds.
     package var splits: Int?
+    /// How many splits are at versioned keys, if regions split at all; nil: drawn.
+    package var versionedSplits: Int?
     package var mutations = Mutations()
     package var raftMutations = RaftMutations()
     /// How many of the last lines of the trace are kept for a report.
@@ -131,6 +133,11 @@ package final class World {
         splits = SimSplits(generator: shapeStream.split())
         if options.shape == nil {
             shape.splits = SplitShape(for: shape, count: options.splits, from: &splits.generator)
+            shape.splits.drawVersionedKeys(count: options.versionedSplits, from: &splits.generator)
+            // The borders alone cut transactions into parts then.
+            if !shape.splits.versionedKeys.isEmpty, splits.generator.chance(2, in: 3) {
+                shape.commits.keysPerPart = options.keysPerPart ?? Limits.keysPerPart
+            }
         }
         if !shape.splits.keys.isEmpty {
             // As in production, a single count must not exceed the limit.
@@ -207,8 +214,9 @@ package final class World {
     /// Runs until the world is idle or a time limit is reached. The events that remain in an idle
     /// world are deadlines of finished requests.
     private func drain() {
-        // A cluster must converge within this time.
-        let limit = events.now + shape.duration + .seconds(nodes.count > 1 ? 30 : 120)
+        // A cluster must converge within this time. It includes the 30 seconds after which a
+        // request times out whose reply was dropped.
+        let limit = events.now + shape.duration + .seconds(nodes.count > 1 ? 45 : 120)
         while let next = events.nextInstant, next < limit, violations.count < 20, !isAtRest {
             runNextEvent()
         }
