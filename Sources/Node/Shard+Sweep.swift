@@ -201,6 +201,9 @@ extension Shard {
             }
         }
         guard first.canChange else { return }
+        // History with the long pause: (1) a sweep wakes region 1 for a removal, (2) the region
+        // sleeps again before the next sweep, (3) the store never leaves.
+        if state.leaving.contains(where: { first.hasMember(on: $0) }) { sweep.isBusy = true }
         guard !state.isLeaving else {
             return withFirst(at: now) { _ = $0.moveLeaderAway(at: $1, on: &$2) }
         }

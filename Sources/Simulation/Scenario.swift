@@ -133,6 +133,7 @@ package struct Scenario {
         switch name {
         case "seed": seed = UInt64(value)
         case "outdated": shape.splits.outdatedNode = value - 1
+        case "unsynced-bytes": shape.unsyncedBytesLimit = value
         case "cores": shape.cores = value
         case "election": shape.electionMilliseconds = Int64(value)
         case "log-bytes": shape.logBytesKept = value
