@@ -127,7 +127,8 @@ extension Envelope {
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")
             return
-                "\(route) request \(request.number & 0xFFFF_FFFF): \(commands)\(request.route.region.suffix)"
+                "\(route) request \(request.number & 0xFFFF_FFFF): \(commands)"
+                + request.route.region.suffix
         case .reply(let reply):
             let outcomes = reply.outcomes.map(\.shown).joined(separator: "; ")
             return "\(route) reply \(reply.number & 0xFFFF_FFFF): \(outcomes)"

@@ -37,8 +37,8 @@ extension World {
             for status in node.replicas.compactMap(\.status) {
                 found.append(
                     "\(status.region.route): \(status.role) of "
-                        + "\(status.leader?.description ?? "no leader") in term \(status.term), log "
-                        + "\(status.base) to \(status.last), commit \(status.commit), applied "
+                        + "\(status.leader?.description ?? "no leader") in term \(status.term), "
+                        + "log \(status.base) to \(status.last), commit \(status.commit), applied "
                         + "\(status.applied), \(status.membership)")
             }
         }

@@ -54,8 +54,8 @@ struct SplitShape: Sendable {
         let possible = Set(used + used.map(\.successor) + extremes).sorted()
         keys = Array(possible.shuffled(using: &generator).prefix(count ?? drawn))
         guard !keys.isEmpty else { return }
-        everyMilliseconds = UInt64.random(
-            in: generator.chance(1, in: 4) ? 5...30 : 50...400, using: &generator)
+        let pauses: ClosedRange<UInt64> = generator.chance(1, in: 4) ? 5...30 : 50...400
+        everyMilliseconds = UInt64.random(in: pauses, using: &generator)
         if generator.chance(1, in: 2) { targetedFaultsOfTen = 1 + generator.next() % 4 }
         guard shape.nodes + shape.spares > 1 else { return }
         hasRegionFaults = generator.chance(2, in: 3)
