@@ -96,7 +96,7 @@ struct QuorumRecoveryTests {
         #expect(host.sent.isEmpty, "there is no other voter")
     }
 
-    private static let split = RegionSplit(of: .whole, at: Key(utf8: "m"), child: GroupID(7))
+    private static let split = RegionSplit(of: .whole, border: Key(utf8: "rm"), child: GroupID(7))
 
     private func recoveryOfAll(_ log: MemoryLog, _ data: MemoryEngine) throws -> QuorumRecovery {
         let all = try RecoveredReplica.all(
