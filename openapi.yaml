@@ -2519,13 +2519,6 @@ components:
         store_id:
           type: string
           description: The number of this store, as in Martlet-Served-By and /v1/stores.
-        start: { type: string, description: The first key. Absent in the first region. }
-        start_base64: { type: string }
-        start_space: { type: string, description: 'The key space of the start: `raw` or `kv`.' }
-        end: { type: string, description: The start of the next region. Absent in the last one. }
-        end_base64: { type: string }
-        end_space: { type: string, description: The key space of the end. }
-        epoch: { type: integer, format: int64, description: Increases when the range changes. }
         leader_store_id: { type: string, description: Absent while no leader is known. }
         started_at: { type: string, format: date-time }
         uptime_seconds: { type: integer, format: int64 }
@@ -2629,6 +2622,13 @@ components:
       required: [region_id, term, commit_index, applied_index, replicas]
       properties:
         region_id: { type: string }
+        start: { type: string, description: The first key. Absent in the first region. }
+        start_base64: { type: string }
+        start_space: { type: string, description: 'The key space of the start: `raw` or `kv`.' }
+        end: { type: string, description: The start of the next region. Absent in the last one. }
+        end_base64: { type: string }
+        end_space: { type: string, description: The key space of the end. }
+        epoch: { type: integer, format: int64, description: Increases when the range changes. }
         leader_store_id: { type: string, description: Absent while no leader is known. }
         term: { type: integer, format: int64, description: The Raft term. }
         commit_index:
