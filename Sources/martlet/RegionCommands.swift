@@ -12,6 +12,9 @@ struct RegionCommand: AsyncParsableCommand {
               martlet region
               martlet region list
               martlet region split users/m
+
+            Without a subcommand, it shows region 1 or the region with the given number.
+            All forms take --url, --timeout, --tls-ca, --output and --json.
             """,
         subcommands: [ShowRegionCommand.self, ListRegionsCommand.self, SplitRegionCommand.self],
         defaultSubcommand: ShowRegionCommand.self)
