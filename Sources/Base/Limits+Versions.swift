@@ -82,7 +82,8 @@ extension Limits {
     /// Number of requests that wait for timestamps in one region, like the reads that wait for an
     /// index.
     package static let timestampsPerGrant = readsForIndex
-    /// Milliseconds by which a timestamp for another region may lag behind the clock, and so by which
-    /// a time to live there may be short. Region 1 writes at most two log entries in this period.
+    /// Milliseconds by which a timestamp for another region may lag behind the clock, and so by
+    /// which a time to live there may be short. Region 1 writes at most two log entries in this
+    /// period.
     package static let grantedTimeLag: UInt64 = 20
 }

@@ -53,7 +53,8 @@ package struct RecordedTime: Hashable, Sendable {
         isDue = false
         next.term = term
         next.expired = max(next.expired, time)
-        // Snapshots are taken at the recorded time. If the bound were lower, each would need an entry.
+        // Snapshots are taken at the recorded time. If the bound were lower, each would need an
+        // entry.
         if next.bound.milliseconds > 0 { next.bound = next.start }
         return next
     }

@@ -62,7 +62,8 @@ extension Region {
             .overdueIntent(intent), to: UnitAddress(core: shard.address.core, unit: .gateway))
     }
 
-    /// Gives the child of a split the mark of its start. The new border has that mark on both sides.
+    /// Gives the child of a split the mark of its start. The new border has that mark on both
+    /// sides.
     func addMarks(of child: GroupID, to split: inout WriteBatch) {
         guard let mark = deletions.record.marks.start else { return }
         var record = DeletionRecord()

@@ -209,7 +209,8 @@ extension Region {
             garbage.giveUp()
             return
         }
-        // After a split, the child may have a lower safe point, and only its log may change its keys.
+        // After a split, the child may have a lower safe point, and only its log may change its
+        // keys.
         guard garbage.searched == (keysAfterSplit ?? keys).versioned else {
             return garbage.giveUp()
         }

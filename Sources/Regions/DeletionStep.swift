@@ -1,4 +1,5 @@
-/// The steps of a raw range delete that spans regions. `CrossRegionDeletion` describes the protocol.
+/// The steps of a raw range delete that spans regions. `CrossRegionDeletion` describes the
+/// protocol.
 package import Base
 package import Storage
 
@@ -17,7 +18,8 @@ package struct DeletionID: Hashable, Sendable {
 package struct DeletionStep: Hashable, Sendable {
     /// The raw values are sent between stores and are frozen.
     package enum Action: UInt64, CaseIterable, Hashable, Sendable {
-        /// Closes and counts the keys, and stores an intent. Waits while the region has another one.
+        /// Closes and counts the keys, and stores an intent. Waits while the region has another
+        /// one.
         case prepare
         /// The same, but returns `busy` instead of waiting.
         case tryPrepare

@@ -48,7 +48,8 @@ package struct CommitPlan: Sendable {
     package var identity: TransactionIdentity? { transaction.identity }
 
     /// Returns nil for a transaction that commits in one phase.
-    /// - Parameter borders: Ascending; the first keys of the regions inside the transaction's extent.
+    /// - Parameter borders: Ascending; the first keys of the regions inside the transaction's
+    ///   extent.
     // Hot path: every transaction, as far as the first guard.
     package init?(_ transaction: Transaction, limits: CommitLimits, borders: [Key] = []) {
         guard !borders.isEmpty || Self.mayExceed(limits, transaction), transaction.isWrite,

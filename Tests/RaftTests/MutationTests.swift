@@ -44,7 +44,7 @@
         @Test(arguments: foundByStories) func aStoryFinds(
             _ mutation: RaftMutation, _ name: String
         ) throws {
-            let file = StoryTests.folder.appending(path: name + ".txt")
+            let file = RaftScenarioTests.folder.appending(path: name + ".txt")
             let chapters = try String(contentsOf: file, encoding: .utf8)
                 .trimmingCharacters(in: .newlines).components(separatedBy: "\n\n")
             #expect(chapters.contains { Script.play($0, RaftMutations(mutation)) != $0 })

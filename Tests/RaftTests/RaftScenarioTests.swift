@@ -1,12 +1,12 @@
 // Scenarios: commands for a few replicas, each followed by their messages and state changes.
 //
 // Lines at the margin are commands and comments; an empty line begins a scenario with a new
-// cluster. Heartbeats are omitted. `REWRITE_SCENARIOS=1 swift test --filter StoryTests` rewrites
+// cluster. Heartbeats are omitted. `REWRITE_SCENARIOS=1 swift test --filter Scenario` rewrites
 // the outputs for review. No scenario may violate Raft's properties.
 import Foundation
 import Testing
 
-@Suite struct StoryTests {
+@Suite struct RaftScenarioTests {
     static let folder = URL(filePath: #filePath).deletingLastPathComponent()
         .appending(path: "Scenarios")
 
