@@ -14,7 +14,7 @@ import schemathesis
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from operation_fields import (  # noqa: E402
-    ADDRESS, BODIES, BOUNDS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, READS_ONLY, RULE, TAGS,
+    ADDRESS, BODIES, BOUNDS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE, TAGS,
     TWINS, VALUES, VALUE_BYTES, is_version)
 from repairs import repaired, repaired_undo, repaired_lists  # noqa: E402
 

@@ -88,15 +88,10 @@ import Testing
 
     // MARK: Bodies
 
-    /// One window is reserved at once, and exactly; what is claimed beyond it is made when it
-    /// comes, by doubling.
+    /// A body never grows by doubling: one window is reserved at once, and then exactly the rest.
     private func checkCapacity(_ body: Bytes?, of length: Int) throws {
         let capacity = try #require(body).capacity
-        if length <= Limits.streamWindowBytes {
-            #expect(capacity < length + length / 4, "\(capacity) for \(length)")
-        } else {
-            #expect(capacity >= 2 * Limits.streamWindowBytes, "\(capacity) for \(length)")
-        }
+        #expect(capacity < length + length / 4, "\(capacity) for \(length)")
     }
 
     private static let lengths = [
