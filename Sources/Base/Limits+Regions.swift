@@ -3,9 +3,9 @@ extension Limits {
     /// Regions of one store above which splits are refused, because each region costs memory and
     /// time at every start.
     package static let regionsPerStore = 16_384
-    /// Replicas of one store above which messages for unknown regions are dropped. Stores split
+    /// Replicas of one core above which messages for unknown regions are dropped. Stores split
     /// concurrently, so they can exceed `regionsPerStore` a little.
-    package static let replicasPerStore = 2 * regionsPerStore
+    package static let replicasPerCore = 2 * regionsPerStore
     /// The regions of a store share the log that is kept for lagging followers, in at most this
     /// many parts. With a smaller part, a short absence would cost a snapshot of a busy region.
     package static let logSharesMax = 32
@@ -43,6 +43,14 @@ extension Limits {
     package static let busyStoreLoad: UInt64 = 5_000
     /// The inverse of the share of `busyStoreLoad` below which a region's load is ignored.
     package static let busyRegionShare: UInt64 = 10
+    /// How many times `busyStoreLoad` a core has to serve before a region is split to relieve it:
+    /// about as many writes as one core can order.
+    package static let busyCoreFactor: UInt64 = 4
+    /// The change of a core's unapplied bytes that it reports to the other cores. Small writes cause
+    /// no messages, and 64 cores together misjudge the limits by at most 16 MiB.
+    package static let usageStepBytes = 256 << 10
+    /// Cores of a store that asks for a region id, which limits how many ids one split skips.
+    package static let coresPerStore = 1_024
     /// How many times less often a region without expiring values records its time than a region
     /// with such values. The record only lets compactions free the space of other regions.
     package static let idleTimeRecordFactor = 10

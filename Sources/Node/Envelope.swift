@@ -58,6 +58,7 @@ package struct Envelope: Sendable {
         case serving(Bool, number: UInt64, time: WallTime)
         /// Acknowledges `serving`: the shard no longer acts on an earlier one.
         case servingSeen(number: UInt64)
+        indirect case shard(ShardMessage)
         /// From a leader to the gateway of its core: the lock has outlived its time to live.
         indirect case overdueLock(LockID, primary: LockID)
         /// Between a leader and the gateway of its core, which asks region 1 for timestamps.

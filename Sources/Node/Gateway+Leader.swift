@@ -111,7 +111,8 @@ extension Gateway {
         let next: UnitAddress
         switch (refusal, rule.replica) {
         case (.notFollower(let other?), .follower):
-            next = other == info.store ? shard : UnitAddress(core: 0, unit: .shard, store: other)
+            let remote = UnitAddress(core: 0, unit: .shard, store: other)
+            next = other == info.store ? shard(of: exchange.route.region) : remote
         case (.noLeader, .any), (.replicaTooStale, .any):
             guard store == nil, case .store(let leading) = leader(of: exchange.route) else {
                 return false

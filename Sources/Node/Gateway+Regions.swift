@@ -24,6 +24,11 @@ extension Gateway {
         route.region == .first ? leader : leaders[route.region] ?? .unknown
     }
 
+    /// The shard of this store that has the replica of a region.
+    func shard(of region: GroupID) -> UnitAddress {
+        UnitAddress(core: region.core(of: cores), unit: .shard)
+    }
+
     /// Takes a notice of the local replica, and sends the runs that wait for that region.
     mutating func follow(
         _ region: RegionDescriptor, ledFrom place: LeaderPlace, at now: Now,

@@ -158,7 +158,8 @@ extension Gateway {
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
         case (.leader(var call), _):
             if case .stepped(.granted(let grant)) = outcome { call.grant = grant }
-            effects.append(.send(Envelope(from: address, to: shard, body: .oracle(call))))
+            let leader = shard(of: call.region)
+            effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
         case (.deletion(let deletion), .deletion(let step)):
             stepDeletion(deletion, .answered(step, outcome), at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")

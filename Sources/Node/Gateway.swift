@@ -18,8 +18,8 @@ package import Transactions
 
 package struct Gateway {
     let address: UnitAddress
-    /// The shard of this store that has a replica.
-    let shard: UnitAddress
+    /// The number of this node's cores, which determines the core of a region.
+    let cores: Int
     /// Which region has a key.
     var regions = RegionMap()
     /// Where the leader of region 1 is.
@@ -80,7 +80,7 @@ package struct Gateway {
     ///   - turnWeightLimit: a simulation sets it smaller than production does.
     ///   - generator: gives this gateway's request ids their unique part.
     package init(
-        address: UnitAddress, shard: UnitAddress, info: NodeInfo,
+        address: UnitAddress, cores: Int = 1, info: NodeInfo,
         turnWeightLimit: Int = Limits.batchWeightPerTurn,
         commitLimits: CommitLimits = CommitLimits(), mutations: Mutations = Mutations(),
         generator: inout SeededGenerator
@@ -88,7 +88,7 @@ package struct Gateway {
         self.turnWeightLimit = turnWeightLimit
         commits = Commits(limits: commitLimits, mutations: mutations)
         self.address = address
-        self.shard = shard
+        self.cores = cores
         self.info = info
         router = Router(hasFailpoints: info.hasFailpoints)
         names = RequestNames(generator: &generator)
@@ -135,7 +135,7 @@ package struct Gateway {
             case .caughtUp: hasCaughtUp = true
             case .drained(let isDrained): self.isDrained = isDrained
             case .slowDisk(let isSlow): hasSlowDisk = isSlow
-            case .request, .expire, .raft, .serving, .servingSeen:
+            case .request, .expire, .raft, .serving, .servingSeen, .shard:
                 invariant(false, "a gateway receives only replies and notifications")
             }
         case .refused(let exchange, let request, let problem):
@@ -271,14 +271,15 @@ package struct Gateway {
         effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
     }
 
-    /// Chooses the shard for a run. Writes and reads with a consistency option need the replica.
-    /// Other reads stay on this core, because all cores share the engine.
+    /// Chooses the shard for a run. Plain reads of region 1 stay on this core, whose shard may be
+    /// allowed to read the shared engine. Everything else needs the replica.
     func owner(of run: [RawCommand], _ rule: ReadRule?, in route: RegionRoute) -> UnitAddress {
-        if let rule, rule.replica != .leader { return shard }
+        if let rule, rule.replica != .leader { return shard(of: route.region) }
         if case .store(let store) = leader(of: route) {
             return UnitAddress(core: 0, unit: .shard, store: store)
         }
-        return run[0].isWrite || rule != nil ? shard : UnitAddress(core: address.core, unit: .shard)
+        let staysHere = route.region == .first && !run[0].isWrite && rule == nil
+        return staysHere ? UnitAddress(core: address.core, unit: .shard) : shard(of: route.region)
     }
 
     mutating func received(

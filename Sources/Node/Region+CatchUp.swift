@@ -21,7 +21,7 @@ extension ReadID {
 
 extension Region {
     mutating func askWhetherCaughtUp(at now: Now, on shard: inout ShardState) {
-        guard catchUp == .behind, leader != nil, shard.failure == nil, replica != nil else {
+        guard catchUp == .behind, leader != nil, shard.failure == nil, hasReplica else {
             return
         }
         catchUp = .asked

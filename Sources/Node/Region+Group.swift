@@ -58,7 +58,7 @@ extension Region {
         var message = message
         if message.message.body.tellsTime, clock.isKnown { message.time = now.wall }
         if case .readIndex = message.message.body, indexReads.needsTime { message.time = now.wall }
-        if case .heartbeatReply = message.message.body { message.load = shard.loads.own }
+        if case .heartbeatReply = message.message.body { message.load = shard.store.loads.own }
         let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
         shard.send(.raft(message), to: peer)
     }
@@ -97,7 +97,7 @@ extension Region {
     }
 
     private var clockPart: GroupClock.Part {
-        guard hasFollowers || isServing || replica == nil else { return .follower }
+        guard hasFollowers || isServing || !hasReplica else { return .follower }
         return rules.continuesGroupTime ? .leader : .wallClock
     }
 

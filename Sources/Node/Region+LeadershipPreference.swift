@@ -25,8 +25,10 @@ extension Region {
     /// Updates the priority from the disk's state, and transfers the leadership if that helps.
     mutating func updatePreference(at now: Now, on shard: inout ShardState) {
         let hasNoRoom = shard.disk?.isFull == true
-        let isSlow = shard.syncPace.slowSince != nil
-        if isSlow != preference.isSlow, group == .first { shard.tellGateways(.slowDisk(isSlow)) }
+        let isSlow = shard.slowSince != nil
+        if isSlow != preference.isSlow, group == .first, hasReplica {
+            shard.tellGateways(.slowDisk(isSlow))
+        }
         if hasNoRoom != preference.hasNoRoom || isSlow != preference.isSlow {
             preference.hasNoRoom = hasNoRoom
             preference.isSlow = isSlow
@@ -40,7 +42,7 @@ extension Region {
         if let last = preference.offeredAt, now.instant < last + Limits.leadOfferPause { return }
         guard
             hasNoRoom
-                || isDispensable(in: replica.raft, slowSince: shard.syncPace.slowSince, at: now),
+                || isDispensable(in: replica.raft, slowSince: shard.slowSince, at: now),
             let target = transferTarget(of: replica.raft, at: now),
             target.priority > preference.priority,
             // Writes would wait until the target has caught up.
@@ -82,7 +84,7 @@ extension Region {
         guard byteCount > 0 else { return true }
         // Uncommitted proposals do not count. History: (1) A and B each lead a region whose
         // proposals reach the limit, (2) each drops the other's entries, (3) neither ever commits.
-        let backlog = applyingOfOthers + (replica?.byteCountUnderWay ?? 0)
+        let backlog = usageOfOthers.applyingBytes + (replica?.byteCountUnderWay ?? 0)
         let isBehind = backlog >= settings.unsyncedBytesLimit
         guard isBehind || shard.disk?.admitReplicated(byteCount) == false else { return true }
         shard.counters.appendsWithoutRoom += 1
@@ -115,7 +117,6 @@ extension Region {
         // The sum visits every entry, so it is computed only when space is short.
         let unapplied = seen.hasPlenty ? 0 : replica?.unappliedByteCount ?? 0
         shard.disk?.charge(
-            backlogOfOthers + max(unapplied, unappliedBytes) + nextBatch.byteCount
-                + locks.reservedBytes)
+            usageOfOthers.backlogBytes + max(unapplied, unappliedBytes) + nextBatch.byteCount)
     }
 }

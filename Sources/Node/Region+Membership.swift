@@ -269,7 +269,7 @@ extension Region {
         let enough = replica.raft.trail.lastIndex
         let learners = replica.raft.membership.learners
         let ready = replica.raft.followers.filter {
-            learners.contains($0.id) && !shard.leaving.contains($0.id.store)
+            learners.contains($0.id) && !shard.store.demands.leaving.contains($0.id.store)
                 && $0.state == .replicating
                 && $0.match + Limits.entriesLackingOfVoter >= enough
         }

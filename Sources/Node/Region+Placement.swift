@@ -12,13 +12,14 @@ extension Region {
     /// Catches up on changes that concern the whole store. This happens at the region's next step
     /// or in the next sweep, so that one broken connection does not wake all regions at once.
     mutating func followStore(at now: Now, on shard: inout ShardState) {
+        replica?.hasPlentyOfDisk = shard.disk?.hasPlenty ?? true
         if lossesSeen != shard.lossCount {
             let stores = shard.losses.filter { $0.value > lossesSeen }.keys.sorted()
             lossesSeen = shard.lossCount
             for store in stores { unreachable(store, at: now, on: &shard) }
         }
-        guard preference.isDrained != shard.avoidsLeading else { return }
-        setDrained(shard.avoidsLeading, at: now, on: &shard)
+        guard preference.isDrained != shard.store.demands.avoidsLeading else { return }
+        setDrained(shard.store.demands.avoidsLeading, at: now, on: &shard)
         // A sleeping leader would not learn the new priority.
         stepReplica(.wake, at: now, on: &shard)
     }
@@ -38,18 +39,25 @@ extension Region {
             || replica?.appliedMembership.contains(id) == true
     }
 
+    /// A replica without a leader, or one that is not a member yet, has an old membership, which
+    /// proves nothing.
+    func mayHaveMember(on store: StoreID) -> Bool {
+        guard leader != nil, let own = replica?.raft.id else { return true }
+        return replica?.appliedMembership.contains(own) != true || hasMember(on: store)
+    }
+
     /// Takes the next step towards these members.
     /// - Returns: whether the region should be visited again soon.
     mutating func follow(_ members: [ReplicaID], at now: Now, on shard: inout ShardState) -> Bool {
         guard canChange, let own = replica?.raft.membership else { return false }
-        let missing = members.filter { !own.contains($0) && !shard.leaving.contains($0.store) }
+        let missing = members.filter { !own.contains($0) && !shard.store.demands.leaving.contains($0.store) }
         if !missing.isEmpty {
             begin(nil, .membership(missing.map { .addLearner($0) }), at: now, on: &shard)
         } else if preference.isDrained, leadsOtherVoters, moveLeaderAway(at: now, on: &shard) {
             return true
         }
         let id = replica?.raft.id
-        let leaving = shard.leaving.map { ReplicaID(on: $0) }.filter {
+        let leaving = shard.store.demands.leaving.map { ReplicaID(on: $0) }.filter {
             own.contains($0) && $0 != id
         }
         for member in leaving { remove(member, at: now, on: &shard) }
@@ -75,30 +83,30 @@ extension Region {
     /// - Returns: false if no other store should lead instead.
     mutating func moveLeaderAway(at now: Now, on shard: inout ShardState) -> Bool {
         guard canChange, let raft = replica?.raft else { return false }
-        let mustMove = shard.leaving.contains(raft.id.store)
+        let mustMove = shard.store.demands.leaving.contains(raft.id.store)
         let targets = responsiveVoters(of: raft, at: now).filter {
-            !shard.leaving.contains($0.id.store) && (mustMove || $0.priority >= 0)
+            !shard.store.demands.leaving.contains($0.id.store) && (mustMove || $0.priority >= 0)
         }
-        guard let target = leastLoaded(of: targets, in: raft, shard.leaderCounts) else {
+        guard let target = leastLoaded(of: targets, in: raft, shard.store.leaderCounts) else {
             return false
         }
         transferWhenAwake(to: target, at: now, on: &shard)
         return true
     }
 
-    /// Moves the leadership to a store that leads clearly fewer regions.
+    /// Moves the leadership to a store that leads clearly fewer regions, and fewer of this core.
+    /// - Parameter counts: how many regions of this core each store leads.
     /// - Returns: whether it has begun to.
-    mutating func balance(at now: Now, on shard: inout ShardState) -> Bool {
+    mutating func balance(
+        among counts: [StoreID: Int], at now: Now, on shard: inout ShardState
+    ) -> Bool {
         guard canChange, hasFollowers, let tenure = settings.leaderTenure,
             placedAt + tenure <= now.instant, let raft = replica?.raft
         else { return false }
-        let counts = shard.leaderCounts
-        let own = counts[raft.id.store] ?? 0
-        // A difference of one would only be reversed by a transfer.
-        let most = own - 2 - own / Limits.leaderImbalanceShare
-        let (loads, rate, isBusy) = (shard.loads, load.rate, isBusy)
+        let (own, loads, rate, isBusy) = (raft.id.store, shard.store.loads, load.rate, isBusy)
         let targets = healthyVoters(of: raft, at: now).filter {
-            counts[$0.id.store] ?? 0 <= most
+            shard.leadsClearlyMore(than: $0.id.store, as: own)
+                && counts[$0.id.store] ?? 0 < counts[own] ?? 0
                 && (!isBusy || loads.isImproved(byMoving: rate, to: $0.id.store))
         }
         guard let target = leastLoaded(of: targets, in: raft, counts) else { return false }
@@ -110,28 +118,56 @@ extension Region {
     /// Whether the load of this region matters for the place of its leader.
     private var isBusy: Bool { load.rate >= settings.busyStoreLoad / Limits.busyRegionShare }
 
-    /// Gives load to a much less busy store: moves the leadership there, or splits a region that
-    /// has too much load to be moved as a whole.
-    mutating func shedLoad(canSplit: Bool, at now: Now, on shard: inout ShardState) {
-        let loads = shard.loads
-        guard isBusy, loads.own >= settings.busyStoreLoad, loads.settledAt <= now.instant,
-            canChange, let tenure = settings.leaderTenure, let raft = replica?.raft
+    /// Gives load to a much less busy store, or else to a much less busy core.
+    mutating func shedLoad(at now: Now, on shard: inout ShardState) {
+        guard isBusy, shard.store.loads.settledAt <= now.instant, canChange,
+            let tenure = settings.leaderTenure,
+            relieveStore(tenure: tenure, at: now, on: &shard) || relieveCore(at: now, on: &shard)
         else { return }
+        shard.store.loads.settledAt = now.instant + max(tenure, Limits.loadWindow * 2)
+    }
+
+    /// Moves the leadership, or splits a region that has too much load to be moved as a whole.
+    private mutating func relieveStore(
+        tenure: Duration, at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        let loads = shard.store.loads
+        guard loads.own >= settings.busyStoreLoad, let raft = replica?.raft else { return false }
         let target = healthyVoters(of: raft, at: now).map(\.id).min {
             loads.others[$0.store, default: 0] < loads.others[$1.store, default: 0]
         }
-        guard let target, loads.exceeds(target.store) else { return }
-        if loads.isImproved(byMoving: load.rate, to: target.store) {
-            // The leader of region 1 is the leader of the cluster, which only an operator moves.
-            guard group != .first, placedAt + tenure <= now.instant else { return }
-            guard !wakeIfAsleep(at: now, on: &shard) else { return }
-            shard.counters.leadersBalanced += 1
-            transferWhenAwake(to: target, at: now, on: &shard)
-        } else {
-            guard canSplit, let key = load.splitKey else { return }
-            requestSplit(nil, at: key, at: now, on: &shard)
+        guard let target, loads.exceeds(target.store) else { return false }
+        guard loads.isImproved(byMoving: load.rate, to: target.store) else {
+            return splitByLoad(onto: nil, at: now, on: &shard)
         }
-        shard.loads.settledAt = now.instant + max(tenure, Limits.loadWindow * 2)
+        // The leader of region 1 is the leader of the cluster, which only an operator moves.
+        guard group != .first, placedAt + tenure <= now.instant,
+            !wakeIfAsleep(at: now, on: &shard)
+        else { return false }
+        shard.counters.leadersBalanced += 1
+        transferWhenAwake(to: target, at: now, on: &shard)
+        return true
+    }
+
+    /// A replica stays on its core, so half of the load moves by a split.
+    private mutating func relieveCore(at now: Now, on shard: inout ShardState) -> Bool {
+        let least = settings.busyStoreLoad * Limits.busyCoreFactor
+        guard
+            let core = shard.store.loads.core(
+                toRelieve: shard.address.core, above: least, by: load.rate / 2)
+        else { return false }
+        let place = RegionAllocation.Place(core: core, of: settings.cores)
+        return splitByLoad(onto: place, at: now, on: &shard)
+    }
+
+    private mutating func splitByLoad(
+        onto place: RegionAllocation.Place?, at now: Now, on shard: inout ShardState
+    ) -> Bool {
+        guard shard.store.regionCount < Limits.regionsPerStore, let key = load.splitKey else {
+            return false
+        }
+        requestSplit(nil, at: key, place: place, at: now, on: &shard)
+        return true
     }
 
     /// The voters that are willing to lead and nearly up to date.
@@ -157,6 +193,9 @@ extension Region {
     ) {
         guard !wakeIfAsleep(at: now, on: &shard) else { return }
         placedAt = now.instant
+        // The next regions of this portion decide with this move in their counts.
+        shard.store.leaderCounts[target.store, default: 0] += 1
+        if let own = replica?.raft.id { shard.store.leaderCounts[own.store, default: 0] -= 1 }
         begin(nil, .transfer(target), at: now, on: &shard)
     }
 
@@ -179,9 +218,10 @@ extension Region {
 
     /// The record in the local data; nil while the replica has no readable data.
     mutating func storedTime(on shard: inout ShardState) -> TimeRecord? {
-        guard descriptor.isInitialized, let status = replica?.status, status.isReadable else {
-            return nil
-        }
+        // During a split the data may be ahead of the child, which the directory does not know yet.
+        guard descriptor.isInitialized, let status = replica?.status, status.isReadable,
+            replica?.isRangeChanging == false
+        else { return nil }
         if let cachedTime, cachedTime.applied == status.applied { return cachedTime.record }
         do throws(StorageError) {
             let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
@@ -201,5 +241,13 @@ extension Region {
             return
         }
         time.recordExpired()
+    }
+}
+
+extension ShardState {
+    /// A difference of one would only be reversed by a transfer.
+    func leadsClearlyMore(than other: StoreID, as own: StoreID?) -> Bool {
+        let count = own.flatMap { store.leaderCounts[$0] } ?? 0
+        return store.leaderCounts[other] ?? 0 <= count - 2 - count / Limits.leaderImbalanceShare
     }
 }

@@ -76,7 +76,7 @@ extension Region {
     mutating func stepReplica(
         _ event: consuming ReplicaEvent, at now: Now, on shard: inout ShardState
     ) {
-        guard shard.failure == nil, replica != nil else { return }
+        guard shard.failure == nil, hasReplica else { return }
         replica?.step(event, at: now.instant, into: &shard.replicaEffects)
         if replica?.status.epoch != descriptor.route.epoch, let new = replica?.region {
             // Before the effects, which may continue reads of keys that the region has lost.
@@ -111,7 +111,10 @@ extension Region {
             // The child needs a majority of the stores to apply the split.
             if apply.split != nil { stepReplica(.announceCommit, at: now, on: &shard) }
         case .split(let child, let start):
-            shard.runnable.append(.startChild(child, start, parent: slot))
+            let new = NewRegion(
+                descriptor: child, start: start, parent: group, clock: clock,
+                campaigns: replica?.status.isLeader == true)
+            shard.tellDirectory(.split(new))
         case .compact(let base):
             shard.effects.append(.compact(group, base))
         case .settled(let id, let fate):

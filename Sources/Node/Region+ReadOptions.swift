@@ -14,7 +14,7 @@ extension Region {
         _ request: RegionRequest, by rule: ReadRule, from requester: UnitAddress, at now: Now,
         on shard: inout ShardState
     ) {
-        guard replica != nil else {
+        guard hasReplica else {
             shard.passOn(.request(request), from: requester)
             return
         }

@@ -72,7 +72,7 @@ extension Region {
             beginWithoutLease(request, from: requester, at: now, on: &shard)
             return
         }
-        guard replica != nil || !request.needsTimestamp else {
+        guard hasReplica || !request.needsTimestamp else {
             shard.passOn(.request(request), from: requester)
             return
         }

@@ -75,11 +75,7 @@ extension Region {
     ) {
         guard let handle = shard.names[RequestName(requester, number)],
             let request = shard.requests[handle]
-        else {
-            // It may have been passed on.
-            if replica == nil { shard.passOn(.expire(number), from: requester) }
-            return
-        }
+        else { return }
         shard.remove(handle, request)
         var outcomes: [RawOutcome] = []
         outcomes.reserveCapacity(request.commands.count)

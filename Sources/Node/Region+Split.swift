@@ -17,6 +17,8 @@ struct SplitRequest: Sendable {
     /// When the id is requested next.
     var askAt: Instant
     var deadline: Instant
+    /// The core for the child; nil for any.
+    var place: RegionAllocation.Place?
 }
 
 extension Region {
@@ -64,14 +66,16 @@ extension Region {
     // MARK: The leader
 
     mutating func requestSplit(
-        _ id: GroupChangeID?, at key: Key, at now: Now, on shard: inout ShardState
+        _ id: GroupChangeID?, at key: Key, place: RegionAllocation.Place? = nil, at now: Now,
+        on shard: inout ShardState
     ) {
         // The split has happened, for example by an earlier attempt of the same request.
         if key == descriptor.range.start { return shard.report(id, .done) }
         guard splitRequest == nil else { return shard.report(id, .underWay) }
         if let obstacle = splitObstacle(at: key, on: shard) { return shard.report(id, obstacle) }
         splitRequest = SplitRequest(
-            id: id, key: key, askAt: now.instant, deadline: now.instant + Limits.leaderWait)
+            id: id, key: key, askAt: now.instant, deadline: now.instant + Limits.leaderWait,
+            place: place)
         requestIDWhenDue(at: now, on: &shard)
     }
 
@@ -86,7 +90,8 @@ extension Region {
             return
         }
         splitRequest?.askAt = now.instant + Limits.regionIDRetry
-        shard.runnable.append(.allocation(RegionAllocation(parent: descriptor.route)))
+        let allocation = RegionAllocation(parent: descriptor.route, place: request.place)
+        shard.tellDirectory(.allocation(allocation))
     }
 
     /// Continues a requested split with the id that region 1 has granted for that route.
@@ -149,20 +154,20 @@ extension Region {
     /// - Parameter highest: the highest local region. After a quorum recovery the registry may
     ///   lack the last ids.
     mutating func allocate(
-        for parent: RegionRoute, of sender: ReplicaID?, above highest: GroupID, at now: Now,
+        _ request: RegionAllocation, of sender: ReplicaID?, above highest: GroupID, at now: Now,
         on shard: inout ShardState
     ) {
         guard isServing else {
             guard sender == nil, let leader, leader != replica?.raft.id else { return }
             stepReplica(.wake, at: now, on: &shard)
-            return send(RegionAllocation(parent: parent), to: leader, at: now, on: &shard)
+            return send(request, to: leader, at: now, on: &shard)
         }
         guard proposals.count < Limits.regionIDsWaiting else { return }
         let proposal = changeRegistry(at: now, on: &shard) {
-            $0.lastRegion = GroupID(max($0.lastRegion, highest).number + 1)
+            $0.lastRegion = max($0.lastRegion, highest).next(on: request.place)
         }
         guard let proposal, let id = proposedRegistry?.lastRegion else { return }
-        proposals[proposal]?.grant = (RegionAllocation(parent: parent, granted: id), sender)
+        proposals[proposal]?.grant = (RegionAllocation(parent: request.parent, granted: id), sender)
     }
 
     /// - Parameter receiver: nil for this store.
@@ -171,7 +176,7 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard let receiver, let own = replica?.raft.id else {
-            return shard.runnable.append(.allocation(allocation))
+            return shard.tellDirectory(.allocation(allocation))
         }
         var message = PeerMessage(
             group: group, message: RaftMessage(from: own, to: receiver, term: 0, body: .wakeUp))

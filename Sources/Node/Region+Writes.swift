@@ -66,7 +66,7 @@ extension Region {
     /// Why a new write is refused; nil if it is accepted.
     private func refusal(after failure: StorageError?) -> Refusal? {
         if let failure { return Self.refusal(of: failure) }
-        guard replica != nil, isServing else { return .noLeader }
+        guard hasReplica, isServing else { return .noLeader }
         return hasTooMuchUnsynced ? .overloaded(resource: .unsyncedWrites) : nil
     }
 
@@ -81,7 +81,7 @@ extension Region {
     /// its key would be decided without it.
     var mayDecide: Bool {
         let skipsWait =
-            servesBeforeApplying || (!rules.appliesBeforeDeciding && replica != nil)
+            servesBeforeApplying || (!rules.appliesBeforeDeciding && hasReplica)
         let status = replica?.status ?? .none
         return skipsWait || status.isServing && !status.isHandingOver
     }
@@ -106,7 +106,8 @@ extension Region {
 
     var hasTooMuchUnsynced: Bool {
         rules.boundsUnsyncedBytes
-            && backlogOfOthers + unappliedBytes + nextBatch.byteCount >= settings.unsyncedBytesLimit
+            && usageOfOthers.backlogBytes + unappliedBytes + nextBatch.byteCount
+                >= settings.unsyncedBytesLimit
     }
 
     /// Takes a write as far as it can go now.

@@ -6,7 +6,7 @@
 /// answered from memory at once, or by a reader thread, while the group's leader is here.
 ///
 /// A region takes its steps on the state of its shard (`ShardState`), which has what all regions of
-/// a core share: `region.step(event, at: now, on: &state)`. On a core without the replica a region
+/// a core share: `region.step(event, at: now, on: &state)`. On a core without its replica, region 1
 /// knows the time and until when it may read, and nothing else.
 internal import Base
 internal import DequeModule
@@ -26,6 +26,8 @@ struct Region {
 
     /// nil on the cores that only read.
     var replica: Replica?
+    /// Stored, because a comparison of `replica` with nil copies it.
+    let hasReplica: Bool
     var clock: GroupClock
     /// The replica that leads, as this one heard last.
     var leader: ReplicaID?
@@ -55,18 +57,16 @@ struct Region {
     var proposedRegistry: RegionRegistry?
     /// The leader's probe, if it arrived before the split that initializes this replica.
     var earlyAppend: PeerMessage?
-    /// The children that may not have committed an entry yet, with the indexes of their splits.
-    var newChildren: [(slot: RegionSlot, start: LogIndex)] = []
+    /// The index of the split that has created this region since the store started.
+    var splitIndex: LogIndex?
     /// The epoch in the last `RegionNotice`.
     var noticedEpoch: UInt64?
     /// `ShardState.lossCount` when this region last reacted to broken connections.
     var lossesSeen: UInt64 = 0
     /// When this replica began to lead, or last tried to move the leadership.
     var placedAt = Instant.origin
-    /// The bytes that the other regions have not applied yet; all regions share one limit.
-    var backlogOfOthers = 0
-    /// The committed part of `backlogOfOthers`.
-    var applyingOfOthers = 0
+    /// What the other regions of all cores use, because all regions share the limits.
+    var usageOfOthers = WriteUsage()
     /// The stored time record, and the applied index at which it was read.
     var cachedTime: (record: TimeRecord, applied: LogIndex)?
 
@@ -122,6 +122,7 @@ struct Region {
         descriptor = replica?.region ?? .whole
         keys = RegionKeys(of: descriptor)
         if descriptor.route.region != .first { timestamps = .borrowed }
+        hasReplica = replica != nil
         self.replica = replica
         self.settings = settings
         clock = GroupClock(ownFor: settings.ownClockFor)
@@ -137,15 +138,26 @@ struct Region {
         hasNext && !waitsForMore || !indexReads.turn.isEmpty || oracle.isDue
     }
 
-    var summary: RegionTable.Summary {
-        // An empty replica has no keys. If they are missing on this store, the table has a gap.
-        guard descriptor.isInitialized else { return RegionTable.Summary() }
+    /// False for an empty replica, and for region 1 on the cores without its replica.
+    var hasData: Bool { descriptor.isInitialized && hasReplica }
+
+    var usage: WriteUsage {
+        let applying = replica?.byteCountUnderWay ?? 0
+        return WriteUsage(
+            backlogBytes: max(unappliedBytes + nextBatch.byteCount, applying),
+            applyingBytes: applying)
+    }
+
+    /// Returns nil without data. If the keys are missing on this store, the directory has a gap.
+    func summary(after old: RegionSummary?) -> RegionSummary? {
+        guard hasData else { return nil }
+        var epoch = descriptor.route.epoch
+        if epoch != old?.epoch, replica?.isRangeChanging == true { epoch = old?.epoch ?? 0 }
         var leader = leader
         if case .transfer(let target)? = changeUnderWay?.action { leader = target }
-        let backlog = max(unappliedBytes + nextBatch.byteCount, replica?.byteCountUnderWay ?? 0)
-        return RegionTable.Summary(
-            leader: leader?.store, backlogBytes: backlog,
-            applyingBytes: replica?.byteCountUnderWay ?? 0, isCatchingUp: catchUp != .done)
+        let isNew = splitIndex.map { replica?.status.applied ?? 0 <= $0 } ?? false
+        return RegionSummary(
+            epoch: epoch, leader: leader?.store, isCatchingUp: catchUp != .done, isNew: isNew)
     }
 
     func nextDeadline(hasFailed: Bool) -> Instant {
@@ -176,7 +188,7 @@ struct Region {
         promoteLearners(at: now, on: &shard)
         stepReplica(.turnEnded, at: now, on: &shard)
         shard.syncPace.look(at: now.instant)
-        if shard.syncPace.slowSince != nil || preference.isSlow {
+        if shard.slowSince != nil || preference.isSlow {
             updatePreference(at: now, on: &shard)
         }
     }
@@ -199,15 +211,7 @@ struct Region {
             }
         case .expire(let number):
             expire(number, from: envelope.from, on: &shard)
-        case .raft(let message):
-            if isSplit, case .heartbeatReply = message.message.body {
-                shard.loads.others[message.message.from.store] = message.load
-            }
-            guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else {
-                return
-            }
-            hearTime(of: message, at: now.instant)
-            stepReplica(.received(message), at: groupTime(now), on: &shard)
+        case .raft(let message): receive(message, at: now, on: &shard)
         case .serving(let isServing, let number, let time):
             clock.raise(to: time)
             if isServing { leaseEnd = .distantFuture }
@@ -219,9 +223,15 @@ struct Region {
         case .servingSeen(let number):
             readers.saw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
-        case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock, .overdueIntent:
-            invariant(false, "a shard receives no gateway messages")
+        case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock, .overdueIntent, .shard:
+            invariant(false, "a region receives no messages for gateways or shards")
         }
+    }
+
+    mutating func receive(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
+        guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else { return }
+        hearTime(of: message, at: now.instant)
+        stepReplica(.received(message), at: groupTime(now), on: &shard)
     }
 
     mutating func handleDeadline(at now: Now, on shard: inout ShardState) {

@@ -25,6 +25,9 @@ struct RegionLoad: Sendable {
     /// Only a busy region keeps samples, so that their memory does not grow with the regions.
     private var isSampling = false
 
+    /// Whether no window is open, and no command has arrived that would open one.
+    var isIdle: Bool { windowStart == nil && count == 0 }
+
     // Hot path: every command of a split region.
     mutating func record(_ command: RawCommand) {
         count += 1
@@ -39,6 +42,7 @@ struct RegionLoad: Sendable {
 
     /// - Parameter busyRate: the rate from which the region looks for a split key.
     mutating func endWindowWhenDue(at now: Instant, busyRate: UInt64) {
+        guard !isIdle else { return }
         let start = windowStart ?? now
         windowStart = start
         guard start + Limits.loadWindow <= now else { return }
@@ -49,25 +53,45 @@ struct RegionLoad: Sendable {
         isSampling = rate >= busyRate
         splitKey = isSampling && isComplete && isDivided ? lastMedian : nil
         lastMedian = isComplete ? samples.sorted()[Self.sampleCount / 2] : nil
-        (count, windowStart, samples) = (0, now, [])
+        (count, windowStart, samples) = (0, rate == 0 ? nil : now, [])
     }
 }
 
-/// The commands per second in the regions that each store leads.
+/// The commands per second in the regions that each store and each local core leads.
 struct StoreLoads: Sendable {
     /// This store's load as of the last sweep.
     var own: UInt64 = 0
     /// What other stores have reported with their last heartbeat reply.
     var others: [StoreID: UInt64] = [:]
+    /// The parts of `own` on the cores of this store.
+    var cores: [UInt64] = []
     /// No load is moved before this time, so that measurements include the last move.
     var settledAt = Instant.origin
 
-    /// Whether this store has over one and a half times the load of that one.
-    func exceeds(_ store: StoreID) -> Bool { own / 3 > (others[store] ?? 0) / 2 }
+    func exceeds(_ store: StoreID) -> Bool { Self.exceeds(own, others[store] ?? 0) }
 
-    /// Whether moving that rate clearly narrows the gap to that store. A move that only reverses
-    /// the gap would be undone.
     func isImproved(byMoving rate: UInt64, to store: StoreID) -> Bool {
-        3 * rate <= 2 * (own - min(own, others[store] ?? 0))
+        Self.isImproved(byMoving: rate, from: own, to: others[store] ?? 0)
+    }
+
+    /// The least busy core, if that rate should move there from a core with at least `least`.
+    func core(toRelieve busy: Int, above least: UInt64, by rate: UInt64) -> Int? {
+        guard busy < cores.count, cores[busy] >= least,
+            let target = cores.indices.min(by: { cores[$0] < cores[$1] }),
+            Self.exceeds(cores[busy], cores[target]),
+            Self.isImproved(byMoving: rate, from: cores[busy], to: cores[target])
+        else { return nil }
+        return target
+    }
+
+    /// Whether one load is over one and a half times the other.
+    private static func exceeds(_ one: UInt64, _ other: UInt64) -> Bool { one / 3 > other / 2 }
+
+    /// Whether moving that rate clearly narrows the gap. A move that only reverses the gap would be
+    /// undone.
+    private static func isImproved(byMoving rate: UInt64, from one: UInt64, to other: UInt64)
+        -> Bool
+    {
+        3 * rate <= 2 * (one - min(one, other))
     }
 }

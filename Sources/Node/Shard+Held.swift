@@ -16,7 +16,7 @@ extension Shard {
             }
         }
         if clientReads > 0 { return "\(clientReads) reads" }
-        if sweep.removal != nil || !state.drains.isEmpty { return "a change of the stores" }
+        if rounds.removal != nil || !state.drains.isEmpty { return "a change of the stores" }
         for region in table.regions {
             if let held = heldResource(of: region) { return held }
         }

@@ -49,21 +49,12 @@ extension Shard {
 
     package var isSplit: Bool { state.isSplit }
 
-    /// The number of regions of which this store has data.
-    package var regionCount: Int { table.initializedCount }
-
-    /// The groups of all replicas, including empty ones.
-    package var groups: [GroupID] { table.regions.map(\.group) }
+    /// The groups of the replicas on this core, including empty ones.
+    package var groups: [GroupID] { table.regions.filter(\.hasReplica).map(\.group) }
 
     /// The groups that may have changed in this turn.
     package var touchedGroups: [GroupID] {
         [.first] + table.touched.map { table.regions[$0].group }
-    }
-
-    /// How many regions each store leads, as far as the local replicas know.
-    package var leaderCounts: [StoreID: Int] {
-        guard state.isSplit else { return first.leader.map { [$0.store: 1] } ?? [:] }
-        return table.leaderCounts.filter { $0.value > 0 }
     }
 
     /// The status of region 1; nil on the cores that have no replica.
@@ -73,11 +64,15 @@ extension Shard {
         table.slot(of: group).flatMap { Self.status(of: table.regions[$0]) }
     }
 
-    /// The regions with data in key order, beginning with the one that has this stored key.
-    package func statuses(from storedKey: Key = .least, limit: Int = .max) -> [GroupStatus] {
-        table.slots(overlapping: KeyRange(start: storedKey), limit: limit).compactMap {
-            Self.status(of: table.regions[$0])
-        }
+    /// The regions of all cores in key order, beginning with the one that has this stored key. Only
+    /// the shard of core 0 knows them.
+    package func regions(from storedKey: Key = .least, limit: Int = .max) -> [RegionDescriptor] {
+        Array(directory.regions(overlapping: KeyRange(start: storedKey), limit: limit))
+    }
+
+    /// Whether this store leads that region or is about to, as far as core 0 knows.
+    package func leads(_ group: GroupID) -> Bool {
+        state.isSplit ? directory.leader(of: group) == ownStore : first.isServing
     }
 
     private static func status(of region: Region) -> GroupStatus? {

@@ -2,34 +2,49 @@
 /// (`ShardState`), and the regions, each of which is one Raft group (`Region`).
 ///
 /// A shard hands each event to the region that it is for, and afterwards lets work continue that
-/// waited for the step. How a region orders writes and serves reads is in `Region`.
+/// waited for the step. How a region orders writes and serves reads is in `Region`. The shard of
+/// core 0 also does what concerns all regions of the store (`ShardMessage`).
 ///
 /// It leaves out: routing and deadlines (the gateway's), files and threads (the host's).
 package import Base
 internal import DequeModule
+internal import Raft
 package import Regions
 package import Storage
 
 package struct Shard {
     var state: ShardState
     var table = RegionTable()
-    var sweep = RegionSweep()
+    var sweep = CoreSweep()
+    /// Empty on all cores but core 0, like `rounds`.
+    var directory: RegionDirectory
+    var rounds = StoreSweep()
+    /// The pattern of the replicas of new regions.
+    let emptyReplica: Replica?
 
-    /// - Parameters:
-    ///   - replica: the replica of region 1; nil on the cores that only read.
-    ///   - others: the replicas of all other regions.
+    /// Every shard of a store receives all its replicas, and keeps those of its core.
+    /// - Parameter replica: the replica of region 1.
     package init(
         address: UnitAddress, engine: any KeyValueEngine, replica: Replica?,
         others: [Replica] = [], settings: ShardSettings = ShardSettings()
     ) {
+        let core = address.core
         state = ShardState(address: address, engine: engine, settings: settings)
-        table.add(Region(replica, own: address.core, settings: settings))
-        // In key order, each insertion moves only the claim of region 1.
-        for other in others.sorted(by: { $0.region.range.start < $1.region.range.start }) {
-            table.add(Region(other, own: address.core, settings: settings))
+        emptyReplica = replica?.makeEmpty(of: .first, at: .origin)
+        directory = RegionDirectory(
+            core == 0 ? [replica?.region ?? .whole] + others.map(\.region) : [])
+        table.add(Region(core == 0 ? replica : nil, own: core, settings: settings))
+        for other in others where other.group.core(of: settings.cores) == core {
+            table.add(Region(other, own: core, settings: settings))
         }
         state.isSplit = first.isSplit || !others.isEmpty
+        state.store.regionCount = others.count + 1
     }
+
+    /// Whether this is the shard of core 0, which has region 1 and the directory of all regions.
+    var isCoordinator: Bool { state.address.core == 0 }
+
+    var ownStore: StoreID? { emptyReplica?.raft.id.store }
 
     /// Region 1.
     var first: Region { _read { yield table.regions[RegionTable.firstSlot] } }
@@ -61,7 +76,7 @@ package struct Shard {
 
     /// Up to here a compaction may drop values that have expired; nil while that is not known.
     package func timeOfExpiry(at now: Now) -> WallTime? {
-        state.isSplit ? sweep.expiredEverywhere : first.timeOfExpiry(at: now, in: state.engine)
+        state.isSplit ? rounds.expiredEverywhere : first.timeOfExpiry(at: now, in: state.engine)
     }
 
     /// Serves a single read from memory under the lease; nil if that is not possible.
@@ -72,6 +87,7 @@ package struct Shard {
         guard let slot = table.slot(of: route.region),
             table.regions[slot].accepts(command, by: route)
         else { return nil }
+        if state.isSplit { table.visits[slot] = nil }
         return table.regions[slot].readAtOnce(command, at: now, on: &state)
     }
 
@@ -89,38 +105,31 @@ package struct Shard {
             stepReplica(of: group, .persisted(token), at: now)
         case .applied(let group, let index):
             stepReplica(of: group, .applied(through: index), at: now)
-        case .flushed(let group, let index): compactLog(of: group, through: index, at: now)
+        case .flushed(let group, let index): compactLog(of: group, through: index)
         case .readFinished(let token, let result):
             withRegion(state.region(ofRead: token), at: now) {
                 $0.finishRead(token, result, at: $1, on: &$2)
             }
-        case .diskSpace(let disk):
-            withFirst(at: now) { region, now, state in
-                region.observe(disk, on: &state)
-                region.updatePreference(at: now, on: &state)
-            }
-            // The locks of the other regions have reserved space too.
-            if !disk.hasPlenty {
-                state.disk?.charge(
-                    table.regions.dropFirst().reduce(0) { $0 + $1.locks.reservedBytes })
-            }
+        case .diskSpace(let disk): observe(disk, at: now)
         case .deadlineReached: handleDeadlines(at: now)
         case .peerLost(let store):
-            forgetRequests(of: store, at: now)
+            tellOtherCores(.peerLost(store))
+            losePeer(store, at: now)
+        case .peerUnreachable(let store):
+            tellOtherCores(.peerUnreachable(store))
             noteUnreachable(store, at: now)
-        case .peerUnreachable(let store): noteUnreachable(store, at: now)
         case .levels(let levels): state.levels = levels
         case .change(let group, let id, let wanted, let stores):
             change(group, id, wanted, keeping: stores, at: now)
         case .snapshotEnded(let group, let id, let index):
-            stepReplica(of: group, .snapshotEnded(to: id, at: index), at: now)
+            state.tell(group, .snapshotEnded(group, to: id, at: index))
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
             .stores:
             invariant(false, "a shard receives no gateway events")
         }
         while let next = state.runnable.popFirst() { run(next, at: now) }
-        if state.isSplit { noteStoreState(at: now) }
+        if state.isSplit, isCoordinator { noteStoreState(at: now) }
     }
 
     // MARK: Steps of regions
@@ -144,18 +153,20 @@ package struct Shard {
     }
 
     private mutating func prepareStep(of slot: RegionSlot, at now: Now) {
-        table.regions[slot].backlogOfOthers = table.backlogBytes(besides: slot)
-        table.regions[slot].applyingOfOthers = table.applyingBytes(besides: slot)
+        table.regions[slot].usageOfOthers = table.usage(besides: slot) + state.usage.others
+        table.regions[slot].replica?.regionCount = state.store.regionCount
         guard slot != RegionTable.firstSlot else { return }
         table.regions[slot].followStore(at: now, on: &state)
     }
 
     private mutating func finishStep(of slot: RegionSlot) {
         table.touch(slot)
-        table.update(slot, hasFailed: state.failure != nil)
+        table.visits[slot] = nil
+        guard let summary = table.update(slot, hasFailed: state.failure != nil) else { return }
+        state.tellDirectory(.summary(table.regions[slot].descriptor, summary))
     }
 
-    private mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {
+    mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {
         guard let slot = table.slot(of: group) else {
             return invariant(false, "the host reports only work that region \(group) requested")
         }
@@ -175,9 +186,7 @@ package struct Shard {
             }
         case .transactionsMayBegin(let slot):
             withRegion(slot, at: now) { $0.startReadyTransactions(at: $1, on: &$2) }
-        case .startChild(let child, let start, let parent):
-            startChild(child, after: start, of: parent, at: now)
-        case .allocation(let allocation): handle(allocation, from: nil, at: now)
+        case .message(let content): receive(content, at: now)
         }
     }
 
@@ -185,10 +194,38 @@ package struct Shard {
         state.conditionBytes = 0
         state.readBytes = 0
         if state.isSplit {
-            for slot in table.touched { withRegion(slot, at: now) { $0.endTurn(at: $1, on: &$2) } }
+            for slot in table.touched {
+                // The end of a turn is no reason for the next sweep to visit the region.
+                let visit = table.visits[slot]
+                withRegion(slot, at: now) { $0.endTurn(at: $1, on: &$2) }
+                table.visits[slot] = visit
+            }
             table.endTurn()
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        if state.isSplit, state.settings.cores > 1 { shareUsage() }
+    }
+
+    private mutating func shareUsage() {
+        let step = min(Limits.usageStepBytes, state.settings.unsyncedBytesLimit / 4)
+        let admitted = state.disk?.admittedBytes ?? 0
+        let message = state.usage.message(of: table.usage, admittedBytes: admitted, step: step)
+        if let message { tellOtherCores(message) }
+    }
+
+    private mutating func observe(_ disk: DiskGuard, at now: Now) {
+        withFirst(at: now) { region, now, state in
+            region.observe(disk, on: &state)
+            region.updatePreference(at: now, on: &state)
+        }
+        // The sum visits every lock, so it is computed only when space is short.
+        let reserved = disk.hasPlenty ? 0 : table.regions.reduce(0) { $0 + $1.locks.reservedBytes }
+        state.disk?.charge(reserved + state.usage.others.reservedBytes)
+        state.usage.diskWasMeasured(reservedBytes: reserved)
+    }
+
+    private mutating func tellOtherCores(_ content: ShardMessage.Content) {
+        if state.isSplit { state.tellOtherShards(.shard(ShardMessage(content: content))) }
     }
 
     private mutating func handleDeadlines(at now: Now) {
@@ -198,7 +235,7 @@ package struct Shard {
         for slot in table.deadlines.takeDue(at: now.instant, limit: Limits.regionDeadlinesPerTurn) {
             withRegion(slot, at: now) { $0.handleDeadline(at: $1, on: &$2) }
         }
-        if sweepDeadline <= now.instant { sweepPortion(at: now) }
+        if sweepDeadline <= now.instant { resumeSweep() }
     }
 
     private mutating func fail(_ error: StorageError, at now: Now) {
@@ -208,16 +245,24 @@ package struct Shard {
         }
     }
 
-    // MARK: Requests of other stores
+    // MARK: Other stores
+
+    mutating func noteUnreachable(_ store: StoreID, at now: Now) {
+        withFirst(at: now) { $0.unreachable(store, at: $1, on: &$2) }
+        state.lossCount += 1
+        state.losses[store] = state.lossCount
+        rounds.hurry(at: now.instant)
+    }
 
     /// Expires the requests of a store whose connection broke, because replies would be lost.
-    private mutating func forgetRequests(of store: StoreID, at now: Now) {
+    mutating func losePeer(_ store: StoreID, at now: Now) {
         for handle in state.requests.handles {
             guard let request = state.requests[handle], request.requester.store == store else {
                 continue
             }
             expire(request.number, from: request.requester, at: now)
         }
+        noteUnreachable(store, at: now)
     }
 
     /// Expires overdue remote requests, because a partitioned store cannot send `expire`.
@@ -234,44 +279,5 @@ package struct Shard {
                 state.peerDeadline = min(state.peerDeadline, request.deadline)
             }
         }
-    }
-}
-
-/// Sizes that a simulation sets smaller than production does.
-package struct ShardSettings: Sendable {
-    package var cores: Int
-    package var unsyncedBytesLimit: Int
-    package var readsWaitingLimit: Int
-    package var entriesScannedInline: Int
-    package var ownClockFor: Duration
-    package var timeRecordedEvery: Duration
-    /// How long old versions remain readable, unless the cluster has a setting.
-    package var historyKept = Limits.historyKept
-    /// How often old versions are collected.
-    package var garbageRoundPause = Limits.garbageRoundPause
-    /// How long a replica leads before it may be moved for balance; nil disables balancing.
-    package var leaderTenure: Duration? = Limits.leaderTenure
-    /// The simulator shortens it, so that a run resolves many locks.
-    package var lockTimeToLive = Limits.lockTimeToLive
-    /// Commands per second from which a store gives load to other stores.
-    package var busyStoreLoad = Limits.busyStoreLoad
-    package var mutations = Mutations()
-
-    /// - Parameter cores: the node's cores, which share the limit on reads.
-    package init(
-        cores: Int = 1,
-        unsyncedBytesLimit: Int = Limits.unsyncedBytes,
-        readsWaitingLimit: Int = Limits.readsWaiting,
-        entriesScannedInline: Int = Limits.entriesScannedInline,
-        ownClockFor: Duration = Limits.ownClockFor,
-        timeRecordedEvery: Duration = Limits.timeRecordedEvery
-    ) {
-        self.cores = cores
-        self.unsyncedBytesLimit = unsyncedBytesLimit
-        let least = min(readsWaitingLimit, Limits.readsWaitingPerCoreMin)
-        self.readsWaitingLimit = max(least, readsWaitingLimit / cores)
-        self.entriesScannedInline = entriesScannedInline
-        self.ownClockFor = ownClockFor
-        self.timeRecordedEvery = timeRecordedEvery
     }
 }

@@ -42,6 +42,8 @@ package struct ShardCounters: Sendable {
     package var leadersBalanced: UInt64 = 0
     /// Splits that this store has applied.
     package var splits: UInt64 = 0
+    /// Regions that sweeps have visited.
+    package var regionVisits: UInt64 = 0
     /// Messages with entries that were dropped for lack of space.
     package var appendsWithoutRoom: UInt64 = 0
     /// From the first write of an entry until its proposal.

@@ -37,7 +37,7 @@ extension Shard {
         scrape.add(.leadersBalanced, state.counters.leadersBalanced)
         scrape.add(.leaderChanges, state.counters.leaderChanges)
         scrape.add(.leadsOffered, state.counters.leadsOffered)
-        scrape.add(.diskSlow, first.preference.isSlow ? 1 : 0)
+        scrape.add(.diskSlow, isCoordinator && first.preference.isSlow ? 1 : 0)
         scrape.add(.appendsWithoutRoom, state.counters.appendsWithoutRoom)
         scrape.add(.raftReads, state.counters.leaseReads, ["lease"])
         scrape.add(.raftReads, state.counters.indexReads, ["index"])
@@ -55,11 +55,12 @@ extension Shard {
         var roles: [Role: UInt64] = [:]
         var lags: [StoreID: UInt64] = [:]
         var (term, entries, unapplied): (Term, UInt64, UInt64) = (0, 0, 0)
-        var (unsyncedBytes, waiting) = (0, 0)
+        var (unsyncedBytes, waiting, leaderless) = (0, 0, 0)
         for region in table.regions where region.descriptor.isInitialized {
             guard let replica = region.replica else { continue }
             let (raft, last) = (replica.raft, replica.raft.trail.lastIndex)
             roles[raft.role, default: 0] += 1
+            if raft.leader == nil { leaderless += 1 }
             term = max(term, raft.term)
             entries += last - raft.trail.base.index
             unapplied += last - replica.applied
@@ -72,10 +73,14 @@ extension Shard {
             }
         }
         for role in Role.allCases { scrape.add(.groups, roles[role] ?? 0, [role.rawValue]) }
+        scrape.add(.coreLeaders, roles[.leader] ?? 0, ["\(state.address.core)"])
+        scrape.add(.leaderlessRegions, UInt64(leaderless))
+        scrape.add(.regionVisits, state.counters.regionVisits)
         scrape.add(.unsyncedBytes, UInt64(unsyncedBytes))
         scrape.add(.writesWaiting, UInt64(waiting))
-        guard first.replica != nil else { return }
-        scrape.add(.raftTerm, term)
+        guard emptyReplica != nil else { return }
+        // A scrape adds up the cores, so one of them reports the highest term.
+        if isCoordinator { scrape.add(.raftTerm, max(term, rounds.term)) }
         for (store, lag) in lags.sorted(by: { $0.key < $1.key }) {
             scrape.add(.logLag, lag, ["\(store)"])
         }

@@ -52,21 +52,13 @@ struct ShardState {
     var currentRegion = RegionTable.firstSlot
     /// The region whose writes `syncPace` times. Tokens of different regions cannot be compared.
     var timedGroup = GroupID.first
-    /// Whether the gateways were told that this store has caught up.
-    var hasCaughtUp = false
     /// The number of broken connections so far.
     var lossCount: UInt64 = 0
     /// For each store, `lossCount` after its connection last broke.
     var losses: [StoreID: UInt64] = [:]
-    /// `RegionRegistry.leaving` as of the last sweep.
-    var leaving: [StoreID] = []
-    /// Whether this store is in `leaving`.
-    var isLeaving = false
-    /// Whether this store is drained or leaves.
-    var avoidsLeading = false
-    /// How many regions each store leads, during a sweep.
-    var leaderCounts: [StoreID: Int] = [:]
-    var loads = StoreLoads()
+    /// The whole store; on other cores than core 0, as of the last portion of a sweep.
+    var store = StoreView()
+    var usage = SharedUsage()
     /// Requests to yield all regions: at most one of a client and one of the node's stop.
     var drains: [(id: GroupChangeID, isFirstDone: Bool)] = []
 
@@ -75,6 +67,9 @@ struct ShardState {
         self.engine = engine
         self.settings = settings
     }
+
+    /// Since when the log's syncs are slow. All cores share the log.
+    var slowSince: Instant? { syncPace.slowSince ?? store.demands.slowSince }
 
     // MARK: Requests in progress
 
@@ -176,6 +171,8 @@ struct ShardState {
     /// - Parameter id: nil for a change that the shard has started by itself.
     mutating func report(_ id: GroupChangeID?, _ result: GroupChangeResult) {
         guard let id else { return }
+        // The directory has to know of a split before the client does.
+        if address.core != 0 { return tellDirectory(.changed(id, result)) }
         if let index = drains.firstIndex(where: { $0.id == id }) {
             drains[index].isFirstDone = true
             if result == .done { return }
@@ -185,7 +182,7 @@ struct ShardState {
     }
 
     mutating func reportCaughtUp() {
-        hasCaughtUp = true
+        store.hasCaughtUp = true
         tellGateways(.caughtUp)
     }
 
@@ -204,8 +201,8 @@ struct ShardState {
     }
 
     /// Forwards to the shard with the replica, which replies to the requester directly.
-    mutating func passOn(_ body: Envelope.Body, from requester: UnitAddress) {
-        let owner = UnitAddress(core: 0, unit: .shard)
+    mutating func passOn(_ body: Envelope.Body, from requester: UnitAddress, toCore core: Int = 0) {
+        let owner = UnitAddress(core: core, unit: .shard)
         effects.append(.send(Envelope(from: requester, to: owner, body: body)))
     }
 }
@@ -220,8 +217,6 @@ enum Runnable: Sendable {
     case recordTime(PendingRequest.Handle)
     /// A transaction is over, and others may have waited for it before they began.
     case transactionsMayBegin(RegionSlot)
-    /// The data includes the split that creates this region.
-    indirect case startChild(RegionDescriptor, SnapshotIdentity, parent: RegionSlot)
-    /// A local request or grant of a region id.
-    indirect case allocation(RegionAllocation)
+    /// A message of this shard to itself.
+    indirect case message(ShardMessage.Content)
 }

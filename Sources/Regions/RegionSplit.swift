@@ -10,7 +10,7 @@
 ///     log position      its log begins after the split entry, so versions of a key keep rising
 ///     membership        the parent's at the split entry
 ///     recorded time     a copy of the parent's `TimeRecord`, so expired values stay expired
-///     group clock       a copy of the parent's, on each store (`Shard.startChild`)
+///     group clock       a copy of the parent's, on each store (`NewRegion`)
 ///     border marks      the parent's mark of its start; a split waits while there is an intent
 ///     leadership        the store of the parent's leader campaigns first
 ///     locks, outcomes   stay where they are, with the keys that they are anchored at

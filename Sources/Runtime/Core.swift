@@ -198,7 +198,8 @@ final class Core: Serving, @unchecked Sendable {
     private func execute(_ effect: consuming Effect) {
         switch consume effect {
         case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
-        case .sendFromLog(let group, let message): services.outbox.send(group, message)
+        case .sendFromLog(let group, let message):
+            services.peers.onLoop { [outbox = services.outbox] _ in outbox.send(group, message) }
         case .changed(SplitChecker.changeID, let result): services.splits.changed(result)
         case .changed(let id, let result): services.stores.changed(id, result)
         case .commandStores(let token, let command):
@@ -206,9 +207,8 @@ final class Core: Serving, @unchecked Sendable {
         case .sendSnapshot(let group, let replica, let term, let beat, let index):
             let wanted = SnapshotRequest(
                 group: group, to: replica, term: term, beat: beat, atLeast: index)
-            loop.execute { self.services.peers.sendSnapshot(wanted) }
-        case .stopSnapshots(let group):
-            loop.execute { self.services.peers.stopSnapshots(of: group) }
+            services.peers.later { $0.sendSnapshot(wanted) }
+        case .stopSnapshots(let group): services.peers.later { $0.stopSnapshots(of: group) }
         case .discardSnapshot(let group, let position):
             services.peers.settings.receiver.discard(position, of: group)
         case .send(let envelope):
@@ -233,9 +233,9 @@ final class Core: Serving, @unchecked Sendable {
         case .apply(let apply): execute(apply)
         case .damaged(let error):
             services.damaged(error)
-            loop.execute { self.services.peers.refuseAll(because: error.reason) }
+            services.peers.later { $0.refuseAll(because: error.reason) }
         case .outdone(let store, let index):
-            loop.execute { self.services.peers.keepOut(store, .otherHistory(store, index)) }
+            services.peers.later { $0.keepOut(store, .otherHistory(store, index)) }
         case .ledBy(let place): services.peers.noteLeader(place)
         case .refusedForSpace: services.refusedForSpace()
         case .read(let token, let read, let view, let time):
@@ -256,7 +256,7 @@ final class Core: Serving, @unchecked Sendable {
         }
     }
 
-    /// The batches of all regions keep one order, so a new region never writes before its split.
+    /// The batches of a core keep their order. A new region starts after its split is written.
     private func execute(_ apply: LogApply) {
         services.failpoints.reached(.dataQueue)
         if let split = apply.split { services.peers.note(split) }
@@ -276,13 +276,22 @@ final class Core: Serving, @unchecked Sendable {
         openTurn()
     }
 
-    /// The status of region 1, whose membership is the cluster's; nil on a core without replicas.
+    /// The status of region 1, whose membership is the cluster's; nil on all cores but core 0.
     var groupStatus: GroupStatus? { inspect { $0.groupStatus } }
 
     /// Reads the state of the shard. It must not be called from an effect of a unit.
     func inspect<Value>(_ read: (borrowing Shard) -> Value) -> Value {
         loop.assertInEventLoop()
         return read(units.shard)
+    }
+
+    /// Reads the state of the shard after everything that was posted to it before. Can be called
+    /// from any thread.
+    func inspectLater(_ read: @escaping @Sendable (borrowing Shard) -> Void) {
+        loop.execute {
+            self.takeInbox()
+            self.inspect(read)
+        }
     }
 
     // MARK: Turns
@@ -311,11 +320,7 @@ final class Core: Serving, @unchecked Sendable {
             outgoing[core].removeAll(keepingCapacity: true)
         }
         if !leaving.isEmpty {
-            if index == 0 {
-                services.outbox.send(leaving)
-            } else {
-                services.peers.send(leaving)
-            }
+            services.peers.onLoop { [outbox = services.outbox, leaving] _ in outbox.send(leaving) }
             leaving.removeAll(keepingCapacity: true)
         }
         if let call = whenPeersAreAnswered, !units.shard.owesPeers {

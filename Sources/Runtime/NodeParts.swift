@@ -93,7 +93,7 @@ struct NodeParts {
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
             return Self.core(
-                index, loop, frontSettings, info, engine, index == 0 ? replicas : [],
+                index, loop, frontSettings, info, engine, replicas,
                 coreCount: coreCount, services, logger, using: &generator)
         }
         switchboard.connect(cores)
@@ -111,7 +111,7 @@ struct NodeParts {
                 logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
-                shard: UnitAddress(core: 0, unit: .shard), info: info, generator: &generator),
+                cores: coreCount, info: info, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: replicas.first, others: Array(replicas.dropFirst()),
@@ -121,7 +121,7 @@ struct NodeParts {
         return core
     }
 
-    /// Creates the hub on the event loop of the core with the replica.
+    /// Creates the hub on the event loop of core 0.
     private static func peers(
         _ settings: NodeSettings, _ directory: DataDirectory, _ engine: RocksEngine,
         _ applied: AppliedStores,

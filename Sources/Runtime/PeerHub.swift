@@ -1,8 +1,8 @@
 /// The traffic with other stores: the connections to them, the streams that they have opened, and
 /// the delivery of envelopes between these and the cores.
 ///
-/// The hub runs on the event loop of the core with the replica, so that Raft messages need no
-/// thread change; envelopes of other gateways need one. Without a connection nothing is sent: Raft
+/// The hub runs on the event loop of core 0, so that the messages of region 1 need no thread
+/// change; envelopes of other cores need one. Without a connection nothing is sent: Raft
 /// repeats its messages, and a request that was not sent is refused at once, so that the client
 /// knows that nothing happened.
 internal import API
@@ -131,7 +131,11 @@ final class PeerHub: @unchecked Sendable {
     func end() { hasEnded.store(true, ordering: .relaxed) }
 
     func onLoop(_ body: @escaping @Sendable (PeerHub) -> Void) {
-        if loop.inEventLoop { return body(self) }
+        if loop.inEventLoop { body(self) } else { later(body) }
+    }
+
+    /// Runs on the hub's loop, after the step of a unit that may be running there.
+    func later(_ body: @escaping @Sendable (PeerHub) -> Void) {
         if !hasEnded.load(ordering: .relaxed) { loop.execute { body(self) } }
     }
 

@@ -18,7 +18,7 @@ internal import RocksStorage
 internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`, which is that
-/// of the core with the replica.
+/// of core 0.
 final class PeerOutbox: @unchecked Sendable {
     private struct Follower: Hashable {
         var group: GroupID

@@ -170,12 +170,15 @@ package final class RunningNode: Sendable {
     /// pending writes from them. History: they were aborted, and one restart of a leader in 25 left
     /// a client with a write of unknown outcome.
     private func answerPeers(within grace: TimeAmount) async throws {
-        guard let owner = parts.cores.first else { return }
-        let answered = owner.loop.makePromise(of: Void.self)
-        owner.loop.execute { owner.answerPeers { answered.succeed() } }
-        let cutOff = owner.loop.scheduleTask(in: grace) { answered.succeed() }
-        try await answered.futureResult.get()
-        cutOff.cancel()
+        let cutOffAt = NIODeadline.now() + grace
+        // Core 0 is first, because it passes requests on to the other cores.
+        for core in parts.cores {
+            let answered = core.loop.makePromise(of: Void.self)
+            core.loop.execute { core.answerPeers { answered.succeed() } }
+            let cutOff = core.loop.scheduleTask(deadline: cutOffAt) { answered.succeed() }
+            try await answered.futureResult.get()
+            cutOff.cancel()
+        }
     }
 
     /// Returns after each event loop has completed a turn, and thus not while one of them hangs.

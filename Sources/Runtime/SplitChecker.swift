@@ -69,9 +69,9 @@ final class SplitChecker: @unchecked Sendable {
         guard let core = peers.switchboard.all.first,
             regionBytes != nil || core.inspect({ $0.isSplit })
         else { return schedule() }
-        let portion = core.inspect { $0.statuses(from: position, limit: Limits.regionsPerPortion) }
-        position = portion.last?.region.range.end ?? .least
-        let led = portion.filter(\.isServing).map(\.region)
+        let portion = core.inspect { $0.regions(from: position, limit: Limits.regionsPerPortion) }
+        position = portion.last?.range.end ?? .least
+        let led = portion.filter { region in core.inspect { $0.leads(region.route.region) } }
         thread.runIfActive(eventLoop: peers.loop) { try led.compactMap(self.split(of:)) }
             .whenComplete { self.request($0, on: core) }
     }
@@ -89,7 +89,7 @@ final class SplitChecker: @unchecked Sendable {
         do {
             // A region that has split meanwhile has another size.
             for (route, key) in try splits.get()
-            where core.inspect({ $0.status(of: route.region) })?.region.route == route {
+            where core.inspect({ $0.regions(from: key, limit: 1) }).first?.route == route {
                 let event = Event.change(route.region, Self.changeID, .split(border: key), nil)
                 core.post([Delivery(to: .shard, event)])
             }

@@ -1,8 +1,8 @@
 /// Handles `/v1/stores` and `/v1/regions`: reports stores and regions from the view of this node
 /// and, on a leader, changes them one at a time.
 ///
-/// It runs on the event loop of the core with the replica. A new store is added to the table of
-/// stores and then becomes a learner. The leader makes it a voter when it has all data.
+/// It runs on the event loop of core 0. A new store is added to the table of stores and then
+/// becomes a learner. The leader makes it a voter when it has all data.
 internal import API
 internal import Base
 internal import Failpoints
@@ -38,58 +38,67 @@ final class StoreDirectory: @unchecked Sendable {
         self.switchboard = switchboard
     }
 
+    private typealias Asker = StoreChanges.Asker
+
     private var failpoints: FailpointRegistry { peers.settings.failpoints }
     private var own: StoreID { StoreID(UInt32(clamping: identity.store)) }
 
     /// Executes a command. Can be called from any core, but not within a step of its units.
     func perform(_ command: StoreCommand, core: Int, _ token: ScrapeToken) {
+        let asker = Asker(core: core, token: token)
         peers.loop.execute {
-            if let result = self.begin(command, core: core, token) {
-                self.answer(result, core: core, token)
-            }
+            self.answerFailure(asker) { () throws(Problem) in try self.begin(command, asker) }
         }
     }
 
-    private func answer(
-        _ result: Result<ClusterReport, Problem>, core: Int, _ token: ScrapeToken
-    ) {
-        switchboard.post(core, [Delivery(to: .gateway, .stores(token, result))])
+    private func answer(_ result: Result<ClusterReport, Problem>, _ asker: Asker) {
+        let isOfChange = pending.removeValue(forKey: asker) != nil
+        if isOfChange, failpoints.reached(.changeAnswer) != nil { return }
+        switchboard.post(asker.core, [Delivery(to: .gateway, .stores(asker.token, result))])
     }
 
-    /// Returns nil if the result follows later.
-    private func begin(
-        _ command: StoreCommand, core: Int, _ token: ScrapeToken
-    ) -> Result<ClusterReport, Problem>? {
-        guard var status = switchboard.all.first?.groupStatus else {
-            return .failure(Problem(.notReady, "The node is stopping."))
-        }
+    private func answerFailure(_ asker: Asker, of body: () throws(Problem) -> Void) {
         do throws(Problem) {
-            let change: StoreChanges.Change
-            switch command {
-            case .list: return .success(.stores(report(status, try readTable(), about: own)))
-            case .regions(let query): return .success(report(query))
-            case .region(let region): return .success(.region(report(try self.status(of: region))))
-            case .split(let region, let key):
-                status = try self.status(of: region)
-                try mustContain(key, status.region)
-                change = .split(region: region, border: key)
-            case .join(let address, let nonce, let shown):
-                try mayAsk(shown)
-                change = .join(address: address, nonce: nonce)
-            case .remove(let store): change = .remove(store)
-            case .drain(let store): change = .drain(store)
-            case .transfer(let region, let store):
-                status = try self.status(of: region)
-                change = .transfer(region: region, to: store)
-            }
-            let asker = StoreChanges.Asker(core: core, token: token)
-            let view = try view(status)
-            pending[asker] = change
-            step(.asked(change, asker, view))
-            return nil
+            try body()
         } catch {
-            return .failure(error)
+            answer(.failure(error), asker)
         }
+    }
+
+    private func begin(_ command: StoreCommand, _ asker: Asker) throws(Problem) {
+        guard let status = switchboard.all.first?.groupStatus else {
+            throw Problem(.notReady, "The node is stopping.")
+        }
+        switch command {
+        case .list: answer(.success(.stores(report(status, try readTable(), about: own))), asker)
+        case .regions(let query):
+            let found = regions(from: query.extent.start, limit: query.extent.count)
+            let (count, next) = query.select(from: found)
+            report(found.prefix(count), next: next, to: asker)
+        case .region(let region): report(region: region, to: asker)
+        case .split(let region, let key):
+            inspect(region: region, for: asker) { [self] found throws(Problem) in
+                try mustContain(key, found.status.region)
+                try ask(.split(region: region, border: key), found.status, asker)
+            }
+        case .transfer(let region, let store):
+            inspect(region: region, for: asker) { [self] found throws(Problem) in
+                try ask(.transfer(region: region, to: store), found.status, asker)
+            }
+        case .join(let address, let nonce, let shown):
+            try mayAsk(shown)
+            try ask(.join(address: address, nonce: nonce), status, asker)
+        case .remove(let store): try ask(.remove(store), status, asker)
+        case .drain(let store): try ask(.drain(store), status, asker)
+        }
+    }
+
+    private func ask(
+        _ change: StoreChanges.Change, _ status: GroupStatus, _ asker: Asker
+    ) throws(Problem) {
+        let view = try view(status)
+        pending[asker] = change
+        step(.asked(change, asker, view))
     }
 
     private func view(_ status: GroupStatus) throws(Problem) -> StoreChanges.View {
@@ -136,7 +145,8 @@ final class StoreDirectory: @unchecked Sendable {
                     "address": "\(peers.addresses.address(of: store) ?? "unknown")",
                 ])
             peers.forget(store)
-        case .done(let asker, let store): answer(outcome(of: pending[asker], about: store), asker)
+        case .done(let asker, let store):
+            answerFailure(asker) { () throws(Problem) in try reportChange(to: asker, about: store) }
         case .refused(let asker, let problem): answer(.failure(problem), asker)
         case .yielded:
             ending?.succeed()
@@ -144,37 +154,20 @@ final class StoreDirectory: @unchecked Sendable {
         }
     }
 
-    private func answer(
-        _ result: Result<ClusterReport, Problem>, _ asker: StoreChanges.Asker
-    ) {
-        pending[asker] = nil
-        guard failpoints.reached(.changeAnswer) == nil else { return }
-        answer(result, core: asker.core, asker.token)
-    }
-
-    /// The result of a change from the shard; called on the event loop of the core with the
-    /// replica.
+    /// The result of a change from the shard; called on the event loop of core 0.
     func changed(_ id: GroupChangeID, _ result: GroupChangeResult) {
         peers.loop.execute { self.step(.told(id, result)) }
     }
 
-    private func outcome(of change: StoreChanges.Change?, about store: StoreID?) -> Result<
-        ClusterReport, Problem
-    > {
+    private func reportChange(to asker: Asker, about store: StoreID?) throws(Problem) {
         guard let status = switchboard.all.first?.groupStatus else {
-            return .failure(
-                Problem(.outcomeUnknown, "It was done, and this node is stopping."))
+            throw Problem(.outcomeUnknown, "It was done, and this node is stopping.")
         }
-        do throws(Problem) {
-            switch change {
-            case .transfer(let region, _):
-                return .success(.region(report(try self.status(of: region))))
-            case .split(_, let key): return .success(report(around: key))
-            case .join, .remove, .drain, nil:
-                return .success(.stores(report(status, try readTable(), about: store ?? own)))
-            }
-        } catch {
-            return .failure(error)
+        switch pending[asker] {
+        case .transfer(let region, _): report(region: region, to: asker)
+        case .split(_, let key): report(regions(around: key), next: nil, to: asker)
+        case .join, .remove, .drain, nil:
+            answer(.success(.stores(report(status, try readTable(), about: store ?? own))), asker)
         }
     }
 
@@ -215,15 +208,22 @@ final class StoreDirectory: @unchecked Sendable {
 
     // MARK: Regions
 
-    private func status(of region: UInt64) throws(Problem) -> GroupStatus {
-        guard let status = switchboard.all.first?.inspect({ $0.status(of: GroupID(region)) }),
-            status.region.isInitialized
-        else { throw Problem(.regionNotFound, "There is no region \(region).") }
-        return status
+    private func inspect(
+        region: UInt64, for asker: Asker,
+        then body: @escaping @Sendable (InspectedRegion) throws(Problem) -> Void
+    ) {
+        InspectedRegion.collect([GroupID(region)], on: peers) { [self] found in
+            answerFailure(asker) { () throws(Problem) in
+                guard let first = found.first else {
+                    throw Problem(.regionNotFound, "There is no region \(region).")
+                }
+                try body(first)
+            }
+        }
     }
 
-    private func statuses(from key: Key, limit: Int) -> [GroupStatus] {
-        switchboard.all.first?.inspect { $0.statuses(from: key, limit: limit) } ?? []
+    private func regions(from key: Key, limit: Int) -> [RegionDescriptor] {
+        switchboard.all.first?.inspect { $0.regions(from: key, limit: limit) } ?? []
     }
 
     /// Ranges only shrink, so this refusal is also right on a store that lags.
@@ -235,25 +235,38 @@ final class StoreDirectory: @unchecked Sendable {
                 + "GET /v1/regions?key=KEY&space=SPACE returns its region.")
     }
 
-    private func report(_ query: RegionQuery) -> ClusterReport {
-        let found = statuses(from: query.extent.start, limit: query.extent.count)
-        let (count, next) = query.select(from: found.map(\.region))
-        return .regions(found.prefix(count).map { report($0) }, next: next)
+    private func report(region: UInt64, to asker: Asker) {
+        inspect(region: region, for: asker) { [self] in
+            answer(.success(.region(report($0))), asker)
+        }
+    }
+
+    private func report(_ regions: some Sequence<RegionDescriptor>, next: Key?, to asker: Asker) {
+        let descriptors = Array(regions)
+        InspectedRegion.collect(descriptors.map(\.route.region), on: peers) { [self] found in
+            let ranges = Dictionary(uniqueKeysWithValues: descriptors.map { ($0.route.region, $0) })
+            let reports = found.map { region in
+                // The ranges are those of one moment, although a region may have split since.
+                var region = region
+                region.status.region = ranges[region.status.group] ?? region.status.region
+                return report(region)
+            }
+            answer(.success(.regions(reports, next: next)), asker)
+        }
     }
 
     /// The region that ends at the stored key and the one that starts there.
-    private func report(around key: Key) -> ClusterReport {
+    private func regions(around key: Key) -> [RegionDescriptor] {
         // A lower key such that no key of a legal length lies between the two.
         var below = key.bytes
         if let last = below.popLast(), last > 0 {
             below += [last - 1] + Bytes(repeating: 0xFF, count: Limits.storedKeyBytes)
         }
-        let halves = statuses(from: Key(below), limit: 2).filter { $0.region.range.start <= key }
-        return .regions(halves.map { report($0) }, next: nil)
+        return regions(from: Key(below), limit: 2).filter { $0.range.start <= key }
     }
 
-    private func report(_ status: GroupStatus) -> RegionReport {
-        let indexes = switchboard.all.first?.inspect { $0.matchIndexes(of: status.group) } ?? [:]
+    private func report(_ region: InspectedRegion) -> RegionReport {
+        let (status, indexes) = (region.status, region.matchIndexes)
         return RegionReport(
             region: status.region, leader: status.leader?.store, term: status.term,
             commit: status.commit, applied: status.applied,

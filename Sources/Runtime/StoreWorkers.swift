@@ -61,6 +61,8 @@ final class StoreWorkers: Sendable {
     private let report: @Sendable (_ core: Int, _ events: [Event]) -> Void
     private let failed: @Sendable (StorageError) -> Void
     private let state: Mutex<State>
+    /// Held during the installation of a snapshot, which expects no other write of the data.
+    private let installation = Mutex(())
     private let failpoints: FailpointRegistry
     private let receiver: SnapshotReceiver
     private let logWorker: BatchWorker<LogItem>
@@ -94,8 +96,7 @@ final class StoreWorkers: Sendable {
 
     var statistics: Statistics { state.withLock { $0.statistics } }
 
-    /// Queues writes of the log. Called from one core at a time, after its earlier calls of
-    /// `apply`.
+    /// Queues writes of the log. A core calls it after its calls of `apply` in the same turn.
     func append(_ items: [LogItem]) {
         // The lock is held, so that no write overtakes those that wait for a snapshot.
         state.withLock { state in sort(items, &state) }
@@ -207,7 +208,7 @@ final class StoreWorkers: Sendable {
                 throw .failed("the snapshot of \(snapshot.position) is not here any more")
             }
             if files.record?.region != .whole { try directory.allowRegions() }
-            try engine.install(files)
+            try installation.withLock { _ throws(StorageError) in try engine.install(files) }
             stores.reload()
             receiver.installed(snapshot, of: group)
         }
@@ -220,24 +221,29 @@ final class StoreWorkers: Sendable {
     }
 
     /// Applies a batch on the core's own thread if this does not block. For small writes it saves
-    /// waking two threads. The caller ensures that no earlier batches are pending.
+    /// waking two threads. The caller ensures that none of its earlier batches is pending.
     /// - Returns: nil if the batch has to be applied by the worker.
     func applyAtOnce(_ apply: LogApply) -> Event? {
         guard apply.batch.byteCount <= Limits.appliedAtOnceBytes, apply.split == nil,
             state.withLock({ $0.order.isIdle }), !failpoints.isSet(.dataWrite),
             !failpoints.isSet(.dataApplied)
         else { return nil }
+        let isDone = installation.withLockIfAvailable { _ in writeAtOnce(apply.batch) }
+        return isDone == true ? event(of: apply) : nil
+    }
+
+    private func writeAtOnce(_ batch: WriteBatch) -> Bool {
         var isDone = false
         _ = attempt { () throws(StorageError) in
             let start = Clocks.monotonic()
-            isDone = try engine.writeAtOnce(apply.batch)
+            isDone = try engine.writeAtOnce(batch)
             let end = Clocks.monotonic()
             if isDone {
-                stores.note(apply.batch)
+                stores.note(batch)
                 state.withLock { $0.statistics.applyDuration.observe(from: start, to: end) }
             }
         }
-        return isDone ? .applied(apply.group, through: apply.through) : nil
+        return isDone
     }
 
     private func event(of apply: LogApply) -> Event {

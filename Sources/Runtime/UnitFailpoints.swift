@@ -47,8 +47,7 @@ extension FailpointRegistry {
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
         case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
-            .servingSeen,
-            .overdueLock, .overdueIntent:
+            .servingSeen, .overdueLock, .overdueIntent, .shard:
             return nil
         }
     }

@@ -47,7 +47,7 @@ package struct ServeSettings: Hashable, Sendable {
     package let enableFailpoints: Bool
 
     /// More than the cores of any supported machine, so a larger number is a typing mistake.
-    package static let coresMax = 1024
+    package static let coresMax = Limits.coresPerStore
     /// With less, RocksDB spends most of its time evicting index blocks.
     package static let cacheBytesMin = 1 << 20
     /// Sizes are estimated from whole blocks of several tables, which is too coarse below this.

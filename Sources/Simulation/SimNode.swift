@@ -90,6 +90,11 @@ final class SimNode {
         CorePlace(node: id, core: core, incarnation: incarnation)
     }
 
+    /// The core that has the replica of that group; nil before the first start.
+    func core(of group: GroupID) -> SimCore? {
+        cores.isEmpty ? nil : cores[group.core(of: cores.count)]
+    }
+
     /// The core at this place; nil if that incarnation has ended.
     func core(_ place: CorePlace) -> SimCore? {
         isUp && place.incarnation == incarnation ? cores[place.core] : nil
@@ -119,18 +124,16 @@ final class SimNode {
                 at: clock.now(at: instant).instant)
         }
         isUp = true
-        let owner = UnitAddress(core: 0, unit: .shard)
         cores = []
         for index in 0..<count {
             let gateway = Gateway(
-                address: UnitAddress(core: index, unit: .gateway), shard: owner, info: info,
+                address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
                 turnWeightLimit: Self.turnWeightLimit,
                 commitLimits: CommitLimits(keys: keysPerPart), mutations: settings.mutations,
                 generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: disk.engine,
-                replica: index == 0 ? started[0] : nil,
-                others: index == 0 ? Array(started[1...]) : [], settings: settings)
+                replica: started[0], others: Array(started[1...]), settings: settings)
             cores.append(
                 SimCore(
                     index: index, incarnation: incarnation,

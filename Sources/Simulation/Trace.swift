@@ -216,6 +216,7 @@ struct TraceHash {
         case .servingSeen(let number): mix(34, number)
         case .region(let notice): mix(64, notice.descriptor.route.region.number)
         case .overdueIntent(let intent): mix(65, intent.id.number)
+        case .shard(let message): mix(80, message.subject.region?.number ?? 0)
         case .caughtUp: mix(38)
         case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
         case .overdueLock(let id, _): mix(61, id.start.rawValue)

@@ -137,6 +137,8 @@ extension Envelope {
         case .servingSeen: return "\(route) serving seen"
         case .region(let notice): return "\(route) \(notice.descriptor.shown): \(notice.leader)"
         case .overdueIntent(let intent): return "\(route) overdue intent \(intent.keys.shown)"
+        case .shard(let message):
+            return "\(route) \(message.subject.kind)\(message.subject.region?.suffix ?? "")"
         case .caughtUp: return "\(route) caught up"
         case .drained(let isDrained): return "\(route) \(isDrained ? "drained" : "leads again")"
         case .overdueLock(let id, _): return "\(route) overdue lock \(id.start.rawValue)/\(id.part)"

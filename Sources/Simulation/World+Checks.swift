@@ -70,9 +70,11 @@ extension World {
         // The limit is checked at admission, so one write may exceed it. Writes that wait for a
         // latch or a range delete are not checked again, so the limit holds only without them.
         let slack = Workload.largestWriteBytes
+        // Each core with a region may admit writes before it hears of those of the others.
+        let writers = Set(node.replicas.map { $0.group.core(of: shape.cores) }).count
         // A follower must accept whatever its leader has admitted.
         guard nodes.count == 1, !history.hasWaiters,
-            node.unappliedBytes > shape.unsyncedBytesLimit + slack
+            node.unappliedBytes > writers * (shape.unsyncedBytesLimit + slack)
         else {
             return
         }

@@ -125,6 +125,7 @@ extension World {
         guard let leader = leader(of: group.id), let status = leader[group.id].status,
             status.isServing,
             status.term == group.elections.lastTerm, leader.cores[0].pausedUntil == nil,
+            leader.core(of: group.id)?.pausedUntil == nil,
             events.now >= healsAt || !shape.failpoints.contains(where: { $0.point == .readBegin })
         else {
             group.awaitedEntry = nil

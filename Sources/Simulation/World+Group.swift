@@ -118,11 +118,11 @@ extension World {
 
     // MARK: Roles
 
-    /// Runs after each turn of the core that has the replicas.
-    func checkReplicas(of node: SimNode, touched: [GroupID]) {
+    /// Runs after each turn of a core.
+    func checkReplicas(of core: SimCore, _ node: SimNode, touched: [GroupID]) {
         var hasNewRange = false
-        for group in node.cores[0].units.shard.groups {
-            guard let status = node.cores[0].units.shard.status(of: group) else { continue }
+        for group in core.units.shard.groups {
+            guard let status = core.units.shard.status(of: group) else { continue }
             let replica = node[group]
             if replica.status?.region.route != status.region.route { hasNewRange = true }
             checkStatus(status, replica, node)

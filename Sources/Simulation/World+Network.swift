@@ -38,7 +38,7 @@ extension World {
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
         case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock,
-            .overdueIntent, .oracle, .region:
+            .overdueIntent, .oracle, .region, .shard:
             invariant(false, "\(envelope.body) does not leave a node")
         }
     }

@@ -89,7 +89,7 @@ extension World {
             observeSteps(content, node)
         }
         leave(output, core, node)
-        if place.core == 0 { checkReplicas(of: node, touched: output.touched) }
+        checkReplicas(of: core, node, touched: output.touched)
         if !node.isListening, node.cores.allSatisfy({ $0.units.shard.takesRequests }),
             nodes.count > 1 || node.replicas.allSatisfy({ $0.status?.isServing != false })
         {

@@ -76,7 +76,8 @@ extension World {
         for node in nodes {
             for replica in node.replicas where replica.status?.role == .leader {
                 let now = node.clock.now(at: events.now).instant
-                guard let region = node.cores[0].units.shard.leasedRegion(replica.group, at: now)
+                guard let core = node.core(of: replica.group),
+                    let region = core.units.shard.leasedRegion(replica.group, at: now)
                 else { continue }
                 leases.append((node.id, region))
             }

@@ -23,7 +23,7 @@ extension World {
     /// - Returns: nil if the node does not know the group's time yet and uses its wall clock.
     @discardableResult
     func noteTime(of replica: ReplicaWatch, _ node: SimNode) -> WallTime? {
-        guard let core = node.cores.first, node.isUp,
+        guard let core = node.core(of: replica.group), node.isUp,
             replica.group == .first || replica.status?.region.isInitialized == true
         else { return nil }
         let now = node.clock.now(at: events.now)
@@ -94,10 +94,11 @@ extension World {
     private func checkTimesAgree(of members: [SimNode], in group: GroupID) {
         let times = members.compactMap { node -> UInt64? in
             let now = node.clock.now(at: events.now)
-            let known = node.cores.first?.time(of: group, at: now)
+            let known = node.core(of: group)?.time(of: group, at: now)
             // A follower that is ahead of a restarted leader pauses its time instead of going back.
             let later = node.clock.now(at: events.now + .milliseconds(10))
-            if known != nil, known == node.cores.first?.time(of: group, at: later) { return nil }
+            let then = node.core(of: group)?.time(of: group, at: later)
+            if known != nil, known == then { return nil }
             return (known ?? (options.script == nil ? nil : now.wall))?.milliseconds
         }
         guard let low = times.min(), let high = times.max(), high - low > TimeSample.slack else {

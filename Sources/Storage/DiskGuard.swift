@@ -118,6 +118,9 @@ package struct DiskGuard: Hashable, Sendable {
     /// Free bytes below which writes are refused.
     package private(set) var writeFloor: UInt64 = 0
 
+    /// The size of the batches that this copy has accepted.
+    package private(set) var admittedBytes = 0
+
     package init() {}
 
     package var space: DiskSpace {
@@ -205,6 +208,7 @@ package struct DiskGuard: Hashable, Sendable {
                 free: freeBytes, needed: needed, refusesDeletes: storesNothing)
         }
         freeBytes -= factor * UInt64(byteCount)
+        admittedBytes += byteCount
         return nil
     }
 
@@ -214,6 +218,7 @@ package struct DiskGuard: Hashable, Sendable {
         let taken = Self.bytesPerStoredByte * UInt64(byteCount)
         guard freeBytes >= deleteFloor + taken, has(files: Self.filesToDelete) else { return false }
         freeBytes -= taken
+        admittedBytes += byteCount
         return true
     }
 

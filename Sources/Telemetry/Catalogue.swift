@@ -130,6 +130,15 @@ extension Metric {
     package static let groups = Metric(
         "martlet_raft_regions", .gauge, labels: ["role"],
         help: "Raft groups with a replica on this store, by its role.")
+    package static let coreLeaders = Metric(
+        "martlet_raft_core_leaders", .gauge, labels: ["core"],
+        help: "Regions that this store leads, by the event loop that runs them.")
+    package static let leaderlessRegions = Metric(
+        "martlet_raft_regions_without_leader", .gauge,
+        help: "Regions whose replica on this store knows no leader.")
+    package static let regionVisits = Metric(
+        "martlet_raft_region_visits_total", .counter,
+        help: "Checks of a region's members, balance and time. Idle regions are not checked.")
     package static let leadsOffered = Metric(
         "martlet_raft_leads_offered_total", .counter,
         help: "Leadership transfers that this store started because its disk was full or slow.")
@@ -187,8 +196,8 @@ extension Metric {
         help: "Log entries that are not applied on this store yet.")
 
     private static let raft = [
-        groups, raftTerm, leaderChanges, leadsOffered, leadersBalanced, regionSplits,
-        appendsWithoutRoom, batchWait,
+        groups, raftTerm, leaderChanges, leadsOffered, leadersBalanced, regionSplits, coreLeaders,
+        leaderlessRegions, regionVisits, appendsWithoutRoom, batchWait,
         proposalDuration, commitDuration, proposalWrites, applyDuration, logEntries,
         unappliedEntries, logLag, raftReads, staleReadsRefused, readsExpired, leaderWaits,
         forwarded,

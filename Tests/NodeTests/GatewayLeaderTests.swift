@@ -22,7 +22,7 @@ struct LoneGateway: ~Copyable {
             version: "1", revision: "1", nodeID: "node", store: StoreID(1), engine: "memory",
             memoryBoundBytes: nil, startedAt: now)
         gateway = Gateway(
-            address: UnitAddress(core: 0, unit: .gateway), shard: Self.shard, info: info,
+            address: UnitAddress(core: 0, unit: .gateway), info: info,
             turnWeightLimit: turnWeightLimit, generator: &generator)
     }
 

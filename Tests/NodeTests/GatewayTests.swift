@@ -25,7 +25,6 @@ import Testing
         let now = Now(instant: .origin + .seconds(1), wall: WallTime(milliseconds: 1))
         var gateway = Gateway(
             address: UnitAddress(core: 1, unit: .gateway),
-            shard: UnitAddress(core: 0, unit: .shard),
             info: NodeInfo(
                 version: "1", revision: "a", nodeID: "n", store: StoreID(1),
                 engine: "memory", memoryBoundBytes: nil, startedAt: now),

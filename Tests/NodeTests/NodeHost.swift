@@ -40,7 +40,7 @@ struct NodeHost: ~Copyable {
             version: "1.2.3", revision: "abc", nodeID: "node", store: StoreID(1),
             engine: "memory", memoryBoundBytes: nil, startedAt: now, hasFailpoints: hasFailpoints)
         let gateway = Gateway(
-            address: Self.gatewayAddress, shard: Self.shardAddress, info: info,
+            address: Self.gatewayAddress, info: info,
             commitLimits: commitLimits, generator: &generator)
         do {
             let shard = Shard(

@@ -8,7 +8,7 @@ import Testing
 
 @Suite struct PlacementTests {
     private func voters(_ store: RegionStore) -> Set<[UInt64]> {
-        Set(store.shard.statuses().map { $0.membership.voters.ids.map(\.number) })
+        Set(store.statuses.map { $0.membership.voters.ids.map(\.number) })
     }
 
     @Test(arguments: [true, false])

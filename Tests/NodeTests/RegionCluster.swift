@@ -138,7 +138,7 @@ final class RegionCluster {
         let end = instant + duration
         try settle()
         while instant < end, !isReached() {
-            instant = min(stores.compactMap(\.shard.nextDeadline).min() ?? end, end)
+            instant = min(stores.compactMap(\.nextDeadline).min() ?? end, end)
             try settle()
         }
     }

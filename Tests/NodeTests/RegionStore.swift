@@ -1,4 +1,4 @@
-// One store with any number of regions: a shard, and a log and data in memory that can crash.
+// One store with any number of regions: its shards, and a log and data in memory that can crash.
 import Base
 import DequeModule
 import Node
@@ -13,10 +13,15 @@ final class RegionStore {
     let id: StoreID
     let log = MemoryLog()
     let engine = MemoryEngine()
-    private(set) var shard: Shard
+    private(set) var shards: [Shard] = []
     private let settings: ShardSettings
 
+    /// The events for core 0, which receives everything from the host and from other stores.
     var inbox: [Event] = []
+    /// The events that concern one core only, by core.
+    private var coreInboxes: [[Event]] = []
+    /// The cores that take no turns.
+    var pausedCores: Set<Int> = []
     var sent: [PeerMessage] = []
     /// The snapshots that the shard wants to send, each as its `snapshot` message and contents.
     var outgoing: [(message: PeerMessage, batch: WriteBatch)] = []
@@ -27,7 +32,7 @@ final class RegionStore {
     var heldLogs: Set<GroupID> = []
     private var appends: [LogAppend] = []
     private var applies: [LogApply] = []
-    private var reads: [Effect] = []
+    private var reads: [(core: Int, effect: Effect)] = []
     private var lastNumber: UInt64 = 0
 
     private(set) var results: [GroupChangeID: GroupChangeResult] = [:]
@@ -41,7 +46,6 @@ final class RegionStore {
     init(_ id: StoreID, voters: [ReplicaID], settings: ShardSettings, at now: Now) throws {
         self.id = id
         self.settings = settings
-        shard = Shard(address: Self.address, engine: engine, replica: nil)
         try RecoveredReplica.begin(
             .first, log, replica: ReplicaID(on: id), membership: Membership(voters: voters))
         try restart(at: now)
@@ -58,29 +62,46 @@ final class RegionStore {
                 RaftSettings(), logBytesKept: LogBytesKept(byLeader: 0, byFollower: 0),
                 generator: generator.split(), at: now.instant)
         }
-        shard = Shard(
-            address: Self.address, engine: engine, replica: replicas[0],
-            others: Array(replicas.dropFirst()), settings: settings)
+        shards = (0..<settings.cores).map {
+            Shard(
+                address: UnitAddress(core: $0, unit: .shard), engine: engine, replica: replicas[0],
+                others: Array(replicas.dropFirst()), settings: settings)
+        }
+        coreInboxes = shards.map { _ in [] }
         var levels = ClusterLevel()
         for number in UInt32(1)...5 { levels[StoreID(number)] = .current }
         inbox.append(.levels(levels))
     }
 
+    var shard: Shard { shards[0] }
+
+    /// The regions with data of all cores, in key order.
+    var statuses: [GroupStatus] {
+        shard.regions().map(\.route.region).compactMap { shards[core(of: $0)].status(of: $0) }
+    }
+
+    var nextDeadline: Instant? {
+        shards.indices.filter { !pausedCores.contains($0) }.compactMap { shards[$0].nextDeadline }
+            .min()
+    }
+
+    func core(of group: GroupID) -> Int { group.core(of: settings.cores) }
+
     /// Makes the data durable, which lets the replicas compact their logs.
     func flush() {
         engine.flush()
-        inbox += shard.statuses().map { .flushed($0.group, through: $0.applied) }
+        inbox += statuses.map { .flushed($0.group, through: $0.applied) }
     }
 
     /// The first raw key of each region.
     var starts: [String] {
-        shard.statuses().map { String(decoding: $0.region.rawRange.start.bytes, as: UTF8.self) }
+        statuses.map { String(decoding: $0.region.rawRange.start.bytes, as: UTF8.self) }
     }
 
-    var leaderCount: Int { shard.statuses().count { $0.role == .leader } }
+    var leaderCount: Int { statuses.count { $0.role == .leader } }
 
     func status(at key: String) -> GroupStatus? {
-        shard.statuses().first { $0.region.rawRange.contains(Key(utf8: key)) }
+        statuses.first { $0.region.rawRange.contains(Key(utf8: key)) }
     }
 
     @discardableResult
@@ -128,23 +149,33 @@ final class RegionStore {
         return (message, batch)
     }
 
-    /// Lets the disk finish its work, then runs one turn of the loop; false if there was no event.
+    /// Lets the disk finish its work, then runs one turn of each core; false if there was no event.
     func turn(at now: Now) throws -> Bool {
         try runDisk()
-        if let due = shard.nextDeadline, due <= now.instant { inbox.append(.deadlineReached) }
-        guard !inbox.isEmpty else { return false }
-        var effects: Effects = []
-        for event in inbox + [.turnEnded] { shard.step(event, at: now, into: &effects) }
-        inbox = []
-        for effect in effects { try execute(effect) }
-        return true
+        (inbox, coreInboxes[0]) = ([], inbox + coreInboxes[0])
+        var isBusy = false
+        for core in shards.indices where !pausedCores.contains(core) {
+            var events = coreInboxes[core]
+            coreInboxes[core] = []
+            if let due = shards[core].nextDeadline, due <= now.instant {
+                events.append(.deadlineReached)
+            }
+            guard !events.isEmpty else { continue }
+            isBusy = true
+            var effects: Effects = []
+            for event in events + [.turnEnded] { shards[core].step(event, at: now, into: &effects) }
+            for effect in effects { try execute(effect, of: core) }
+        }
+        return isBusy
     }
+
+    func post(_ event: Event, to core: Int) { coreInboxes[core].append(event) }
 
     private func runDisk() throws {
         while !holdsApplies, !applies.isEmpty {
             let apply = applies.removeFirst()
             try engine.write(apply.batch, sync: false)
-            inbox.append(.applied(apply.group, through: apply.through))
+            post(.applied(apply.group, through: apply.through), to: core(of: apply.group))
         }
         for append in appends where !heldLogs.contains(append.group) {
             if let snapshot = append.write.snapshot {
@@ -154,20 +185,22 @@ final class RegionStore {
             var batch = LogBatch()
             batch.add(append)
             try log.write(batch)
-            inbox.append(.logged(append.group, append.write.token))
+            post(.logged(append.group, append.write.token), to: core(of: append.group))
         }
         appends.removeAll { !heldLogs.contains($0.group) }
-        while !holdsReads, case .read(let token, let read, let view, let time)? = reads.popLast() {
+        while !holdsReads,
+            case (let core, .read(let token, let read, let view, let time))? = reads.popLast()
+        {
             let found = try #require(try read.run(on: engine, view, at: time, tier: .disk))
-            inbox.append(.readFinished(token, .success(found)))
+            post(.readFinished(token, .success(found)), to: core)
         }
     }
 
-    private func execute(_ effect: Effect) throws {
+    private func execute(_ effect: Effect, of core: Int) throws {
         switch effect {
         case .append(let append): appends.append(append)
         case .apply(let apply): applies.append(apply)
-        case .read: reads.append(effect)
+        case .read: reads.append((core, effect))
         case .compact(let group, let base):
             var batch = LogBatch()
             batch.setBase(base, of: group)
@@ -182,6 +215,8 @@ final class RegionStore {
                 let records = try log.records(of: group, for: append)
             else { return }
             sent.append(PeerMessage(group: group, message: message, entries: records))
+        case .send(let envelope) where envelope.to.unit == .shard && envelope.to.store == nil:
+            post(.received(envelope), to: envelope.to.core)
         case .send(let envelope):
             if envelope.to.unit == .gateway { toGateway.append(envelope) }
             switch envelope.body {

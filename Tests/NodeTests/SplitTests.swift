@@ -32,7 +32,7 @@ import Testing
     @Test func anOldRouteServesOnlyTheKeysThatStayed() throws {
         let cluster = try RegionCluster(1, splitAt: ["m"])
         let store = cluster[1]
-        let regions = store.shard.statuses().map(\.region)
+        let regions = store.statuses.map(\.region)
         let moved = store.send(.put("a", "1"), by: .first)
         let both = store.send(.deleteRange("a", "z"), by: regions[1].route)
         let stayed = store.send(.put("z", "1"), by: .first)

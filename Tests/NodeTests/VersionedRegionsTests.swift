@@ -29,7 +29,7 @@ extension ClusterGateway {
         var leaders: [(RegionStore, GroupID)] = []
         try pass {
             leaders = cluster.stores.flatMap { store in
-                store.shard.statuses().filter { $0.isServing && matches($0.region.range) }
+                store.statuses.filter { $0.isServing && matches($0.region.range) }
                     .map { (store, $0.group) }
             }
             return !leaders.isEmpty

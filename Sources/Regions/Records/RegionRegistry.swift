@@ -53,12 +53,26 @@ package struct RegionRegistry: Hashable, Sendable {
 /// An id is granted for one region at one epoch. Only one split of that epoch can commit, so a
 /// duplicated or late grant never gives two regions the same id.
 package struct RegionAllocation: Hashable, Sendable {
+    /// A core of the store that asks.
+    package struct Place: Hashable, Sendable {
+        package let core: Int
+        package let cores: Int
+
+        package init(core: Int, of cores: Int) {
+            self.core = core
+            self.cores = cores
+        }
+    }
+
     package var parent: RegionRoute
+    /// In a request, the core to which the id should belong; nil for any.
+    package var place: Place?
     /// The id of the new region; nil in a request.
     package var granted: GroupID?
 
-    package init(parent: RegionRoute, granted: GroupID? = nil) {
+    package init(parent: RegionRoute, place: Place? = nil, granted: GroupID? = nil) {
         self.parent = parent
+        self.place = place
         self.granted = granted
     }
 
@@ -67,19 +81,29 @@ package struct RegionAllocation: Hashable, Sendable {
             bytes.appendField(1, varint: parent.region.number)
             bytes.appendField(2, varint: parent.epoch)
             bytes.appendField(3, optionalVarint: granted?.number)
+            bytes.appendField(4, varint: UInt64(place?.core ?? 0))
+            bytes.appendField(5, varint: UInt64(place?.cores ?? 0))
         }
     }
 
     init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
         parent = RegionRoute(region: GroupID(0), epoch: 0)
+        var (core, cores): (UInt64, UInt64) = (0, 0)
         while let field = try reader.next() {
             switch field.number {
             case 1: parent.region = GroupID(try reader.varint(field))
             case 2: parent.epoch = try reader.varint(field)
             case 3: granted = GroupID(try reader.varint(field))
+            case 4: core = try reader.varint(field)
+            case 5: cores = try reader.varint(field)
             default: try reader.skip(field)
             }
         }
+        guard cores > 0 else { return }
+        guard core < cores, cores <= Limits.coresPerStore else {
+            throw DecodeError(expected: "a core of the store that asks", offset: reader.offset)
+        }
+        place = Place(core: Int(core), of: Int(cores))
     }
 }

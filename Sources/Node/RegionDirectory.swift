@@ -1,0 +1,180 @@
+/// The regions of all cores of a store, as the shard of core 0 knows them.
+///
+/// The directory decides which region may write which keys. A region gets its keys from here, by a
+/// split or for a snapshot, and gives keys up only after the host has finished the split or the
+/// snapshot that takes them. So a report that is late only keeps keys claimed for longer.
+internal import Base
+internal import Raft
+internal import Regions
+
+/// What a shard reports to the directory whenever it changes.
+struct RegionSummary: Equatable, Sendable {
+    /// The epoch of the last range that the host has finished.
+    var epoch: UInt64
+    /// The store that leads or is about to.
+    var leader: StoreID?
+    var isCatchingUp = true
+    /// Whether the region was created by a split and has applied no entry of its own.
+    var isNew = false
+}
+
+struct RegionDirectory {
+    private struct Entry {
+        var summary: RegionSummary
+        /// The keys are claimed for a snapshot that the empty replica may still refuse.
+        var isReserved = false
+        /// The children that may be new, with the indexes of their splits.
+        var children: [(group: GroupID, start: LogIndex)] = []
+    }
+
+    /// The ranges that the regions may write, in key order and without overlaps.
+    private var claims: [RegionDescriptor] = []
+    private var entries: [GroupID: Entry] = [:]
+    /// The number of claims that do not begin where the previous one ends.
+    private var gapCount = 0
+
+    private(set) var leaderCounts: [StoreID: Int] = [:]
+    private(set) var catchingUpCount = 0
+    /// The highest id that this store has seen, including those of empty replicas.
+    var highestGroup = GroupID.first
+
+    /// - Parameter regions: the regions that the store has recovered.
+    init(_ regions: [RegionDescriptor]) {
+        for region in regions.sorted(by: { $0.range.start < $1.range.start }) {
+            highestGroup = max(highestGroup, region.route.region)
+            if region.isInitialized { insert(region, at: claims.count) }
+        }
+    }
+
+    var count: Int { claims.count }
+
+    /// Whether some keys belong to no local region, because a snapshot has skipped a split.
+    var hasGap: Bool { gapCount > 0 }
+
+    func contains(_ group: GroupID) -> Bool { entries[group] != nil }
+
+    func leader(of group: GroupID) -> StoreID? { entries[group]?.summary.leader }
+
+    /// The regions that claim stored keys of that range, in key order.
+    func regions(overlapping range: KeyRange, limit: Int) -> ArraySlice<RegionDescriptor> {
+        claims[position(of: range.start)...].prefix(limit).prefix { $0.range.overlaps(range) }
+    }
+
+    // MARK: Reports of the shards
+
+    mutating func update(_ region: RegionDescriptor, _ summary: RegionSummary) {
+        let group = region.route.region
+        guard let old = entries[group]?.summary else { return }
+        entries[group]?.summary = summary
+        count(old, by: -1)
+        count(summary, by: 1)
+        guard summary.epoch == region.route.epoch, let position = position(of: region),
+            claims[position].route.epoch < region.route.epoch
+        else { return }
+        replace(position..<position + 1, with: [region])
+    }
+
+    /// Passes the keys of a child from its parent to it in one step, so that no snapshot finds them
+    /// unclaimed in between.
+    mutating func split(_ parent: GroupID, into child: RegionDescriptor, at start: LogIndex) {
+        let (group, position) = (child.route.region, position(of: child.range.start))
+        highestGroup = max(highestGroup, group)
+        guard position < claims.count, let border = child.range.end,
+            claims[position].route.region == parent, !contains(group)
+        else { return invariant(false, "region \(parent) claims the keys of region \(group)") }
+        var rest = claims[position]
+        (rest.route.epoch, rest.range.start) = (child.route.epoch, border)
+        replace(position..<position + 1, with: [rest])
+        insert(child, at: position)
+        entries[group]?.summary.isNew = true
+        entries[parent]?.children.append((group, start))
+    }
+
+    /// The index of the oldest split whose child is still new.
+    mutating func oldestNewSplit(of parent: GroupID) -> LogIndex? {
+        let children = entries[parent]?.children.filter { entries[$0.group]?.summary.isNew == true }
+        entries[parent]?.children = children ?? []
+        return children?.first?.start
+    }
+
+    // MARK: Snapshots
+
+    enum Admission {
+        case refused
+        /// The region has these keys already.
+        case admitted
+        /// The keys are claimed until `endReservation`.
+        case reserved
+    }
+
+    /// A snapshot must not contain keys of another local region. History: (1) the parent lags
+    /// behind its split, (2) a snapshot of the child is installed, (3) the parent applies an old
+    /// write over a newer value of the child. The first snapshot of a region claims its keys before
+    /// its core sees it. History: (1) an old snapshot of a region and one of its child both fit a
+    /// gap, (2) two cores install them at the same time.
+    mutating func admit(snapshotOf region: RegionDescriptor) -> Admission {
+        let group = region.route.region
+        guard regions(overlapping: region.range, limit: 2).allSatisfy({ $0.route.region == group })
+        else { return .refused }
+        if let entry = entries[group] { return entry.isReserved ? .refused : .admitted }
+        insert(region, at: position(of: region.range.start))
+        entries[group]?.isReserved = true
+        return .reserved
+    }
+
+    mutating func endReservation(of region: RegionDescriptor, isAccepted: Bool) {
+        entries[region.route.region]?.isReserved = false
+        guard !isAccepted, let position = position(of: region),
+            let entry = entries.removeValue(forKey: region.route.region)
+        else { return }
+        count(entry.summary, by: -1)
+        replace(position..<position + 1, with: [])
+    }
+
+    // MARK: Claims
+
+    private mutating func insert(_ region: RegionDescriptor, at position: Int) {
+        let summary = RegionSummary(epoch: region.route.epoch)
+        entries[region.route.region] = Entry(summary: summary)
+        count(summary, by: 1)
+        replace(position..<position, with: [region])
+    }
+
+    private mutating func replace(_ old: Range<Int>, with new: [RegionDescriptor]) {
+        gapCount -= (old.lowerBound...old.upperBound).count(where: followsGap)
+        claims.replaceSubrange(old, with: new)
+        gapCount += (old.lowerBound...old.lowerBound + new.count).count(where: followsGap)
+    }
+
+    private func followsGap(_ position: Int) -> Bool {
+        guard position < claims.count else { return false }
+        let previousEnd = position == 0 ? Key.least : claims[position - 1].range.end
+        return previousEnd != claims[position].range.start
+    }
+
+    private mutating func count(_ summary: RegionSummary, by change: Int) {
+        if summary.isCatchingUp { catchingUpCount += change }
+        if let store = summary.leader { leaderCounts[store, default: 0] += change }
+    }
+
+    /// The claim of a region, which contains all its later ranges.
+    private func position(of region: RegionDescriptor) -> Int? {
+        let position = position(of: region.range.start)
+        let isFound = position < claims.count && claims[position].route.region == region.route.region
+        return isFound ? position : nil
+    }
+
+    /// The first claim that ends after the key.
+    private func position(of key: Key) -> Int {
+        var (low, high) = (0, claims.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if let end = claims[middle].range.end, end <= key {
+                low = middle + 1
+            } else {
+                high = middle
+            }
+        }
+        return low
+    }
+}

@@ -1,0 +1,83 @@
+/// Creates the replicas of new regions: empty for a message, with data by a split or a snapshot.
+internal import Base
+internal import DequeModule
+internal import Raft
+internal import Regions
+internal import Storage
+
+extension Shard {
+    /// The region of a message; nil if it is unknown and the limit of replicas is reached.
+    ///
+    /// An empty replica votes. History if it did not: (1) a snapshot makes store C skip a split,
+    /// (2) store A dies, (3) the child has no leader although B and C are a majority, and only a
+    /// leader could send it to C.
+    mutating func slot(for message: PeerMessage, at now: Now) -> RegionSlot? {
+        if let slot = table.slot(of: message.group) { return slot }
+        guard table.regions.count < Limits.replicasPerCore else { return nil }
+        return addEmptyRegion(message.group, at: now)
+    }
+
+    private mutating func addEmptyRegion(_ group: GroupID, at now: Now) -> RegionSlot? {
+        guard let replica = emptyReplica?.makeEmpty(of: group, at: now.instant) else { return nil }
+        var region = Region(replica, own: state.address.core, settings: state.settings)
+        if state.store.hasCaughtUp { region.catchUp = .done }
+        region.lossesSeen = state.lossCount
+        state.isSplit = true
+        return table.add(region)
+    }
+
+    /// Starts the child of a split that the data includes.
+    mutating func start(_ new: NewRegion, at now: Now) {
+        let group = new.descriptor.route.region
+        guard let slot = table.slot(of: group) ?? addEmptyRegion(group, at: now) else {
+            return invariant(false, "only a store with replicas applies a split")
+        }
+        state.counters.splits += 1
+        table.regions[slot].splitIndex = new.start.position.index
+        if !table.regions[slot].clock.isKnown { table.regions[slot].clock = new.clock }
+        withRegion(slot, at: now) { region, now, state in
+            region.stepReplica(.adoptSplit(new.descriptor, new.start), at: now, on: &state)
+            if let append = region.earlyAppend.take() {
+                region.stepReplica(.received(append), at: now, on: &state)
+            }
+            if new.campaigns { region.stepReplica(.campaign, at: now, on: &state) }
+        }
+    }
+
+    /// Keeps a leader's probe until the split arrives, so that the leader need not repeat it.
+    mutating func keepEarlyAppend(_ message: PeerMessage, at now: Now) {
+        guard let slot = slot(for: message, at: now),
+            case .append(let append) = message.message.body,
+            append.entries.allSatisfy({ $0.byteCount == 0 })
+        else { return }
+        table.regions[slot].earlyAppend = message
+    }
+
+    mutating func offerFirstSnapshot(_ message: PeerMessage, at now: Now) {
+        var isAccepted = false
+        if let slot = slot(for: message, at: now) {
+            withRegion(slot, at: now) { $0.receive(message, at: $1, on: &$2) }
+            isAccepted = table.regions[slot].descriptor.isInitialized
+        } else if case .snapshot(let snapshot, _) = message.message.body {
+            state.effects.append(.discardSnapshot(message.group, snapshot.position))
+        }
+        state.tellDirectory(.reservationEnded(message.region, isAccepted: isAccepted))
+    }
+
+    /// A parent keeps its log from a split on until a majority has the child. History: (1) A and B
+    /// commit a split, but B does not learn that, (2) B and C receive snapshots of the parent, (3)
+    /// only A has the child's keys.
+    ///
+    /// A store does not know its new children after a restart, or after a snapshot has skipped
+    /// their splits. It then keeps all logs while its disk has room, because C may become the
+    /// leader that sends the snapshot to B.
+    mutating func compactLog(of group: GroupID, through flushed: LogIndex) {
+        var index = flushed
+        if state.isSplit, first.rules.keepsLogForChildren {
+            let isUnsure = directory.hasGap || directory.catchingUpCount > 0
+            if isUnsure, state.disk?.hasPlenty != false { return }
+            index = min(flushed, directory.oldestNewSplit(of: group) ?? flushed)
+        }
+        state.tell(group, .compact(group, through: index))
+    }
+}

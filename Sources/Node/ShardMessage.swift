@@ -1,0 +1,125 @@
+/// The messages between the shards of one store, once it has several regions.
+///
+/// The shard of core 0 has the directory of all regions and receives everything that the host has
+/// for a region. It passes that on to the region's core. Messages between two cores keep their
+/// order, and the protocol relies on it: a region is started before anything else arrives for it.
+internal import Base
+internal import Raft
+package import Regions
+internal import Storage
+
+package struct ShardMessage: Sendable {
+    enum Content: Sendable {
+        // To core 0.
+        case summary(RegionDescriptor, RegionSummary)
+        /// The data includes a split.
+        case split(NewRegion)
+        case reservationEnded(RegionDescriptor, isAccepted: Bool)
+        /// The region does not have the keys of the request.
+        case misrouted(RegionRequest, from: UnitAddress)
+        case changed(GroupChangeID, GroupChangeResult)
+        case swept(PortionReport)
+
+        // From core 0.
+        case start(NewRegion)
+        /// The first snapshot of a region, whose keys the directory has reserved.
+        case firstSnapshot(PeerMessage)
+        /// An append for a region that a split is about to create.
+        case earlyAppend(PeerMessage)
+        case change(GroupID, GroupChangeID, GroupChange)
+        case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
+        case compact(GroupID, through: LogIndex)
+        case peerLost(StoreID)
+        case peerUnreachable(StoreID)
+        case sweep(StoreView, room: Int)
+
+        /// A request for a region id goes to core 0, and its grant to the core of the parent.
+        case allocation(RegionAllocation)
+        /// From any core to all others.
+        case usage(change: WriteUsage, admittedBytes: Int)
+    }
+
+    var content: Content
+
+    /// The kind of the message and its region, for the simulator's trace.
+    package var subject: (kind: StaticString, region: GroupID?) {
+        switch content {
+        case .summary(let region, _): ("summary", region.route.region)
+        case .split(let new): ("split", new.descriptor.route.region)
+        case .reservationEnded(let region, _): ("reservation ended", region.route.region)
+        case .misrouted(let request, _): ("misrouted", request.route.region)
+        case .changed: ("changed", nil)
+        case .swept: ("swept", nil)
+        case .start(let new): ("start", new.descriptor.route.region)
+        case .firstSnapshot(let message): ("first snapshot", message.group)
+        case .earlyAppend(let message): ("early append", message.group)
+        case .change(let group, _, _): ("change", group)
+        case .snapshotEnded(let group, _, _): ("snapshot ended", group)
+        case .compact(let group, _): ("compact", group)
+        case .peerLost: ("peer lost", nil)
+        case .peerUnreachable: ("peer unreachable", nil)
+        case .sweep: ("sweep", nil)
+        case .allocation(let allocation): ("allocation", allocation.parent.region)
+        case .usage: ("usage", nil)
+        }
+    }
+}
+
+/// The child of a split, with what it inherits from memory. `RegionSplit` lists the rest.
+struct NewRegion: Sendable {
+    var descriptor: RegionDescriptor
+    var start: SnapshotIdentity
+    var parent: GroupID
+    var clock: GroupClock
+    /// Whether this store leads the parent.
+    var campaigns: Bool
+}
+
+extension Shard {
+    mutating func receive(_ content: ShardMessage.Content, at now: Now) {
+        state.isSplit = state.isSplit || !isCoordinator
+        switch content {
+        case .summary(let region, let summary): directory.update(region, summary)
+        case .split(let new):
+            directory.split(new.parent, into: new.descriptor, at: new.start.position.index)
+            state.tell(new.descriptor.route.region, .start(new))
+        case .reservationEnded(let region, let isAccepted):
+            directory.endReservation(of: region, isAccepted: isAccepted)
+        case .misrouted(let request, let requester): refuse(misrouted: request, from: requester)
+        case .changed(let id, let result): state.report(id, result)
+        case .swept(let report): continueSweep(after: report, at: now)
+        case .start(let new): start(new, at: now)
+        case .firstSnapshot(let message): offerFirstSnapshot(message, at: now)
+        case .earlyAppend(let message): keepEarlyAppend(message, at: now)
+        case .change(let group, let id, let change):
+            changeRegion(group, id, change, keeping: nil, at: now)
+        case .snapshotEnded(let group, let id, let index):
+            stepReplica(of: group, .snapshotEnded(to: id, at: index), at: now)
+        case .compact(let group, let index):
+            // The flush was of a split, and the message that starts the child is still to come.
+            guard table.slot(of: group) != nil else { return }
+            stepReplica(of: group, .flushed(through: index), at: now)
+        case .peerLost(let store): losePeer(store, at: now)
+        case .peerUnreachable(let store): noteUnreachable(store, at: now)
+        case .sweep(let view, let room): sweepPortion(view, room: room, at: now)
+        case .allocation(let allocation): handle(allocation, from: nil, at: now)
+        case .usage(let change, let admittedBytes):
+            state.usage.others = state.usage.others + change
+            state.disk?.charge(admittedBytes)
+        }
+    }
+}
+
+extension ShardState {
+    /// Sends a message to the shard of that core. This shard takes its own at the end of the step.
+    mutating func tell(core: Int, _ content: ShardMessage.Content) {
+        guard core != address.core else { return runnable.append(.message(content)) }
+        send(.shard(ShardMessage(content: content)), to: UnitAddress(core: core, unit: .shard))
+    }
+
+    mutating func tell(_ group: GroupID, _ content: ShardMessage.Content) {
+        tell(core: group.core(of: settings.cores), content)
+    }
+
+    mutating func tellDirectory(_ content: ShardMessage.Content) { tell(core: 0, content) }
+}

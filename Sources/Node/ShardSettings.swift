@@ -1,0 +1,40 @@
+/// The sizes and periods of a shard. A simulation sets them smaller than production does.
+internal import Base
+
+package struct ShardSettings: Sendable {
+    package var cores: Int
+    package var unsyncedBytesLimit: Int
+    package var readsWaitingLimit: Int
+    package var entriesScannedInline: Int
+    package var ownClockFor: Duration
+    package var timeRecordedEvery: Duration
+    /// How long old versions remain readable, unless the cluster has a setting.
+    package var historyKept = Limits.historyKept
+    /// How often old versions are collected.
+    package var garbageRoundPause = Limits.garbageRoundPause
+    /// How long a replica leads before it may be moved for balance; nil disables balancing.
+    package var leaderTenure: Duration? = Limits.leaderTenure
+    /// The simulator shortens it, so that a run resolves many locks.
+    package var lockTimeToLive = Limits.lockTimeToLive
+    /// Commands per second from which a store gives load to other stores.
+    package var busyStoreLoad = Limits.busyStoreLoad
+    package var mutations = Mutations()
+
+    /// - Parameter cores: the node's cores, which share the limit on reads.
+    package init(
+        cores: Int = 1,
+        unsyncedBytesLimit: Int = Limits.unsyncedBytes,
+        readsWaitingLimit: Int = Limits.readsWaiting,
+        entriesScannedInline: Int = Limits.entriesScannedInline,
+        ownClockFor: Duration = Limits.ownClockFor,
+        timeRecordedEvery: Duration = Limits.timeRecordedEvery
+    ) {
+        self.cores = cores
+        self.unsyncedBytesLimit = unsyncedBytesLimit
+        let least = min(readsWaitingLimit, Limits.readsWaitingPerCoreMin)
+        self.readsWaitingLimit = max(least, readsWaitingLimit / cores)
+        self.entriesScannedInline = entriesScannedInline
+        self.ownClockFor = ownClockFor
+        self.timeRecordedEvery = timeRecordedEvery
+    }
+}
