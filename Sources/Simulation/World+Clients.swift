@@ -107,7 +107,10 @@ extension World {
         if client == clients.verifier { checkVerifierIsServed(waiting.commands, answers) }
         readOnOtherNode(client, waiting, answers)
         let think = shape.thinkMicroseconds * 1_000
-        events.schedule(.clientActs(client), after: clients.generator.next() % think)
+        // The entry that has filled the queue needs a sync, so an earlier repeat would be useless.
+        let isRepeat = client == clients.verifier && clients.verificationRepeats > 0
+        let pause = isRepeat ? shape.syncMicroseconds * 1_000 : 0
+        events.schedule(.clientActs(client), after: pause + clients.generator.next() % think)
     }
 
     func finish(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer]) {
