@@ -61,6 +61,19 @@ extension Limits {
     package static let bytesPerPart = 1 << 20
     /// Number of parts that a coordinator sends at a time: one is decided while one is written.
     package static let partsInFlight = 2
+    /// Maximum number of parts in an async commit. The primary lock names all of them, and a
+    /// resolver asks each.
+    package static let partsPerAsyncCommit = 16
+    /// Maximum number of comparisons, operations and reads in an async commit, and their size in
+    /// bytes. All its parts are sent at once, so together they are no larger than one part.
+    package static let keysPerAsyncCommit = keysPerPart
+    package static let bytesPerAsyncCommit = bytesPerPart
+    /// Maximum size of the results of one part of an async commit, so that those of all parts fit a
+    /// response.
+    package static let answerBytesPerAsyncPart = batchAnswerBytes / partsPerAsyncCommit
+    /// How long after a request's timeout its coordinator waits for the rollback of an async
+    /// commit, before it reports an unknown outcome. It covers one log entry.
+    package static let rollbackWait = Duration.milliseconds(100)
     /// Maximum size of a transaction's body that an event loop parses itself, which takes up to
     /// about three milliseconds.
     package static let transactionBytesParsedInline = 1 << 20

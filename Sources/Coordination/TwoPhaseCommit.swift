@@ -3,11 +3,17 @@
 ///     start timestamp → prewrite the primary part → prewrite the others → commit timestamp
 ///         → finish the primary, which decides → answer the client → finish the others
 ///
-/// It stores nothing. If it stops, the leaders finish its parts as the primary decides.
+/// Async commit answers earlier, if every lock has a `minCommit`. Otherwise the same attempt
+/// continues as above:
+///
+///     start timestamp → prewrite all parts → answer the client → finish the primary → the others
+///
+/// It stores nothing. If it stops, the leaders finish its parts (`LockResolution`).
 ///
 /// Transactions cannot deadlock, because a prewrite waits for a lock only while its transaction has
 /// no lock on higher keys. The first attempt sends several prewrites at once, which therefore do
-/// not wait. If one is blocked, the next attempt locks the parts one by one in the order of keys.
+/// not wait, except for locks that are being removed. If one is blocked, the next attempt locks the
+/// parts one by one in the order of keys.
 ///
 /// Each attempt reads and decides anew, so the coordinator may begin again after any rollback. It
 /// never begins again while the verdict of the primary is unknown (docs/bugs.md row 95).
@@ -39,6 +45,9 @@ package struct TwoPhaseCommit: Sendable {
         case takingCommitTimestamp
         /// The primary part was asked for this verdict, which has this answer.
         case deciding(Verdict, RawOutcome)
+        /// The primary part was asked to roll back what a resolver may commit. The request ends
+        /// with the refusal, if there is one.
+        case retracting(Refusal?)
         case finishing(Verdict)
         case done
     }
@@ -54,6 +63,8 @@ package struct TwoPhaseCommit: Sendable {
         var stepsInFlight = 0
         /// The outcome of a transaction that cannot commit.
         var failure: TransactionOutcome?
+        /// Whether every part may still get a lock with a `minCommit`.
+        var isAsync = false
     }
 
     /// nil after the answer, which frees the values.
@@ -63,9 +74,11 @@ package struct TwoPhaseCommit: Sendable {
     private var attempt = Attempt()
     private var branch = CommitPlan.Branch.then
     private var isInKeyOrder = false
-    /// When the next heartbeat is due.
+    /// When the next heartbeat is due, or the wait for a rollback ends.
     package private(set) var nextDeadline: Instant?
     package private(set) var restartCount = 0
+    /// Whether the client was answered directly after the prewrites.
+    package private(set) var hasCommittedAsync = false
 
     package init(_ plan: CommitPlan) {
         self.plan = plan
@@ -81,10 +94,18 @@ package struct TwoPhaseCommit: Sendable {
         case .answered(let step, let outcome): take(outcome, of: step, at: now, &effects)
         case .deadlineReached:
             guard let due = nextDeadline, due <= now else { return }
+            if case .retracting = phase {
+                nextDeadline = nil
+                return answer(Self.unknown, &effects)
+            }
             nextDeadline = now + Limits.lockHeartbeat
             effects.append(.send(.heartbeat(lock(0))))
         case .abandoned:
+            if case .prewriting = phase, isInDoubt { retract(&effects) }
             switch phase {
+            case .retracting:
+                phase = .retracting(.deadlineExceeded)
+                nextDeadline = now + Limits.rollbackWait
             case .takingStartTimestamp, .prewriting, .takingCommitTimestamp:
                 giveUp(.deadlineExceeded, &effects)
             case .deciding: answer(Self.unknown, &effects)
@@ -110,7 +131,11 @@ package struct TwoPhaseCommit: Sendable {
         case (.deciding(let wanted, let result), .stepped(.finished(let verdict))):
             if verdict == wanted { answer(result, &effects) }
             finishParts(verdict, &effects)
-        case (.deciding, _):
+        case (.retracting(let refusal), .stepped(.finished(let verdict))):
+            if verdict != .rolledBack { answer(Self.unknown, &effects) }
+            if let refusal { answer(.refused(refusal), &effects) }
+            finishParts(verdict, &effects)
+        case (.deciding, _), (.retracting, _):
             answer(Self.unknown, &effects)
             end(&effects)
         case (.finishing(let verdict), _):
@@ -125,23 +150,29 @@ package struct TwoPhaseCommit: Sendable {
 
     private mutating func beginAttempt(_ effects: inout [Effect]) {
         attempt = Attempt(prepared: anchors.map { _ in nil })
+        // No single part knows that the second branch is the right one.
+        attempt.isAsync = plan?.allowsAsyncCommit == true && branch == .then
         phase = .takingStartTimestamp
         effects.append(.send(.timestamp))
     }
 
-    /// The primary is locked before any other part, so that a resolver never misses it.
+    /// The primary is locked before any other part, so that a resolver does not roll back a slow
+    /// transaction. The parts of an async commit are small, and are sent together.
     private mutating func sendPrewrites(_ effects: inout [Effect]) {
         let isLast = attempt.stepsInFlight == 0 && attempt.nextPart == anchors.count - 1
         let isAlone = isInKeyOrder || attempt.nextPart == 0 || isLast
-        let window = isAlone ? 1 : Limits.partsInFlight
+        let isAtOnce = attempt.isAsync && !isInKeyOrder
+        let window = isAtOnce ? anchors.count : isAlone ? 1 : Limits.partsInFlight
         while let plan, attempt.stepsInFlight < window, attempt.nextPart < anchors.count {
             let part = attempt.nextPart
             attempt.nextPart += 1
             attempt.stepsInFlight += 1
             attempt.locked.append(part)
-            let prewrite = Prewrite(
+            var prewrite = Prewrite(
                 id: lock(part), primary: lock(0), work: plan.work(ofPart: part, branch),
-                canWait: isAlone)
+                canWait: isAtOnce ? part == anchors.count - 1 : isAlone)
+            prewrite.isAsync = attempt.isAsync
+            if attempt.isAsync, part == 0 { prewrite.secondaries = Array(anchors.dropFirst()) }
             effects.append(.send(.prewrite(prewrite)))
         }
     }
@@ -153,7 +184,9 @@ package struct TwoPhaseCommit: Sendable {
         if case .stepped(.prepared(let prepared)) = outcome {
             return take(prepared, ofPart: part, &effects)
         }
-        if case .refused(.outcomeUnknown) = outcome { return finishParts(.rolledBack, &effects) }
+        if case .refused(.outcomeUnknown) = outcome {
+            return isInDoubt ? retract(&effects) : finishParts(.rolledBack, &effects)
+        }
         attempt.locked.removeAll { $0 == part }
         if case .stepped(.recorded(let recorded)) = outcome {
             answer(.transacted(recorded), &effects)
@@ -168,13 +201,20 @@ package struct TwoPhaseCommit: Sendable {
         _ prepared: PreparedPart, ofPart part: Int, _ effects: inout [Effect]
     ) {
         attempt.prepared[part] = prepared
+        if prepared.minCommit == nil { attempt.isAsync = false }
         attempt.answerBytes += prepared.outcome.byteCount
         if attempt.answerBytes > Limits.batchAnswerBytes {
             attempt.prepared[part]?.excess = .answer
             attempt.prepared[part]?.outcome.results = []
         }
         if !prepared.outcome.conflicts.isEmpty {
-            attempt.failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
+            let failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
+            // The primary may have no lock yet, and has no outcome to record.
+            guard plan?.allowsAsyncCommit != true else {
+                answer(.transacted(failure), &effects)
+                return finishParts(.rolledBack, &effects)
+            }
+            attempt.failure = failure
             effects.append(.withdrawSteps)
             return takeCommitTimestamp(&effects)
         }
@@ -189,6 +229,10 @@ package struct TwoPhaseCommit: Sendable {
     /// All parts are locked. A failed operation counts only if its branch was the right one.
     private mutating func judgeParts(_ effects: inout [Effect]) {
         let parts = attempt.prepared.compactMap(\.self)
+        if attempt.isAsync, let plan, let version = parts.compactMap(\.minCommit).max() {
+            let outcome = plan.outcome(of: parts, branch, at: version)
+            return commitAsync(outcome, &effects)
+        }
         if branch == .otherwise, plan?.mismatch(in: parts) == nil {
             branch = .then
             return finishParts(.rolledBack, &effects)
@@ -208,6 +252,29 @@ package struct TwoPhaseCommit: Sendable {
         effects.append(.send(.timestamp))
     }
 
+    // MARK: Async commit
+
+    /// Whether a resolver may find that all parts have a `minCommit`.
+    private var isInDoubt: Bool { attempt.isAsync && attempt.nextPart == anchors.count }
+
+    /// The locks have decided: every resolver arrives at the same verdict.
+    private mutating func commitAsync(_ outcome: TransactionOutcome, _ effects: inout [Effect]) {
+        hasCommittedAsync = true
+        answer(.transacted(outcome), &effects)
+        phase = .deciding(.committed(outcome.version), .transacted(outcome))
+        finishPrimary(.committed(outcome.version), &effects)
+    }
+
+    /// Rolls back the primary alone, where a resolver records its verdict too. History that this
+    /// prevents: (1) the response to the last prewrite is lost, (2) a resolver commits all parts,
+    /// (3) the coordinator begins again, and the transaction takes effect twice.
+    private mutating func retract(_ effects: inout [Effect]) {
+        effects.append(.withdrawSteps)
+        phase = .retracting(nil)
+        nextDeadline = nil
+        finishPrimary(.rolledBack, &effects)
+    }
+
     // MARK: The second phase
 
     private mutating func decide(at version: Timestamp, _ effects: inout [Effect]) {
@@ -222,11 +289,17 @@ package struct TwoPhaseCommit: Sendable {
         guard record.count <= Limits.outcomeBytes else { return giveUp(.answerTooLarge, &effects) }
         let verdict: Verdict = attempt.failure == nil ? .committed(version) : .failed(version)
         phase = .deciding(verdict, .transacted(outcome))
-        attempt.locked.removeAll { $0 == 0 }
-        effects.append(.send(.finish(lock(0), verdict, outcome: record)))
+        finishPrimary(verdict, outcome: record, &effects)
     }
 
-    /// Only before the primary was asked to commit: no other store can commit the transaction.
+    private mutating func finishPrimary(
+        _ verdict: Verdict, outcome: Bytes = [], _ effects: inout [Effect]
+    ) {
+        attempt.locked.removeAll { $0 == 0 }
+        effects.append(.send(.finish(lock(0), verdict, outcome: outcome)))
+    }
+
+    /// Only while neither this coordinator nor a resolver can have committed the primary.
     private mutating func giveUp(_ refusal: Refusal, _ effects: inout [Effect]) {
         answer(.refused(refusal), &effects)
         finishParts(.rolledBack, &effects)

@@ -9,6 +9,7 @@ struct CommitCounters: Sendable {
     private var unknown: UInt64 = 0
     private var conflicts: UInt64 = 0
     private var replays: UInt64 = 0
+    var asyncCommits: UInt64 = 0
     var restarts: UInt64 = 0
     var overloads: UInt64 = 0
     var locksResolved: UInt64 = 0
@@ -30,6 +31,7 @@ struct CommitCounters: Sendable {
         scrape.add(.twoPhaseCommits, committed, ["committed"])
         scrape.add(.twoPhaseCommits, notCommitted, ["not_committed"])
         scrape.add(.twoPhaseCommits, unknown, ["unknown"])
+        scrape.add(.asyncCommits, asyncCommits)
         scrape.add(.transactionConflicts, conflicts)
         scrape.add(.transactionReplays, replays)
         scrape.add(.transactionRestarts, restarts)

@@ -26,7 +26,7 @@ struct Commits: Sendable {
     var large: [HostedCommit.Handle] = []
     var steps = Slab<PendingStep>()
     /// The locks for which a step of the resolver is pending.
-    var resolving: Set<LockID> = []
+    var resolving: [LockID: LockResolution] = [:]
     var deletions = Slab<HostedDeletion>()
     /// The intents that have a resolver in `deletions`.
     var overdueIntents: Set<DeletionIntent> = []
@@ -88,6 +88,7 @@ extension Gateway {
                 beginStep(step, for: .coordinator(handle), until: deadline, into: &effects)
             case .withdrawSteps: withdrawSteps(of: .coordinator(handle), into: &effects)
             case .answer(let outcome):
+                if commit.coordinator.hasCommittedAsync { counters.commits.asyncCommits += 1 }
                 answerCommit(commit.exchange, outcome, at: now, into: &effects)
             }
         }
@@ -151,25 +152,25 @@ extension Gateway {
     mutating func resolve(
         _ lock: LockID, primary: LockID, at now: Now, into effects: inout Effects
     ) {
-        guard commits.resolving.insert(lock).inserted else { return }
+        guard commits.resolving[lock] == nil else { return }
+        let resolution = LockResolution(of: lock, primary: primary)
+        commits.resolving[lock] = resolution
         let deadline = now.instant + Limits.commitStepTimeout
-        beginStep(.status(primary), for: .resolver(lock), until: deadline, into: &effects)
+        beginStep(resolution.firstStep, for: .resolver(lock), until: deadline, into: &effects)
     }
 
-    /// Without a verdict the resolution ends, and the region reports the lock again.
     mutating func continueResolution(
         of lock: LockID, after step: CommitStep, _ outcome: RawOutcome, at now: Now,
         into effects: inout Effects
     ) {
-        if case .stepped(.finished(let verdict)) = outcome {
-            guard step.lock == lock else {
-                return beginStep(
-                    .finish(lock, verdict, outcome: []), for: .resolver(lock),
-                    until: now.instant + Limits.commitStepTimeout, into: &effects)
-            }
-            counters.commits.locksResolved += 1
+        let found: StepOutcome? = if case .stepped(let found) = outcome { found } else { nil }
+        let next = commits.resolving[lock]?.next(after: step, found)
+        if case .send(let step)? = next {
+            let deadline = now.instant + Limits.commitStepTimeout
+            return beginStep(step, for: .resolver(lock), until: deadline, into: &effects)
         }
-        commits.resolving.remove(lock)
+        if next == .resolved { counters.commits.locksResolved += 1 }
+        commits.resolving[lock] = nil
     }
 }
 
@@ -178,7 +179,7 @@ extension CommitStep {
         switch self {
         case .timestamp, .prewrite: true
         case .finish(let id, let verdict, _): id.part == 0 && verdict != .rolledBack
-        case .heartbeat, .status, .grant: false
+        case .heartbeat, .status, .check, .grant: false
         }
     }
 }

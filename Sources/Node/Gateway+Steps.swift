@@ -90,10 +90,12 @@ extension Gateway {
 
     /// A step whose reply was lost may have taken effect.
     private func outcomeOfLost(_ handle: PendingStep.Handle) -> RawOutcome {
-        guard commits.mutations.has(.lostCommitIsRollback),
-            case .step(.finish)? = commits.steps[handle]?.command
-        else { return Self.unanswered }
-        return .stepped(.finished(.rolledBack))
+        switch commits.steps[handle]?.command {
+        case .step(.finish)? where commits.mutations.has(.lostCommitIsRollback),
+            .step(.prewrite)? where commits.mutations.has(.lostPrewriteIsRollback):
+            .stepped(.finished(.rolledBack))
+        default: Self.unanswered
+        }
     }
 
     mutating func continueDueSteps(at now: Now, into effects: inout Effects) {

@@ -18,6 +18,10 @@ struct LockTable: Sendable {
         /// When the leader next asks the primary for the verdict.
         var checkAt = Instant.distantFuture
         var waiting: [WriteTask.Handle] = []
+        /// Whether the claimant belongs to an async commit.
+        var isAsync = false
+        /// Whether a verdict has arrived. The transaction then waits for no other lock.
+        var isEnding = false
     }
 
     typealias Handle = Slab<Entry>.Handle
@@ -80,10 +84,22 @@ struct LockTable: Sendable {
     }
 
     /// Whether the lock's transaction may commit at or below a version that is issued already. Its
-    /// commit timestamp is issued after all its locks are stored.
+    /// commit timestamp is issued after all its locks are stored, or is at least `minCommit`.
     func mayCommit(_ handle: Handle, upTo version: Timestamp) -> Bool {
         guard let entry = entries[handle] else { return false }
-        return entry.claimant == nil && entry.lock.id.start < version
+        if let minCommit = entry.lock.minCommit { return minCommit <= version }
+        return isStored(handle) && entry.lock.id.start < version
+    }
+
+    func isStored(_ handle: Handle) -> Bool { entries[handle]?.claimant == nil }
+    func isEnding(_ handle: Handle) -> Bool { entries[handle]?.isEnding == true }
+
+    /// Whether an async commit may have a timestamp for the key, but no stored intent yet.
+    func hasAsyncClaim(on key: Key) -> Bool {
+        !isEmpty
+            && holders(of: Transaction.Footprint(keys: [key])).contains {
+                entries[$0]?.isAsync == true && !isStored($0)
+            }
     }
 
     /// Queues a write until the lock is removed. Withdrawn writes leave the queue now and then.
@@ -96,19 +112,36 @@ struct LockTable: Sendable {
 
     // MARK: The life of a lock
 
-    mutating func claim(_ lock: PartLock, for write: WriteTask.Handle?) {
+    mutating func claim(_ lock: PartLock, for write: WriteTask.Handle?, isAsync: Bool = false) {
         var lock = lock
         lock.written = []
         lock.footprint.keys.sort()
-        let handle = entries.insert(Entry(lock: lock, claimant: write))
+        let handle = entries.insert(Entry(lock: lock, claimant: write, isAsync: isAsync))
         byID[lock.id] = handle
         for key in lock.footprint.keys { byKey[key] = handle }
         if let name = lock.name { byName[name] = handle }
         ranges += lock.footprint.ranges.map { ($0, handle) }
     }
 
-    mutating func reserve(_ byteCount: Int, for id: LockID) {
-        if let handle = byID[id] { entries[handle]?.lock.commitBytes = byteCount }
+    /// The prewrite is in the next log entry.
+    mutating func noteDecided(_ id: LockID, commitBytes: Int, minCommit: Timestamp?) {
+        guard let handle = byID[id] else { return }
+        entries[handle]?.lock.commitBytes = commitBytes
+        entries[handle]?.lock.minCommit = minCommit
+    }
+
+    mutating func noteEnding(_ id: LockID) {
+        if let handle = byID[id] { entries[handle]?.isEnding = true }
+    }
+
+    /// Takes back `noteEnding` after a heartbeat, and returns the writes that relied on it. History
+    /// that this prevents: (1) a resolver's rollback of T1 is refused, (2) T2 waits for that lock,
+    /// and holds a higher one, (3) the coordinator of T1 resumes, and waits for T2.
+    mutating func noteAlive(_ id: LockID) -> [WriteTask.Handle] {
+        guard let handle = byID[id], let entry = entries[handle], entry.isEnding else { return [] }
+        entries[handle]?.isEnding = false
+        entries[handle]?.waiting = []
+        return entry.waiting
     }
 
     mutating func noteStored(_ id: LockID, at now: Instant) {

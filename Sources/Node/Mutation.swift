@@ -183,6 +183,22 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case lockedValuesDoNotExpire
     /// The safe point passes a transaction that still has locks.
     case safePointPassesLocks
+    /// The primary lock of an async commit is rolled back after its time to live.
+    case asyncLockExpires
+    /// A prewrite takes the timestamp after the last one that its leader knows.
+    case minCommitIsNotFromOracle
+    /// A resolver takes the start timestamp for the `minCommit` of a secondary part.
+    case minCommitIsForgotten
+    /// A snapshot read ignores a lock that has its `minCommit` and is not stored yet.
+    case readsSkipLocksInMemory
+    /// A latest read ignores such a lock.
+    case latestReadPassesPrewrite
+    /// A resolver takes a lock without a `minCommit` for one of an async commit.
+    case fallbackIsForgotten
+    /// The check of a secondary part reports a rollback without recording it.
+    case checkWritesNoRollback
+    /// A coordinator treats a lost reply to a prewrite as a rollback.
+    case lostPrewriteIsRollback
     /// An optimistic transaction writes in spite of a conflict.
     case conflictsAreIgnored
     /// The read ranges of an optimistic transaction are not checked.
@@ -244,6 +260,16 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
             .commitIgnoresRollback, .verdictIsNotKept, .lostCommitIsRollback,
             .reverseScansSkipLocks, .lockedValuesDoNotExpire, .safePointPassesLocks:
             true
+        default: isOfAsyncCommit
+        }
+    }
+
+    private var isOfAsyncCommit: Bool {
+        switch self {
+        case .asyncLockExpires, .minCommitIsNotFromOracle, .minCommitIsForgotten,
+            .readsSkipLocksInMemory, .latestReadPassesPrewrite, .fallbackIsForgotten,
+            .checkWritesNoRollback, .lostPrewriteIsRollback:
+            true
         default: false
         }
     }
@@ -258,7 +284,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
             .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
             .childForgetsSafePoint, .splitIsCompactedEarly:
             true
-        default: false
+        default: isOfAsyncCommit
         }
     }
 
@@ -272,7 +298,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .childForgetsTime: 55
         case .answeredBeforeDurable: 2
         case .firstCompletionForAll: 20
-        case .timeoutMeansNotDone, .lostCommitIsRollback: 95
+        case .timeoutMeansNotDone, .lostCommitIsRollback, .lostPrewriteIsRollback: 95
         case .refusedChangeStays: 33
         case .readersKeepTheirLease: 44
         case .failureIsSuccess: 69
@@ -283,10 +309,13 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
         case .boundIsForgotten, .timeStartsAnew: 80
         case .leaderGoesByItsClock: 81
         case .commitIgnoresRollback: 83
-        case .statusWritesNoRollback, .questionIsNotRecorded: 85
+        case .statusWritesNoRollback, .questionIsNotRecorded, .checkWritesNoRollback: 85
         case .verdictIsNotKept: 86
         case .resolverAsksWrongPart: 87
-        case .reverseScansSkipLocks: 90
+        case .asyncLockExpires: 88
+        case .minCommitIsNotFromOracle: 89
+        case .reverseScansSkipLocks, .readsSkipLocksInMemory, .minCommitIsForgotten: 90
+        case .fallbackIsForgotten: 91
         case .readKeysAreNotReserved, .readKeysAreNotLocked: 94
         case .outcomeIsNotRecorded: 96
         case .conflictsAreIgnored: 97

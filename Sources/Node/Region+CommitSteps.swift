@@ -4,6 +4,9 @@
 /// that were admitted earlier are applied. From then on the lock protects its keys, which need no
 /// latches. The steps of one part exclude each other by one latch. Their rules run on a reader
 /// thread.
+///
+/// The prewrite of an async commit then takes a timestamp, its `minCommit`. Every read that has
+/// not seen the claim has an earlier one, so the transaction cannot commit below that read.
 internal import Base
 internal import Regions
 internal import Storage
@@ -16,11 +19,13 @@ extension Region {
         switch step {
         case .heartbeat(let id):
             locks.extend(id, at: now.instant)
+            shard.admitAgain(locks.noteAlive(id))
             answerAtOnce(write, .stepped(.undecided), on: &shard)
         case .status(let id) where locks.isAlive(id, at: now.instant):
             answerAtOnce(write, .stepped(.undecided), on: &shard)
         case .prewrite(let prewrite): admit(prewrite, write, at: now, on: &shard)
-        case .timestamp, .grant, .status, .finish:
+        case .timestamp, .grant, .status, .check, .finish:
+            if case .finish(let id, _, _) = step { locks.noteEnding(id) }
             assignLatch(of: step.lock, to: write, on: &shard)
             takeLatches(write, at: now, on: &shard)
         }
@@ -31,7 +36,12 @@ extension Region {
     ) {
         let claim = claim(of: prewrite)
         let holder = locks.holders(of: claim.footprint, name: claim.name).first
-        if locks.contains(prewrite.id) || holder != nil && !prewrite.canWait {
+        // The client of an async commit may send its next transaction before the locks are gone.
+        let isBlocked = holder.map { !prewrite.canWait && !locks.isEnding($0) } ?? false
+        if locks.contains(prewrite.id) {
+            // `blocked` would tell the coordinator that the part has no lock.
+            answerAtOnce(write, .refused(.outcomeUnknown("the part is locked already")), on: &shard)
+        } else if isBlocked {
             answerAtOnce(write, .stepped(.blocked), on: &shard)
         } else if let holder {
             shard.counters.lockWaits += 1
@@ -42,7 +52,7 @@ extension Region {
             let refusal = Refusal.overloaded(resource: .largeTransactions)
             answerAtOnce(write, shard.refuse(.step(.prewrite(prewrite)), refusal), on: &shard)
         } else {
-            locks.claim(claim, for: write)
+            locks.claim(claim, for: write, isAsync: prewrite.isAsync)
             assignLatch(of: prewrite.id, to: write, on: &shard)
             versionedRanges.close([], for: write)
             startReadyTransactions(at: now, on: &shard)
@@ -72,7 +82,8 @@ extension Region {
         if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
         if let id = step.lock {
             let wall = max(commitTime(at: now), id.start.wall)
-            return readElsewhere(.step(step, wall), .decide(write), at: now, on: &shard)
+            let read = RawRead.step(carriedOut(step), wall)
+            return readElsewhere(read, .decide(write), at: now, on: &shard)
         }
         let version = timestamps.next(at: now.wall)
         shard.writes[write]?.outcome = .stepped(.timestamp(version))
@@ -85,6 +96,17 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard case .step(let step) = task.command, let id = step.lock else { return }
+        var decision = decision
+        var minCommit: Timestamp?
+        if decision.needsMinCommit {
+            guard
+                isOracle || task.hold?.hasTimestamp == true
+                    || commitsWithoutOracle(by: .minCommitIsNotFromOracle)
+            else { return awaitTimestamp(for: .prewrite(write, decision), at: now, on: &shard) }
+            let version = timestamps.next(at: now.wall)
+            decision.setMinCommit(version)
+            minCommit = version
+        }
         shard.writes[write]?.outcome = .stepped(reportedOutcome(of: step, decision))
         guard isLogged(step, decision) else { return answerUnchanged(write, at: now, on: &shard) }
         if needsSpace(step),
@@ -95,7 +117,7 @@ extension Region {
             return abandon(write, refusal, at: now, on: &shard)
         }
         if case .prewrite = step {
-            locks.reserve(decision.reservedBytes, for: id)
+            locks.noteDecided(id, commitBytes: decision.reservedBytes, minCommit: minCommit)
             // What has expired for the prewrite must have expired at the commit timestamp, even if
             // another leader issues that.
             let version = timestamps.snapshot(at: now.wall)
@@ -130,15 +152,29 @@ extension Region {
         if case .prewrite = step { true } else { settings.mutations.has(.finishNeedsSpace) }
     }
 
+    /// An overdue primary of an async commit is not simply rolled back.
+    private func carriedOut(_ step: CommitStep) -> CommitStep {
+        guard settings.mutations.has(.asyncLockExpires), case .status(let id) = step else {
+            return step
+        }
+        return .finish(id, .rolledBack, outcome: [])
+    }
+
     /// A rollback is in the log before a resolver hears of it.
     private func isLogged(_ step: CommitStep, _ decision: StepDecision) -> Bool {
         if case .status = step, settings.mutations.has(.statusWritesNoRollback) { return false }
+        if case .check = step, settings.mutations.has(.checkWritesNoRollback) { return false }
         return !decision.batch.isEmpty
     }
 
     /// A coordinator learns the recorded verdict, whichever it has asked for, and when the values
-    /// expire that a prewrite has read.
+    /// expire that a prewrite has read. A resolver learns the `minCommit` that a lock has.
     private func reportedOutcome(of step: CommitStep, _ decision: StepDecision) -> StepOutcome {
+        if case .check(let id) = step, case .locked(let minCommit, _) = decision.outcome,
+            settings.mutations.has(minCommit == nil ? .fallbackIsForgotten : .minCommitIsForgotten)
+        {
+            return .locked(minCommit: id.start, secondaries: [])
+        }
         if settings.mutations.has(.lockedValuesDoNotExpire),
             case .prepared(var part) = decision.outcome
         {

@@ -55,8 +55,16 @@ extension Region {
         return request.commands.flatMap { command -> [LockTable.Handle] in
             guard case .transaction(let read) = command, waitsForLocks(read) else { return [] }
             let version = if case .version(let named) = read.snapshot { named } else { issued }
-            return locks.holders(of: read.footprint).filter { locks.mayCommit($0, upTo: version) }
+            return locks.holders(of: read.footprint).filter {
+                locks.mayCommit($0, upTo: version) && isVisible($0)
+            }
         }
+    }
+
+    /// Readers see a lock from its `minCommit` on, before it is stored. History: (1) a prewrite
+    /// gets 10, (2) a read at 12 ignores it, (3) the other part has 11, and both commit at 11.
+    private func isVisible(_ lock: LockTable.Handle) -> Bool {
+        !settings.mutations.has(.readsSkipLocksInMemory) || locks.isStored(lock)
     }
 
     /// Scans wait for locks in both directions.

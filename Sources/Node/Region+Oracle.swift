@@ -24,6 +24,8 @@ package struct OracleCall: Hashable, Sendable {
 struct OracleClient: Sendable {
     enum Waiter: Sendable {
         case commit(WriteTask.Handle, TransactionDecision)
+        /// The lock of an async commit needs its `minCommit`.
+        case prewrite(WriteTask.Handle, StepDecision)
         /// The decision needs the current time, or the newest version.
         case decide(WriteTask.Handle)
         case read(PendingRequest.Handle)
@@ -145,14 +147,15 @@ extension Region {
         else { return false }
         return shard.latches.isHeld(shard.latches.slot(of: key) ^ 1)
             || versionedRanges.closed.contains { $0.contains(key) }
+            || locks.hasAsyncClaim(on: key) && !settings.mutations.has(.latestReadPassesPrewrite)
     }
 
     /// Whether the transaction would be decided by the time of an earlier grant.
     func hasOldTime(_ task: WriteTask) -> Bool { !isOracle && task.hold?.hasAskedOracle == false }
 
     /// A commit never takes the timestamp after the last one that this leader knows.
-    mutating func commitsWithoutOracle() -> Bool {
-        guard settings.mutations.has(.regionsIssueTimestamps) else { return false }
+    mutating func commitsWithoutOracle(by bug: Mutation = .regionsIssueTimestamps) -> Bool {
+        guard settings.mutations.has(bug) else { return false }
         timestamps.adopt(Timestamp(rawValue: timestamps.last.rawValue + 1))
         return true
     }
@@ -174,9 +177,9 @@ extension Region {
     ) {
         switch waiter {
         case .commit(let write, let decision):
-            guard mayDecide else { return abandon(write, .noLeader, at: now, on: &shard) }
-            shard.writes[write]?.hold?.hasTimestamp = true
-            settle(write, .decided(decision), at: now, on: &shard)
+            settleWithTimestamp(write, .decided(decision), at: now, on: &shard)
+        case .prewrite(let write, let decision):
+            settleWithTimestamp(write, .stepped(decision), at: now, on: &shard)
         case .decide(let write):
             shard.writes[write]?.hold?.hasAskedOracle = true
             decideTransaction(write, at: now, on: &shard)
@@ -206,11 +209,21 @@ extension Region {
         }
     }
 
+    private mutating func settleWithTimestamp(
+        _ write: WriteTask.Handle, _ ruling: TransactionRuling, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard mayDecide else { return abandon(write, .noLeader, at: now, on: &shard) }
+        shard.writes[write]?.hold?.hasTimestamp = true
+        settle(write, ruling, at: now, on: &shard)
+    }
+
     private mutating func refuse(
         _ waiter: OracleClient.Waiter, _ refusal: Refusal, at now: Now, on shard: inout ShardState
     ) {
         switch waiter {
-        case .commit(let write, _), .decide(let write): abandon(write, refusal, at: now, on: &shard)
+        case .commit(let write, _), .prewrite(let write, _), .decide(let write):
+            abandon(write, refusal, at: now, on: &shard)
         case .read(let handle): refuseReads(handle, refusal, on: &shard)
         case .expiries: expiries.failed()
         // The next round asks again, and a new leader of region 1 assumes that there are holds.

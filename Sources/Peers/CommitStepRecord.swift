@@ -5,7 +5,7 @@ internal import Transactions
 
 enum CommitStepRecord {
     private enum Kind: UInt64 {
-        case timestamp, prewrite, heartbeat, status, finish, grant
+        case timestamp, prewrite, heartbeat, status, finish, grant, check
     }
 
     static func append(_ step: CommitStep, _ number: UInt32, to bytes: inout Bytes) {
@@ -22,8 +22,11 @@ enum CommitStepRecord {
                 bytes.appendField(3, lock: prewrite.primary)
                 TransactionRecord.append(prewrite.work, 4, to: &bytes)
                 bytes.appendField(5, bool: prewrite.canWait)
+                bytes.appendField(11, bool: prewrite.isAsync)
+                for key in prewrite.secondaries { bytes.appendField(12, optionalBytes: key.bytes) }
             case .heartbeat: bytes.appendField(2, varint: Kind.heartbeat.rawValue)
             case .status: bytes.appendField(2, varint: Kind.status.rawValue)
+            case .check: bytes.appendField(2, varint: Kind.check.rawValue)
             case .finish(_, let verdict, let outcome):
                 bytes.appendField(2, varint: Kind.finish.rawValue)
                 bytes.appendField(6, varint: verdict.kind)
@@ -39,7 +42,8 @@ enum CommitStepRecord {
         var (id, primary): (LockID?, LockID?) = (nil, nil)
         var (kind, verdict): (UInt64, UInt64) = (0, 0)
         var work = Transaction(then: [])
-        var canWait = false
+        var (canWait, isAsync) = (false, false)
+        var secondaries: [Key] = []
         var version = Timestamp.zero
         var outcome = Bytes()
         var count = 0
@@ -56,6 +60,8 @@ enum CommitStepRecord {
             case 8: outcome = try reader.copied(field)
             case 9: count = try reader.count(field)
             case 10: try reader.numbers(field, into: &holds)
+            case 11: isAsync = try reader.bool(field)
+            case 12: secondaries.append(Key(try reader.copied(field)))
             default: try reader.skip(field)
             }
         }
@@ -65,9 +71,12 @@ enum CommitStepRecord {
             return .grant(
                 TimestampRequest(count: count, holds: holds.map { Timestamp(rawValue: $0) }))
         case (.prewrite, let id?, let primary?) where !work.isUndo:
-            return .prewrite(Prewrite(id: id, primary: primary, work: work, canWait: canWait))
+            var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
+            (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
+            return .prewrite(prewrite)
         case (.heartbeat, let id?, _): return .heartbeat(id)
         case (.status, let id?, _): return .status(id)
+        case (.check, let id?, _): return .check(id)
         case (.finish, let id?, _):
             return .finish(id, try Verdict(kind: verdict, version: version), outcome: outcome)
         default: throw DecodeError(expected: "a complete step of a known kind", offset: start)
@@ -77,7 +86,7 @@ enum CommitStepRecord {
 
 enum StepOutcomeRecord {
     private enum Kind: UInt64 {
-        case undecided, timestamp, prepared, recorded, blocked, finished, granted
+        case undecided, timestamp, prepared, recorded, blocked, finished, granted, locked
     }
 
     static func append(_ outcome: StepOutcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -96,6 +105,11 @@ enum StepOutcomeRecord {
                 TransactionOutcomeRecord.append(part.outcome, 4, to: &bytes)
                 bytes.appendField(5, optionalVarint: part.validUntil?.milliseconds)
                 bytes.appendField(6, varint: part.excess?.rawValue ?? 0)
+                bytes.appendField(8, optionalVarint: part.minCommit?.rawValue)
+            case .locked(let minCommit, let secondaries):
+                bytes.appendField(1, varint: Kind.locked.rawValue)
+                bytes.appendField(8, optionalVarint: minCommit?.rawValue)
+                for key in secondaries { bytes.appendField(9, optionalBytes: key.bytes) }
             case .recorded(let outcome):
                 bytes.appendField(1, varint: Kind.recorded.rawValue)
                 TransactionOutcomeRecord.append(outcome, 4, to: &bytes)
@@ -115,6 +129,7 @@ enum StepOutcomeRecord {
         var version = Timestamp.zero
         var part = PreparedPart()
         var safePoint = Timestamp.zero
+        var secondaries: [Key] = []
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -124,6 +139,8 @@ enum StepOutcomeRecord {
             case 5: part.validUntil = WallTime(milliseconds: try reader.varint(field))
             case 6: excess = try reader.varint(field)
             case 7: safePoint = Timestamp(rawValue: try reader.varint(field))
+            case 8: part.minCommit = Timestamp(rawValue: try reader.varint(field))
+            case 9: secondaries.append(Key(try reader.copied(field)))
             default: try reader.skip(field)
             }
         }
@@ -135,6 +152,7 @@ enum StepOutcomeRecord {
         case .prepared where excess == 0 || part.excess != nil: return .prepared(part)
         case .recorded: return .recorded(part.outcome)
         case .blocked: return .blocked
+        case .locked: return .locked(minCommit: part.minCommit, secondaries: secondaries)
         case .finished: return .finished(try Verdict(kind: verdict, version: version))
         case .prepared, nil:
             throw DecodeError(expected: "a step's outcome of a known kind", offset: start)

@@ -114,8 +114,8 @@ extension RawRead {
             }.get()
         case .status(let id):
             // The leader has found that the lock is overdue or gone.
-            return .stepped(
-                try FinishRule.decide(id, .rolledBack, outcome: [], in: view, records: records))
+            return .stepped(try FinishRule.status(of: id, in: view))
+        case .check(let id): return .stepped(try FinishRule.check(id, in: view))
         case .finish(let id, let verdict, let outcome):
             return .stepped(
                 try FinishRule.decide(id, verdict, outcome: outcome, in: view, records: records))

@@ -18,6 +18,7 @@ package struct Report: Sendable {
     package var acknowledgedWrites: Int
     package var undecided: Int
     package var twoPhaseCommits: Int
+    package var asyncCommits: Int
     package var coordinatorStops: Int
     /// This count and the next three describe clusters of several nodes.
     package var partitions: Int
@@ -46,6 +47,7 @@ package struct Report: Sendable {
             world.history.calls.filter { $0.isAcknowledged && $0.mayHaveWritten }.count
         undecided = world.undecidedCount
         twoPhaseCommits = world.twoPhaseCommitCount
+        asyncCommits = world.asyncCommitCount
         coordinatorStops = world.commits.stopCount
         partitions = world.partitionCount
         leaders = world.groups.reduce(0) { $0 + $1.elections.leaderCount }

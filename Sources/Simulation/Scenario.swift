@@ -19,6 +19,7 @@
 ///     await step commit 0    until a coordinator sends `timestamp`, or `prewrite`, `commit` or
 ///                            `rollback` for a part (0 is the primary; `set part-keys 1`). After
 ///                            `crash` a forwarded step is lost, and after `pause` it arrives.
+///                            A resolver sends `status`, and `check` for a part.
 ///     locks                  how many parts are locked
 ///     versions               how many versions of each key the log has left
 ///     partition 1 | 2 3      nothing passes from one side to another
@@ -69,7 +70,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "regions", "distributed",
+        "regions", "distributed", "async",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.

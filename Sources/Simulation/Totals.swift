@@ -10,6 +10,7 @@ package struct Totals: Sendable {
     private var crashes = 0
     private var undecided = 0
     private var twoPhaseCommits = 0
+    private var asyncCommits = 0
     private var coordinatorStops = 0
     private var partitions = 0
     private var leaders = 0
@@ -31,6 +32,7 @@ package struct Totals: Sendable {
         crashes += report.crashes
         undecided += report.undecided
         twoPhaseCommits += report.twoPhaseCommits
+        asyncCommits += report.asyncCommits
         coordinatorStops += report.coordinatorStops
         partitions += report.partitions
         leaders += report.leaders
@@ -61,7 +63,8 @@ package struct Totals: Sendable {
                 + "\(undecided) undecided",
             "\(leaders) leaders, \(partitions) partitions, \(snapshots) snapshots, members: "
                 + (members.isEmpty ? "no changes" : members),
-            "\(twoPhaseCommits) two-phase commits, \(coordinatorStops) coordinators stopped",
+            "\(twoPhaseCommits) two-phase commits, \(asyncCommits) of them async, "
+                + "\(coordinatorStops) coordinators stopped",
             "\(simulated) simulated in \(time) of one core: "
                 + "\(Int(simulated / time)) times real time",
             "final draws: \(finalDraws.hex)",

@@ -47,7 +47,8 @@ struct SimCommits {
     var stopCount = 0
     /// The steps that gateways have sent since a scenario began to wait for one.
     var sentSteps: [String] = []
-
+    /// The timestamps that prewrites have stored in their locks.
+    var minCommits: Set<UInt64> = []
 }
 
 extension World {
@@ -65,6 +66,11 @@ extension World {
         } else if case .effect(.send(let envelope)) = content, let step = envelope.step {
             if isRecording { commits.sentSteps.append(step.scenarioName) }
             stopSometimes(node)
+        } else if case .effect(.send(let envelope)) = content,
+            case .reply(let reply) = envelope.body,
+            case .stepped(.prepared(let part))? = reply.outcomes.first, let version = part.minCommit
+        {
+            commits.minCommits.insert(version.rawValue)
         }
     }
 
@@ -147,6 +153,11 @@ extension World {
 
     /// How many two-phase transactions have committed.
     var twoPhaseCommitCount: Int { Set(versionedChanges.flatMap(\.twoPhaseVersions)).count }
+
+    /// How many of them have the timestamp of a prewrite.
+    var asyncCommitCount: Int {
+        commits.minCommits.intersection(versionedChanges.flatMap(\.twoPhaseVersions)).count
+    }
 }
 
 extension Envelope {
@@ -165,6 +176,7 @@ extension CommitStep {
         case .prewrite(let prewrite): "prewrite \(prewrite.id.part)"
         case .heartbeat: "heartbeat"
         case .status: "status"
+        case .check(let id): "check \(id.part)"
         case .finish(let id, .committed, _): "commit \(id.part)"
         case .finish(let id, _, _): "rollback \(id.part)"
         }

@@ -282,6 +282,9 @@ extension Metric {
     package static let twoPhaseCommits = Metric(
         "martlet_txn_two_phase_total", .counter, labels: ["result"],
         help: "Two-phase transactions that this node has coordinated, by result.")
+    package static let asyncCommits = Metric(
+        "martlet_txn_async_commits_total", .counter,
+        help: "Two-phase transactions that were answered directly after their prewrites.")
     package static let transactionRestarts = Metric(
         "martlet_txn_restarts_total", .counter,
         help: "Attempts of two-phase transactions that were rolled back and repeated.")
@@ -315,7 +318,7 @@ extension Metric {
         syncDuration, syncedEntries, unsyncedBytes, diskCapacity, diskAvailable, diskFull,
         diskSlow, coldReads, readsWaiting, latchWaits, writesWaiting,
         versionsCollected, versionsExpired, transactionConflicts, transactionReplays,
-        twoPhaseCommits, transactionRestarts, locks, lockWaits, locksResolved,
+        twoPhaseCommits, asyncCommits, transactionRestarts, locks, lockWaits, locksResolved,
     ]
 
     // MARK: The engine under the storage

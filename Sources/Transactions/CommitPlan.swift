@@ -44,6 +44,11 @@ package struct CommitPlan: Sendable {
     package let anchors: [Key]
     /// The size of all keys and values.
     package let byteCount: Int
+    /// Whether the transaction may use async commit: it is small, spans regions, and has no
+    /// `Idempotency-Key`. History that a key would allow: (1) all parts are locked, and the
+    /// coordinator dies, (2) a resolver commits them, but has no results for the record of the
+    /// outcome, (3) the repeated request takes effect again.
+    package let allowsAsyncCommit: Bool
 
     package var identity: TransactionIdentity? { transaction.identity }
 
@@ -55,10 +60,15 @@ package struct CommitPlan: Sendable {
         guard !borders.isEmpty || Self.mayExceed(limits, transaction), transaction.isWrite,
             let items = Self.items(of: transaction)
         else { return nil }
-        let parts = Self.divide(items, at: borders).flatMap { Self.cut($0, limits) }
+        let regions = Self.divide(items, at: borders)
+        let parts = regions.flatMap { Self.cut($0, limits) }
         guard parts.count > 1 else { return nil }
         self.transaction = transaction
         byteCount = items.reduce(0) { $0 + $1.range.start.bytes.count + $1.valueBytes }
+        allowsAsyncCommit =
+            regions.count > 1 && transaction.identity == nil
+            && parts.count <= Limits.partsPerAsyncCommit
+            && items.count <= Limits.keysPerAsyncCommit && byteCount <= Limits.bytesPerAsyncCommit
         let named = transaction.identity.map { [$0.anchor] } ?? []
         self.parts = named.map { _ in [] } + parts
         anchors = named + parts.map { $0[0].range.start }

@@ -14,8 +14,11 @@ package enum CommitStep: Hashable, Sendable {
     case prewrite(Prewrite)
     /// Extends the life of the primary lock.
     case heartbeat(LockID)
-    /// Asks the primary part for the verdict. Rolls it back if its time to live has passed.
+    /// Asks the primary part for the verdict. Rolls it back if its time to live has passed, unless
+    /// it has a `minCommit`.
     case status(LockID)
+    /// Asks a secondary part of an async commit for its lock. Rolls it back if it has none.
+    case check(LockID)
     /// Records the verdict of a part that has none, and removes its lock. `outcome` is the record
     /// of a request with an `Idempotency-Key`, and empty otherwise.
     case finish(LockID, Verdict, outcome: Bytes)
@@ -25,7 +28,7 @@ package enum CommitStep: Hashable, Sendable {
         switch self {
         case .timestamp, .grant: nil
         case .prewrite(let prewrite): prewrite.id
-        case .heartbeat(let id), .status(let id), .finish(let id, _, _): id
+        case .heartbeat(let id), .status(let id), .check(let id), .finish(let id, _, _): id
         }
     }
 
@@ -80,6 +83,8 @@ package enum StepOutcome: Hashable, Sendable {
     case blocked
     /// The transaction has no verdict yet.
     case undecided
+    /// The part has no verdict, and a lock with these fields (`PartLock`).
+    case locked(minCommit: Timestamp?, secondaries: [Key])
     /// The recorded verdict, which may differ from the requested one.
     case finished(Verdict)
 
@@ -88,6 +93,7 @@ package enum StepOutcome: Hashable, Sendable {
         switch self {
         case .prepared(let part): part.outcome.byteCount
         case .recorded(let outcome): outcome.byteCount
+        case .locked(_, let secondaries): secondaries.reduce(0) { $0 + $1.bytes.count }
         case .timestamp, .granted, .blocked, .undecided, .finished: 0
         }
     }
@@ -106,6 +112,16 @@ package struct PreparedPart: Hashable, Sendable {
     /// When the first value expires that the part has read.
     package var validUntil: WallTime?
     package var excess: Excess?
+    /// The `minCommit` of the part's lock.
+    package var minCommit: Timestamp?
 
     package init() {}
+
+    /// Whether the part may commit at any later timestamp, whatever the other parts have found. A
+    /// resolver sees no results, so only such a part can take part in an async commit.
+    var isUnconditional: Bool {
+        outcome.mismatch == nil && outcome.conflicts.isEmpty && outcome.failure == nil
+            && excess == nil && validUntil == nil
+            && outcome.byteCount <= Limits.answerBytesPerAsyncPart
+    }
 }

@@ -35,6 +35,31 @@ package enum FinishRule {
         return decision
     }
 
+    /// The answer to `CommitStep.status` for a primary lock that is overdue or gone. History that
+    /// the exception prevents: (1) all parts have a `minCommit`, and the client gets its response,
+    /// (2) the coordinator dies, (3) the lock expires and is rolled back (docs/bugs.md row 88).
+    package static func status(
+        of id: LockID, in view: any EngineView
+    ) throws(StorageError) -> StepDecision {
+        let found = try check(id, in: view)
+        guard case .locked(minCommit: nil, _) = found.outcome else { return found }
+        return try decide(id, .rolledBack, outcome: [], in: view)
+    }
+
+    /// The answer to `CommitStep.check`. A lock is left as it is, also one without a `minCommit`:
+    /// its coordinator may have committed the primary. History that the rollback prevents: (1) a
+    /// prewrite is delayed, (2) a resolver misses its lock and rolls the primary back, (3) the
+    /// prewrite succeeds, and the coordinator reports a commit.
+    package static func check(
+        _ id: LockID, in view: any EngineView
+    ) throws(StorageError) -> StepDecision {
+        guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
+            return try decide(id, .rolledBack, outcome: [], in: view)
+        }
+        let lock = try PartLock.stored(record)
+        return StepDecision(.locked(minCommit: lock.minCommit, secondaries: lock.secondaries))
+    }
+
     private static func intents(
         of lock: PartLock, in view: any EngineView
     ) throws(StorageError) -> PendingWrites {

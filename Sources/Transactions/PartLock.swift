@@ -72,6 +72,11 @@ package struct PartLock: Hashable, Sendable {
     package var written: [Key] = []
     /// The size of the log entry that will commit the part, approximately.
     package var commitBytes = 0
+    /// A timestamp that was issued after readers could see the lock. If all parts have one, the
+    /// transaction commits at the greatest (async commit). A lock never gains or loses it.
+    package var minCommit: Timestamp?
+    /// The anchors of the parts from 1 on, in a primary lock with a `minCommit`.
+    package var secondaries: [Key] = []
 
     package init(
         id: LockID, primary: LockID, footprint: Transaction.Footprint, name: Key? = nil
@@ -100,9 +105,15 @@ package struct PartLock: Hashable, Sendable {
         bytes.appendVarint(UInt64(commitBytes))
         // No range is empty, so the least key can stand for a missing end.
         let ends = footprint.ranges.map { $0.end ?? .least }
-        for keys in [footprint.keys, footprint.ranges.map(\.start), ends, written] {
+        func append(_ keys: [Key]) {
             bytes.appendVarint(UInt64(keys.count))
             for key in keys { bytes.appendPrefixed(key.bytes) }
+        }
+        for keys in [footprint.keys, footprint.ranges.map(\.start), ends, written] { append(keys) }
+        // Only a cluster with several regions has these fields, and it refuses earlier programs.
+        if let minCommit {
+            bytes.appendUInt64(minCommit.rawValue)
+            append(secondaries)
         }
         return SystemSpace.record(bytes)
     }
@@ -125,6 +136,10 @@ package struct PartLock: Hashable, Sendable {
         let ranges = zip(starts, ends).map { KeyRange(start: $0, end: $1 == .least ? nil : $1) }
         footprint = Transaction.Footprint(keys: keys, ranges: ranges)
         written = try readKeys()
+        if !cursor.isAtEnd {
+            minCommit = Timestamp(rawValue: try cursor.readUInt64())
+            secondaries = try readKeys()
+        }
         try cursor.expectEnd()
     }
 

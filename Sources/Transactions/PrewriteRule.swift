@@ -17,6 +17,10 @@ package struct Prewrite: Hashable, Sendable {
     package var work: Transaction
     /// Whether it waits for the locks of other transactions, or is answered with `blocked`.
     package var canWait: Bool
+    /// Whether the lock gets a `minCommit`, provided that the part allows an async commit.
+    package var isAsync = false
+    /// The anchors of the parts from 1 on, in the primary part of an async commit.
+    package var secondaries: [Key] = []
 
     package init(id: LockID, primary: LockID, work: Transaction, canWait: Bool) {
         self.id = id
@@ -83,7 +87,12 @@ package struct Prewrite: Hashable, Sendable {
             lock.commitBytes += stored.bytes.count
             decision.batch.put(.raw, stored, Intent.encode(write))
         }
-        decision.batch.put(.raw, id.lockKey, lock.encoded)
+        if isAsync, part.isUnconditional {
+            lock.secondaries = secondaries
+            decision.pendingLock = lock
+        } else {
+            decision.batch.put(.raw, id.lockKey, lock.encoded)
+        }
         decision.reservedBytes = lock.commitBytes
         decision.freesSpace = writes.areDeletions
         return decision
@@ -101,5 +110,21 @@ package struct StepDecision: Hashable, Sendable {
     /// When the first and the last of the committed values expire.
     package var expiries: ClosedRange<WallTime>?
 
+    /// A lock that is not in the batch yet, because it needs its `minCommit`.
+    fileprivate var pendingLock: PartLock?
+
     package init(_ outcome: StepOutcome) { self.outcome = outcome }
+
+    package var needsMinCommit: Bool { pendingLock != nil }
+
+    /// Completes the prewrite of an async commit.
+    package mutating func setMinCommit(_ version: Timestamp) {
+        guard var lock = pendingLock.take(), case .prepared(var part) = outcome else {
+            return invariant(false, "only a prewrite that needs a timestamp gets one")
+        }
+        lock.minCommit = version
+        part.minCommit = version
+        batch.put(.raw, lock.id.lockKey, lock.encoded)
+        outcome = .prepared(part)
+    }
 }

@@ -4,6 +4,7 @@ import API
 import Base
 import Node
 import Regions
+import Telemetry
 import Testing
 
 final class ClusterGateway {
@@ -34,6 +35,12 @@ final class ClusterGateway {
             deliver(.region(notice), from: nil)
             if notice.descriptor.route.region == .first { host.leads(notice.leader) }
         }
+    }
+
+    func count(of metric: Metric) -> Scrape.Value? {
+        var scrape = Scrape()
+        host.gateway.measure(into: &scrape)
+        return scrape.merged().first { $0.metric == metric }?.value
     }
 
     func dropHeld() { queued = [] }

@@ -9,7 +9,7 @@ import Transactions
 
 extension ClusterGateway {
     /// Store 2 leads the keys below `m`, and store 1 the others and the timestamps.
-    fileprivate static func divided() throws -> ClusterGateway {
+    static func divided() throws -> ClusterGateway {
         let cluster = try RegionCluster(3) { settings in
             (settings.historyKept, settings.garbageRoundPause) = (.seconds(4), .seconds(1))
         }
@@ -44,7 +44,7 @@ extension ClusterGateway {
         try run(.get, "/v1/version").text.filter(\.isNumber)
     }
 
-    fileprivate func value(_ key: String) throws -> String? {
+    func value(_ key: String) throws -> String? {
         let response = try run(.get, "/v1/kv/\(key)")
         return response.status == 404 ? nil : response.text
     }

@@ -19,7 +19,10 @@ import Transactions
 
     @Test func steps() throws {
         let work = Transaction(then: [.touch(Key([1]), timeToLive: 5), .inspect(.init(limit: 3))])
+        var listing = Prewrite(id: Self.primary, primary: Self.primary, work: work, canWait: false)
+        (listing.isAsync, listing.secondaries) = (true, [.least, Key([2])])
         let steps: [CommitStep] = [
+            .prewrite(listing), .check(Self.lock),
             .grant(TimestampRequest(count: 3, holds: [Self.version])),
             .timestamp, .heartbeat(Self.primary), .status(Self.primary),
             .prewrite(Prewrite(id: Self.lock, primary: Self.primary, work: work, canWait: true)),
@@ -48,7 +51,10 @@ import Transactions
         part.outcome.results = [.touched(.after(5)), .incremented(1, .never), .inspected(report)]
         part.validUntil = WallTime(milliseconds: 12)
         part.excess = .answer
+        part.minCommit = Self.version
         let outcomes: [StepOutcome] = [
+            .locked(minCommit: Self.version, secondaries: [.least, Key([2])]),
+            .locked(minCommit: nil, secondaries: []), .prepared(PreparedPart()),
             .granted(TimestampGrant(first: Self.version, safePoint: Self.primary.start)),
             .undecided, .blocked, .timestamp(Self.version), .prepared(part),
             .recorded(TransactionOutcome(version: Self.version, results: [.missing])),

@@ -44,6 +44,47 @@ import Testing
         #expect(outcomes == [true, false])
     }
 
+    /// The steps of an async commit with three parts: a timestamp, three prewrites, a timestamp for
+    /// the coordinator's own region, and three commits.
+    @Test(arguments: ["crash 3", "pause 3", "partition 1 2 | 3", "crash 1", "crash 2"])
+    func anAsyncCommitIsAtomicAfterAFaultAtAnyStep(_ fault: String) {
+        let splits = ["m", "x"].map { "split kv:\($0)\nawait splits\nawait regions\n" }.joined()
+        var outcomes: Set<Bool> = []
+        for step in 1...7 {
+            for delay in ["0", "700us", "2"] {
+                let played = Scenario.play(
+                    """
+                    cluster 3
+                    lead 1
+                    run 50
+                    \(splits)lead 2 of kv:a
+                    lead 3 of kv:n
+                    txn a+1, n+1, z+1 at 3
+                    await step \(step)
+                    run \(delay)
+                    \(fault)
+                    run 5000
+                    locks
+                    heal
+                    resume 3
+                    start \(fault.suffix(1))
+                    await answers
+                    run 1000
+                    txn scan .. at 3
+                    await answers
+                    """)
+                let text = played.text
+                let isCommitted = text.hasSuffix("a=1 n=1 z=1")
+                outcomes.insert(isCommitted)
+                #expect(isCommitted || text.hasSuffix("no entries"), "\(text)")
+                #expect(isCommitted || !text.contains("z+1: 1, 1, 1"), "\(text)")
+                #expect(text.contains("locks: 0"), "\(text)")
+                #expect(played.checkers.isEmpty && !text.contains("no step"), "\(text)")
+            }
+        }
+        #expect(outcomes.contains(true) && (fault != "crash 3" || outcomes.contains(false)))
+    }
+
     /// The keys of the scenarios are in three regions with different leaders.
     @Test(arguments: ["transactions", "isolation", "idempotency"])
     func scenariosAlsoHoldAcrossRegions(_ name: String) throws {

@@ -72,6 +72,23 @@ import Testing
         #expect(commits > 30 && stops > 2, "\(commits) commits, \(stops) stops")
     }
 
+    @Test func transactionsAcrossRegionsCommitAsync() {
+        var (commits, stops) = (0, 0)
+        for seed in UInt64(100)...107 {
+            var options = WorldOptions(seed: seed, duration: .seconds(3))
+            (options.nodes, options.versionedClients) = (3, 6)
+            (options.splits, options.versionedSplits) = (5, 5)
+            let report = Report.run(options)
+            let again =
+                "martlet-sim --seed \(seed) --seconds 3 --nodes 3 --versioned-clients 6 "
+                + "--splits 5 --versioned-splits 5"
+            #expect(report.isGood, "\(report.text(replay: again))")
+            stops += report.coordinatorStops
+            commits += report.asyncCommits
+        }
+        #expect(commits > 10 && stops > 1, "\(commits) commits, \(stops) stops")
+    }
+
     @Test(arguments: [1, 3]) func oneSeedHasOneTrace(nodes: Int) {
         var options = WorldOptions(seed: 7, duration: .seconds(1))
         options.nodes = nodes

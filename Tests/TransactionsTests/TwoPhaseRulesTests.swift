@@ -89,5 +89,8 @@ import Transactions
         let fields: Bytes = [0, 1, 107, 1, 107, 1, 9, 5, 1, 1, 107, 1, 0, 1, 0, 1, 1, 107, 0]
         #expect(lock.encoded == ten + fields)
         #expect(try PartLock(decoding: lock.encoded) == lock)
+        (lock.minCommit, lock.secondaries) = (id.start, [Key([3])])
+        #expect(lock.encoded == ten + fields.dropLast() + ten + [1, 1, 3, 0])
+        #expect(try PartLock(decoding: lock.encoded) == lock)
     }
 }

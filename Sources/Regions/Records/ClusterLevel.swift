@@ -25,7 +25,7 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let versions = ProgramLevel(2)
     /// Added optimistic transactions, recorded outcomes and two-phase commit.
     package static let commits = ProgramLevel(3)
-    /// Added splits.
+    /// Added splits, and the requests across regions with their async commit.
     package static let regions = ProgramLevel(4)
     /// The level of this program: the highest of those above.
     package static let current = regions
