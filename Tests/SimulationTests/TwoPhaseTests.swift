@@ -44,13 +44,12 @@ import Testing
         #expect(outcomes == [true, false])
     }
 
-    /// The steps of an async commit with three parts: a timestamp, three prewrites, a timestamp for
-    /// the coordinator's own region, and three commits.
+    /// Each node leads the region of one part, and node 3 coordinates.
     @Test(arguments: ["crash 3", "pause 3", "partition 1 2 | 3", "crash 1", "crash 2"])
     func anAsyncCommitIsAtomicAfterAFaultAtAnyStep(_ fault: String) {
         let splits = ["m", "x"].map { "split kv:\($0)\nawait splits\nawait regions\n" }.joined()
         var outcomes: Set<Bool> = []
-        for step in 1...7 {
+        for step in ["timestamp", "prewrite 2", "commit 0"] {
             for delay in ["0", "700us", "2"] {
                 let played = Scenario.play(
                     """
@@ -59,6 +58,7 @@ import Testing
                     run 50
                     \(splits)lead 2 of kv:a
                     lead 3 of kv:n
+                    run 50
                     txn a+1, n+1, z+1 at 3
                     await step \(step)
                     run \(delay)

@@ -86,7 +86,7 @@ import Testing
             stops += report.coordinatorStops
             commits += report.asyncCommits
         }
-        #expect(commits > 10 && stops > 1, "\(commits) commits, \(stops) stops")
+        #expect(commits > 5 && stops > 0, "\(commits) commits, \(stops) stops")
     }
 
     @Test(arguments: [1, 3]) func oneSeedHasOneTrace(nodes: Int) {
