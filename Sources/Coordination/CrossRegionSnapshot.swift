@@ -81,7 +81,7 @@ struct CrossRegionSnapshot: Sendable {
     private mutating func takeItems(by map: RegionMap) -> [Item] {
         var items: [Item] = []
         var later: [Item] = []
-        var route: RegionRoute?
+        var place: Int?
         while var item = waiting.last {
             var scan: Transaction.Scan?
             if case .reading(let operations) = phase, case .scan(let one) = operations[item.index] {
@@ -89,9 +89,9 @@ struct CrossRegionSnapshot: Sendable {
             }
             let reverse = scan?.reverse == true
             let piece = map.firstPiece(of: item.range, in: .versioned, reverse: reverse)
-            let own = map.route(ofVersioned: piece.start)
-            guard own == route ?? own else { break }
-            route = own
+            let own = map.place(ofVersioned: piece.start)
+            guard own == place ?? own else { break }
+            place = own
             waiting.removeLast()
             if let scan {
                 item.rest = piece.isEmpty ? .empty : scan.range.rest(after: piece, reverse: reverse)

@@ -83,6 +83,12 @@ package struct RegionMap: Hashable, Sendable {
         route(ofStored: KeySpace.versioned.border(at: key))
     }
 
+    /// The place of a versioned key in the map. Two places may have the same route, if they are the
+    /// remainders of an outdated region. A command for both still spans the region between them.
+    package func place(ofVersioned key: Key) -> Int {
+        index(of: KeySpace.versioned.border(at: key))
+    }
+
     /// The first keys of the regions that begin inside the versioned keys of a command.
     package func versionedBorders(in command: RawCommand) -> [Key] {
         guard let extent = dividedExtent(of: command) else { return [] }
