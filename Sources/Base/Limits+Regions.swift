@@ -46,8 +46,8 @@ extension Limits {
     /// How many times `busyStoreLoad` a core has to serve before a region is split to relieve it:
     /// about as many writes as one core can order.
     package static let busyCoreFactor: UInt64 = 4
-    /// The change of a core's unapplied bytes that it reports to the other cores. Small writes cause
-    /// no messages, and 64 cores together misjudge the limits by at most 16 MiB.
+    /// The change of a core's unapplied bytes that it reports to the other cores. Small writes
+    /// cause no messages, and 64 cores together misjudge the limits by at most 16 MiB.
     package static let usageStepBytes = 256 << 10
     /// Cores of a store that asks for a region id, which limits how many ids one split skips.
     package static let coresPerStore = 1_024

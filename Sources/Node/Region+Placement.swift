@@ -50,7 +50,9 @@ extension Region {
     /// - Returns: whether the region should be visited again soon.
     mutating func follow(_ members: [ReplicaID], at now: Now, on shard: inout ShardState) -> Bool {
         guard canChange, let own = replica?.raft.membership else { return false }
-        let missing = members.filter { !own.contains($0) && !shard.store.demands.leaving.contains($0.store) }
+        let missing = members.filter {
+            !own.contains($0) && !shard.store.demands.leaving.contains($0.store)
+        }
         if !missing.isEmpty {
             begin(nil, .membership(missing.map { .addLearner($0) }), at: now, on: &shard)
         } else if preference.isDrained, leadsOtherVoters, moveLeaderAway(at: now, on: &shard) {

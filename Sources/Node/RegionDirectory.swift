@@ -160,7 +160,8 @@ struct RegionDirectory {
     /// The claim of a region, which contains all its later ranges.
     private func position(of region: RegionDescriptor) -> Int? {
         let position = position(of: region.range.start)
-        let isFound = position < claims.count && claims[position].route.region == region.route.region
+        let isFound =
+            position < claims.count && claims[position].route.region == region.route.region
         return isFound ? position : nil
     }
 

@@ -20,7 +20,7 @@ struct RegionTable {
 
     var regions: [Region] = []
     var deadlines = DeadlineHeap()
-    /// What the last visit of a sweep has found in each region; nil if the next sweep must visit it.
+    /// What the last visit of a sweep has found in each region; nil if a visit is due.
     var visits: [RegionVisit?] = []
     private var entries: [Entry] = []
     private var slots: [GroupID: RegionSlot] = [:]
@@ -71,7 +71,8 @@ struct RegionTable {
     /// Reads a region in place. A method call on an element of an array copies the element, which
     /// took an eighth of the time of a replicated write.
     @inline(never)
-    private static func read<Value>(_ region: inout Region, _ body: (inout Region) -> Value) -> Value
+    private static func read<Value>(_ region: inout Region, _ body: (inout Region) -> Value)
+        -> Value
     {
         body(&region)
     }

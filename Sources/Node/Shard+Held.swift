@@ -38,6 +38,9 @@ extension Shard {
         return nil
     }
 
+    /// Whether a region changes its members or its leader, perhaps by its own decision.
+    package var isChanging: Bool { table.regions.contains { $0.changeUnderWay != nil } }
+
     /// Whether writes are decided and in no entry yet.
     package var hasUnproposed: Bool { table.regions.contains(where: \.hasNext) }
 }

@@ -50,7 +50,8 @@ struct SharedUsage: Sendable {
         let usage = usage + WriteUsage(reservedBytes: reservedBytes)
         let (change, admitted) = (usage - told, admittedBytes - admittedTold)
         let largest = max(
-            abs(change.backlogBytes), abs(change.applyingBytes), abs(change.reservedBytes), admitted)
+            abs(change.backlogBytes), abs(change.applyingBytes), abs(change.reservedBytes), admitted
+        )
         guard largest >= step || usage != told && usage == WriteUsage() else { return nil }
         (told, admittedTold) = (usage, admittedBytes)
         return .usage(change: change, admittedBytes: admitted)

@@ -37,7 +37,8 @@ package struct PeerEnvelope: Sendable {
         case .reply(let reply): own = .reply(reply)
         case .expire(let number): own = .expire(number)
         case .raft(let message): own = .raft(message)
-        case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving, .servingSeen,
+        case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
+            .servingSeen,
             .overdueLock,
             .overdueIntent:
             return nil

@@ -201,6 +201,7 @@ final class SimNode {
             if !core.inbox.isEmpty { return "core \(core.index) has \(core.inbox.count) events" }
             if !core.units.gateway.isIdle { return "gateway \(core.index) has requests" }
             if !core.units.shard.isIdle { return "shard \(core.index) has requests or proposals" }
+            if core.units.shard.isChanging { return "shard \(core.index) changes a group" }
         }
         if !disk.isIdle { return "the disk writes" }
         if readsOut != 0 { return "\(readsOut) reads are at the disk" }

@@ -106,7 +106,7 @@ import Testing
 
     @Test func aBusyRegionIsSplitOnceAndSharedBetweenTheStores() throws {
         let cluster = try clusterUnderLoad { $0 % 8 }
-        #expect(cluster[1].starts == ["", "a", "k10004"])
+        #expect(cluster[1].starts == ["", "a", "k10003"])
         #expect(try cluster.leader(at: "k10000").store === cluster[2])
         #expect(try cluster.leader(at: "k10004").store === cluster[1])
         #expect(cluster[2].shard.counters.leadersBalanced == 0)
