@@ -5,7 +5,7 @@ import Testing
 
 @Suite(.serialized) struct RegionLoadTests {
     @Test func noRequestFailsDuringAHundredSplits() async throws {
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             let writers = SpreadWriters(of: nodes)
             try await writers.beside(6) {
                 for count in 0..<100 {
@@ -23,7 +23,7 @@ import Testing
 
     @Test func twoHundredRegionsSurviveFaults() async throws {
         let seed = UInt64.random(in: 0..<UInt64.max)
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             // The first two borders separate the keys of the recorded clients.
             for key in ["b", "b/"] + SpreadWriters.borders.prefix(197) {
                 try await nodes.split(at: key)
@@ -55,7 +55,7 @@ import Testing
 
     /// Transfers go to the next few accounts, so many of them cross one of these borders.
     @Test func theBankKeepsItsTotalAcrossRegions() async throws {
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             let tellers = try Tellers(of: ThreeNodes.all.map { nodes.url($0) })
             try await tellers.open()
             try nodes.command("region split --kv account/5", at: 2)
@@ -90,7 +90,7 @@ import Testing
     }
 
     @Test func aStoppingNodeHandsOverAllItsRegions() async throws {
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             for key in SpreadWriters.borders.prefix(20) { try await nodes.split(at: key) }
             try await nodes.awaitRegions(21)
             // Store 2 leads all regions except region 1, which is the last.

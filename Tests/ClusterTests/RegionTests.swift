@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test func theCommandsWorkThroughAnyNode() async throws {
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             try await nodes.lead(1)
             try await write(["a", "g", "z"], nodes, at: 2)
             #expect(try identity(nodes, 1).contains("format: 2\n"))
@@ -65,7 +65,7 @@ import Testing
     /// The store learns of the split only from the parent's snapshot, and crashes while it installs
     /// each half. A key that was deleted meanwhile must not return from its old data.
     @Test func aStoreThatMissedASplitGetsBothHalves() async throws {
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             try await nodes.lead(1)
             try await write(["a", "gone", "n"], nodes, at: 1)
             try await nodes.split(at: "b")
@@ -98,7 +98,7 @@ import Testing
     @Test func largeRegionsSplitAndReachANewStore() async throws {
         let folder = try makeFolder()
         defer { try? FileManager.default.removeItem(at: folder) }
-        let nodes = try await ThreeNodes(in: folder, started: 1) { program, _ in
+        let nodes = try await ThreeNodes(in: folder, started: 1, cores: .varying) { program, _ in
             program.with("MARTLET_REGION_SIZE", "12MiB")
         }
         let keys = Array(SpreadWriters.borders.prefix(64))
@@ -115,7 +115,7 @@ import Testing
 
     /// After SIGKILL the splits are only in the logs, and after SIGTERM also in the data.
     @Test(arguments: [SIGKILL, SIGTERM]) func recoveryKeepsAllRegions(signal: Int32) async throws {
-        try await withThreeNodes { nodes in
+        try await withThreeNodes(cores: .varying) { nodes in
             for key in ["m", "f", "t"] { try await nodes.split(at: key) }
             try await nodes.awaitRegions(4)
             let keys = ["a", "g", "n", "z"]

@@ -9,17 +9,24 @@ import Testing
 
 /// - Parameter failpoints: set on every node at every start.
 func withThreeNodes(
-    failpoints: String = "", _ body: (ThreeNodes) async throws -> Void
+    failpoints: String = "", cores: ThreeNodes.Cores = .two,
+    _ body: (ThreeNodes) async throws -> Void
 ) async throws {
     let folder = try makeFolder()
     defer { try? FileManager.default.removeItem(at: folder) }
-    let nodes = try await ThreeNodes(in: folder) { program, _ in
+    let nodes = try await ThreeNodes(in: folder, cores: cores) { program, _ in
         failpoints.isEmpty ? program : program.with("MARTLET_FAILPOINTS", failpoints)
     }
     try await body(nodes)
 }
 
 final class ThreeNodes {
+    enum Cores {
+        case two
+        /// The nodes begin with 2, 3 and 1 cores, and each restart changes the number.
+        case varying
+    }
+
     let folder: URL
     private(set) var programs: [Int: RunningProgram] = [:]
     private(set) var clients: [Int: HTTPClient] = [:]
@@ -29,6 +36,8 @@ final class ThreeNodes {
     /// The nodes' network; nil for loopback.
     private let network: NodeNetwork?
     private let placed: (Program, Int) -> Program
+    private let cores: Cores
+    private var startCounts: [Int: Int] = [:]
 
     static let all = 1...3
 
@@ -40,10 +49,11 @@ final class ThreeNodes {
     ///   - placed: changes how a node's program is run.
     init(
         in folder: URL, started count: Int = 3, certifiedBy authority: TestAuthority? = nil,
-        on network: NodeNetwork? = nil,
+        on network: NodeNetwork? = nil, cores: Cores = .two,
         placed: @escaping (Program, Int) -> Program = { program, _ in program }
     ) async throws {
         self.placed = placed
+        self.cores = cores
         self.folder = folder
         self.authority = authority
         self.network = network
@@ -89,7 +99,7 @@ final class ThreeNodes {
             options: ClientOptions(trust: .authorities(path: authority.path("trust.crt"))))
     }
 
-    /// Starts a node with the same arguments each time, as a service manager does.
+    /// Starts a node with the same arguments each time, except for varying cores.
     /// - Parameters:
     ///   - dying: a failpoint at which the node crashes, possibly before it is ready.
     ///   - passes: how often the node passes that failpoint before it crashes.
@@ -98,9 +108,11 @@ final class ThreeNodes {
         _ node: Int, joining other: Int? = nil, failpoints: String = "", dying point: String? = nil,
         after passes: Int = 0, flags: [String]? = nil
     ) throws {
+        let coreCount = cores == .two ? 2 : 1 + (node + startCounts[node, default: 0]) % 3
+        startCounts[node, default: 0] += 1
         var arguments = [
             "serve", "--data-dir", "n\(node)", "--listen", place(node),
-            "--cores", "2", "--cache-size", "16MiB",
+            "--cores", "\(coreCount)", "--cache-size", "16MiB",
         ]
         arguments += flags ?? authority?.flags("n\(node)", believing: "trust.crt") ?? []
         if network != nil { arguments += ["--insecure"] }
@@ -218,10 +230,10 @@ final class ThreeNodes {
 
     // MARK: Waiting
 
-    /// Polls a condition, and fails after a minute of waiting. It counts attempts instead of time,
+    /// Polls a condition, and fails after that many minutes. It counts attempts instead of time,
     /// because other tests may occupy all threads for more than a minute.
-    func wait(_ what: String, _ holds: () async throws -> Bool) async throws {
-        for _ in 0..<1_200 {
+    func wait(_ what: String, minutes: Int = 1, _ holds: () async throws -> Bool) async throws {
+        for _ in 0..<minutes * 1_200 {
             if try await holds() { return }
             try await Task.sleep(for: .milliseconds(50))
         }
