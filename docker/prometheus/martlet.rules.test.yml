@@ -18,6 +18,31 @@ tests:
             exp_annotations:
               summary: "2 regions of martlet have no leader: their keys are unavailable"
               runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
+  # The regions approach their limit. Nodes b and c lack some, and only c receives snapshots.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_raft_regions{job="martlet",instance="a",role="leader"}', values: "13000x20 14000x20"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="b",role="follower"}', values: "13000x20 13998x20"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="c",role="follower"}', values: "1+1x41"}
+      - {series: 'martlet_snapshot_transferred_bytes_total{job="martlet",instance="b",direction="received"}', values: "0x41"}
+      - {series: 'martlet_snapshot_transferred_bytes_total{job="martlet",instance="c",direction="received"}', values: "0+1000x41"}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: MartletRegionsMissing, exp_alerts: []}
+      - {eval_time: 20m, alertname: MartletRegionLimitNear, exp_alerts: []}
+      - eval_time: 40m
+        alertname: MartletRegionsMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet, instance: b}
+            exp_annotations:
+              summary: "node b lacks 2 regions and receives no snapshot"
+              runbook: "Stop no other node. Check the disk space of this node, and read the warnings in its log and in the logs of the leaders."
+      - eval_time: 40m
+        alertname: MartletRegionLimitNear
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "martlet has 14000 of at most 16384 regions"
+              runbook: "Raise --region-size on all nodes, and request no more splits. Regions cannot be merged."
   # Errors, a node that is gone, a disk that is nearly full.
   - interval: 1m
     input_series:

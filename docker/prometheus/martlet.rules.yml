@@ -40,6 +40,27 @@ groups:
           summary: "{{ $value }} regions of {{ $labels.job }} have no leader: their keys are unavailable"
           runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
 
+      # A store that receives snapshots is still joining or catching up.
+      - alert: MartletRegionsMissing
+        expr: >-
+          max by (job) (sum by (job, instance) (martlet_raft_regions))
+          - on (job) group_right () sum by (job, instance) (martlet_raft_regions) > 0
+          unless sum by (job, instance) (rate(martlet_snapshot_transferred_bytes_total{direction="received"}[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "node {{ $labels.instance }} lacks {{ $value }} regions and receives no snapshot"
+          runbook: "Stop no other node. Check the disk space of this node, and read the warnings in its log and in the logs of the leaders."
+
+      # Splits are refused at 16,384 regions.
+      - alert: MartletRegionLimitNear
+        expr: max by (job) (sum by (job, instance) (martlet_raft_regions)) > 0.8 * 16384
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} of at most 16384 regions"
+          runbook: "Raise --region-size on all nodes, and request no more splits. Regions cannot be merged."
+
       - alert: MartletStoreRefused
         expr: sum by (instance, reason) (increase(martlet_peer_refused_total[5m])) > 0
         for: 10m
