@@ -1,6 +1,8 @@
-// Three nodes with many regions under load: splits, kills, pauses, restarts and a new store.
+// Three nodes with many regions under load: splits, kills, pauses, a full disk, restarts and a new
+// store.
 import Foundation
 import Glibc
+import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct RegionLoadTests {
@@ -21,36 +23,54 @@ import Testing
         }
     }
 
+    /// Only root may mount the small disk of node 2. Other users run this test without a full disk.
     @Test func twoHundredRegionsSurviveFaults() async throws {
         let seed = UInt64.random(in: 0..<UInt64.max)
-        try await withThreeNodes(cores: .varying) { nodes in
-            // The first two borders separate the keys of the recorded clients.
-            for key in ["b", "b/"] + SpreadWriters.borders.prefix(197) {
-                try await nodes.split(at: key)
-            }
-            try await nodes.awaitRegions(200)
-            try await nodes.placeLeaders { 1 + $0 % 3 }
-            let recorded = try RecordedClients(of: ThreeNodes.all.map { nodes.url($0) })
-            let writers = SpreadWriters(of: nodes)
-            var count = 200
-            try await writers.beside(3) {
-                try await recorded.beside(4, seed: seed) {
-                    try await nodes.undergoFaults { phase in
-                        try await recorded.goOn(nodes, phase)
-                        guard !phase.hasSuffix("is paused") else { return }
-                        try await writers.awaitWrites(20, nodes)
-                        // The next fault follows this split at once. The key "a" moves each time.
-                        try await nodes.split(at: "a\(999 - count)")
-                        count += 1
-                    }
-                }
-                try await nodes.awaitRegions(count)
-                try await replaceStoreThree(nodes)
-                try await nodes.awaitRegions(count, voters: [1, 2, 4])
-            }
-            recorded.expectLinearizable(readsAtLeast: 100, seed: seed)
-            try await writers.expectNothingLost(nodes)
+        let folder = try makeFolder()
+        defer { try? FileManager.default.removeItem(at: folder) }
+        let disk =
+            NodeDisk.isPossible
+            ? try NodeDisk(at: folder.appending(path: "n2"), mebibytes: 384) : nil
+        let nodes = try await ThreeNodes(in: folder, cores: .varying) { program, node in
+            node == 2 ? disk?.placed(program) ?? program : program
         }
+        let urls = ThreeNodes.all.map { nodes.url($0) }
+        let (recorded, tellers) = (try RecordedClients(of: urls), try Tellers(of: urls))
+        let writers = SpreadWriters(of: nodes)
+        try await tellers.open()
+        // The first two borders separate the keys of the recorded clients.
+        for key in ["b", "b/"] + SpreadWriters.borders.prefix(167) {
+            try await nodes.split(at: key)
+        }
+        for key in Tellers.borders { try await nodes.split(at: key, in: "kv") }
+        try await nodes.awaitRegions(200)
+        try await nodes.placeLeaders { 1 + $0 % 3 }
+        var count = 200
+        func goOn(_ phase: String) async throws {
+            try await recorded.goOn(nodes, phase)
+            guard !phase.hasSuffix("is paused") else { return }
+            try await tellers.goOn(nodes, phase)
+            try await writers.awaitWrites(20, nodes)
+            // The next fault follows this split at once. The key "a" moves each time.
+            try await nodes.split(at: "a\(999 - count)")
+            count += 1
+        }
+        try await writers.beside(3) {
+            try await tellers.beside(4) {
+                try await recorded.beside(4, seed: seed) {
+                    if let disk { try await nodes.undergoFullDisk(disk, of: 2, goOn) }
+                    try await nodes.undergoFaults(goOn)
+                    try await nodes.awaitRegions(count)
+                    try await replaceStoreThree(nodes)
+                    try await goOn("while a new store joins")
+                    try await nodes.awaitRegions(count, voters: [1, 2, 4])
+                    try await goOn("with a new store")
+                }
+            }
+        }
+        recorded.expectLinearizable(readsAtLeast: 100, seed: seed)
+        #expect(tellers.mistakes.isEmpty)
+        try await writers.expectNothingLost(nodes)
     }
 
     /// Transfers go to the next few accounts, so many of them cross one of these borders.

@@ -14,6 +14,9 @@ final class Tellers: Sendable {
     /// Transfers and audits between two faults.
     private static let progress = 40
 
+    /// Thirty keys at which tests split. The transfers of neighbouring accounts cross them.
+    static let borders = (0..<30).map { "account/\(105 + $0 * 30)" }
+
     private struct State {
         var transfers = 0
         var audits = 0
@@ -69,6 +72,7 @@ final class Tellers: Sendable {
     }
 
     func beside(_ count: Int, _ body: () async throws -> Void) async throws {
+        state.withLock { $0.isOver = false }
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { state.withLock { $0.isOver = true } }
             for teller in 0..<count { group.addTask { await self.run(teller) } }

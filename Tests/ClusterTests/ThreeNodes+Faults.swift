@@ -1,4 +1,4 @@
-// Faults for three nodes under load: kills, graceful stops, pauses, and a restart of all.
+// Faults for three nodes under load: kills, graceful stops, pauses, a restart of all, a full disk.
 import Glibc
 import Testing
 
@@ -27,5 +27,23 @@ extension ThreeNodes {
         for node in ThreeNodes.all { try signal(node, SIGKILL) }
         for node in ThreeNodes.all { try start(node) }
         try await goOn("after all were killed")
+    }
+
+    /// Fills the disk of a store that leads some regions, and empties it again.
+    func undergoFullDisk(
+        _ disk: NodeDisk, of node: Int, _ goOn: (String) async throws -> Void
+    ) async throws {
+        let (isFull, leaders) = ("martlet_store_disk_full", #"martlet_raft_regions{role="leader"}"#)
+        try #require(try await metric(leaders, at: node) ?? 0 > 0)
+        try disk.fill()
+        try await wait("a full disk") { try await metric(isFull, at: node) == 1 }
+        try await goOn("while the disk of store \(node) is full")
+        try await wait("store \(node) to hand over its regions") {
+            try await metric(leaders, at: node) == 0
+        }
+        try await goOn("while store \(node) leads no region")
+        try disk.empty()
+        try await wait("free space") { try await metric(isFull, at: node) == 0 }
+        try await goOn("after the disk of store \(node) was full")
     }
 }
