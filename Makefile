@@ -161,7 +161,7 @@ bench: build ## compare with etcd, Redis + Webdis and nghttpd (ROUNDS=5 SECONDS=
 	python3 Tests/Bench/cluster.py
 	python3 Tests/Bench/versions.py
 	python3 Tests/Bench/commits.py
-	REGIONS=1,10,100 python3 Tests/Bench/regions.py
+	python3 Tests/Bench/regions.py
 	python3 Tests/Bench/failover.py
 
 VERSION = $(shell sed -n 's/.*static let version = "\(.*\)".*/\1/p' \

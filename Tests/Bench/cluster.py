@@ -88,8 +88,8 @@ class EtcdCluster(peers.Etcd):
                 next(port for port, leads in said.items() if not leads))
 
 
-def wait(what, holds):
-    deadline = time.monotonic() + 30
+def wait(what, holds, seconds=30):
+    deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         try:
             if holds():

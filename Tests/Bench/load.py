@@ -39,8 +39,11 @@ def check(done, errors, what, output):
         raise RuntimeError(f"{what}: {done} answers, {errors} errors\n{output}")
 
 
-def wrk(server, request, seconds, connections=64):
-    """Requests per second, p50 and p99 in milliseconds over HTTP/1.1; bodies must be one line."""
+def wrk(server, request, seconds, connections=64, script=""):
+    """Requests per second, p50 and p99 in milliseconds over HTTP/1.1; bodies must be one line.
+
+    `script` is Lua code that may replace the function `request`.
+    """
     with tempfile.TemporaryDirectory() as folder:
         targets = os.path.join(folder, "targets")
         with open(targets, "wb") as file:
@@ -49,11 +52,12 @@ def wrk(server, request, seconds, connections=64):
                 file.write(
                     f"{request.method} {request.target(index)} ".encode() + body + b"\n")
         headers = ", ".join(f'["{k}"]="{v}"' for k, v in request.headers.items())
-        script = os.path.join(folder, "load.lua")
-        with open(script, "w") as file:
+        path = os.path.join(folder, "load.lua")
+        with open(path, "w") as file:
             file.write(WRK_SCRIPT % {"targets": json.dumps(targets), "headers": "{%s}" % headers})
+            file.write(script)
         output = subprocess.run(
-            [find("wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "-s", script,
+            [find("wrk"), "-t1", f"-c{connections}", f"-d{seconds}s", "-s", path,
              f"http://127.0.0.1:{server.port}"],
             capture_output=True, text=True, timeout=seconds + 60).stdout
     match = re.search(r"^RESULT (\d+) (\d+) (\d+) (\S+) (\S+)$", output, re.M)
@@ -114,4 +118,4 @@ def open_loop(server, kind, rate, seconds, load_keys):
     result = json.loads(run.stdout)
     check(result["count"], result["errors"], f"martlet bench against {server.name}", run.stdout)
     latency = result["latency_us"][0]
-    return {"p50": latency["p50"] / 1e3, "p99": latency["p99"] / 1e3}
+    return {"p50": latency["p50"] / 1e3, "p99": latency["p99"] / 1e3, "errors": result["errors"]}
