@@ -88,12 +88,12 @@ def outages(nodes, count):
     nodes.stop()
     for command in commands:
         nodes.spawn(*command)
-    start = f"{nodes.await_leaders(count, nodes.ports):.1f} s"
+    start = nodes.await_leaders(count, nodes.ports)
     if len(nodes.ports) == 1:
         return start, ""
     victim = max(nodes.ports, key=nodes.leader_count)
     nodes.processes[victim - 1].kill()
-    return start, f"{nodes.await_leaders(count, set(nodes.ports) - {victim}):.1f} s"
+    return start, nodes.await_leaders(count, set(nodes.ports) - {victim})
 
 
 def measure_count():
@@ -186,7 +186,7 @@ def measure_latency():
 
 
 if __name__ == "__main__":
-    parts = {"count": measure_count, "order": measure_order, "latency": measure_latency}
+    parts = {"order": measure_order, "latency": measure_latency, "count": measure_count}
     print(f"{bench.machine()}; --cores {os.environ.get('CORES', 'by default')}.")
     for name, measure in parts.items():
         if name in (bench.ONLY or parts):

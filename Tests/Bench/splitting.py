@@ -12,6 +12,8 @@ import bench
 import cluster
 import peers
 
+ELECTION_SECONDS = 30  # three times the goal for a start
+
 
 class Nodes(cluster.MartletCluster):
     """One node or a cluster. The number of a node is also the id of its store."""
@@ -91,15 +93,18 @@ class Nodes(cluster.MartletCluster):
         return int(text.split('\nmartlet_raft_regions{role="leader"} ')[1].split()[0])
 
     def await_leaders(self, count, nodes):
-        """Returns the seconds until these nodes are ready and lead that many regions."""
+        """Returns the time until these nodes are ready and lead that many regions, as text."""
         def holds():
             answers = [peers.Client(self.ports[node]).send("GET", "/readyz", None, (200, 503))
                        for node in nodes]
             return (all(status == 200 for status, _ in answers)
                     and sum(map(self.leader_count, nodes)) >= count)
         start = time.monotonic()
-        cluster.wait(f"leaders of {count} regions", holds, seconds=120)
-        return time.monotonic() - start
+        try:
+            cluster.wait(f"leaders of {count} regions", holds, seconds=ELECTION_SECONDS)
+        except RuntimeError:
+            return f"over {ELECTION_SECONDS} s"
+        return f"{time.monotonic() - start:.1f} s"
 
 
 @contextlib.contextmanager
