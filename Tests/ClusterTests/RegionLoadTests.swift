@@ -109,6 +109,25 @@ import Testing
         try nodes.start(3, joining: 2)
     }
 
+    /// History: (1) both followers restart, so the leader probes them, (2) an idle region sends no
+    /// entry that would end the probing, (3) the leader finds no target for its transfer.
+    @Test func aDrainMovesIdleRegionsAfterTheOtherNodesRestarted() async throws {
+        try await withThreeNodes(cores: .varying) { nodes in
+            for key in SpreadWriters.borders.prefix(20) { try await nodes.split(at: key) }
+            try await nodes.awaitRegions(21)
+            try await nodes.placeLeaders { _ in 2 }
+            for node in [3, 1] {
+                try nodes.signal(node, SIGTERM)
+                try nodes.start(node)
+                try await nodes.awaitRegions(21)
+            }
+            // The first attempt may precede the first reply of a restarted follower.
+            let drain = Program("drain", "2", "--url", nodes.url(2))
+            #expect(try poll(.seconds(30)) { try drain.run().status == 0 })
+            #expect(try await nodes.regions(at: 2).allSatisfy { $0.leader != 2 })
+        }
+    }
+
     @Test func aStoppingNodeHandsOverAllItsRegions() async throws {
         try await withThreeNodes(cores: .varying) { nodes in
             for key in SpreadWriters.borders.prefix(20) { try await nodes.split(at: key) }
