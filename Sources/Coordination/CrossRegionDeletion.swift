@@ -95,7 +95,7 @@ package struct CrossRegionDeletion: Sendable {
         case .abandoned: abandon(into: &effects)
         }
         if phase == .preparing, hasPhaseFailed {
-            pieces.restrict(to: .empty)
+            pieces.stop()
             // The intents expire even if a prepare in flight takes long.
             nextDeadline = nil
         }

@@ -19,7 +19,7 @@ struct JoinedPage: Sendable {
 
     func command(for piece: KeyRange) -> RawCommand {
         var scan = scan
-        scan.range = piece
+        scan.range = piece.intersection(rest)
         scan.limit -= page.count
         return .scan(scan)
     }

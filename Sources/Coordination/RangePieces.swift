@@ -21,6 +21,11 @@ struct RangePieces: Sendable {
         return piece
     }
 
+    /// The piece that `next` would return if no limit applied.
+    func peek(by map: RegionMap, reverse: Bool) -> KeyRange? {
+        waiting.last.map { map.firstPiece(of: $0, reverse: reverse) }
+    }
+
     mutating func finishPiece() { inFlight -= 1 }
 
     /// Takes back a piece whose region has split.
@@ -29,10 +34,8 @@ struct RangePieces: Sendable {
         waiting.append(piece)
     }
 
-    /// Hands out only keys of this range from now on.
-    mutating func restrict(to range: KeyRange) {
-        waiting = waiting.map { $0.intersection(range) }.filter { !$0.isEmpty }
-    }
+    /// Hands out no further piece.
+    mutating func stop() { waiting = [] }
 }
 
 extension KeyRange {

@@ -4,6 +4,10 @@
 /// Each region is read at another moment, but a range delete must never show in part. History: (1)
 /// the first region is counted, (2) a delete empties both regions, (3) the second one is counted.
 /// The `BorderMarks` of the two then differ, and the read begins again.
+///
+/// Only the marks of neighbours can be compared, so a scan also reads the marks of the regions that
+/// a common prefix lets it skip. History: (1) the first region returns the prefix `a/`, which
+/// covers the second one, (2) a delete empties all three, (3) the third one no longer has `b`.
 internal import Base
 internal import Regions
 
@@ -37,16 +41,14 @@ struct RangeRead: Sendable {
     }
 
     mutating func nextPiece(by map: RegionMap) -> (piece: KeyRange, commands: [RawCommand])? {
-        let limit = joined == nil ? Limits.regionsCountedAtOnce : 1
-        guard let piece = pieces.next(by: map, limit: limit, reverse: joined?.scan.reverse == true)
-        else { return nil }
-        return (
-            piece,
-            [
-                joined?.command(for: piece) ?? .count(piece),
-                .deletion(DeletionStep(.readMarks, keys: piece)),
-            ]
-        )
+        let reverse = joined?.scan.reverse == true
+        guard let upcoming = pieces.peek(by: map, reverse: reverse) else { return nil }
+        let isScanned = joined?.wanted.overlaps(upcoming) == true
+        let limit = isScanned ? 1 : Limits.regionsCountedAtOnce
+        guard let piece = pieces.next(by: map, limit: limit, reverse: reverse) else { return nil }
+        let readMarks = RawCommand.deletion(DeletionStep(.readMarks, keys: piece))
+        guard let joined else { return (piece, [.count(piece), readMarks]) }
+        return (piece, isScanned ? [joined.command(for: piece), readMarks] : [readMarks])
     }
 
     /// - Parameter outcomes: nil if the piece has to be cut again.
@@ -63,7 +65,7 @@ struct RangeRead: Sendable {
                 failure = failure ?? outcome
             }
         }
-        pieces.restrict(to: failure == nil ? joined?.wanted ?? .all : .empty)
+        if failure != nil || joined?.wanted.isEmpty == true { pieces.stop() }
         guard pieces.isDone, failure == nil, isTorn, marks != previousMarks else { return }
         let seen = marks
         self = RangeRead(command)

@@ -160,6 +160,29 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         #expect(gateway.counts == [4, bug == nil ? 2 : 5])
     }
 
+    /// The prefix `d/` lets the page skip a part of a region, or whole regions too.
+    @Test(arguments: [["d/3"], ["d/3", "d/6"], (2...9).map { "d/\($0)" }], [false, true])
+    func aPageWithADelimiterNeverSeesHalfOfADelete(borders: [String], reverse: Bool) throws {
+        let cluster = try RegionCluster(3, splitAt: borders)
+        for key in ["a", "b", "d/1", "d/4", "d/9", "t", "z"] { try cluster.put(key, "old") }
+        let gateway = try ClusterGateway(cluster)
+        let target = "/v1/raw/scan?delimiter=/&keys_only=true&reverse=\(reverse)"
+        let before = try gateway.run(.get, target)
+        let last = Key(utf8: reverse ? "b" : "t")
+        gateway.holds = {
+            if case .scan(let scan) = $0 { scan.range.contains(last) } else { false }
+        }
+        try gateway.ask(.get, target)
+        try gateway.delete()
+        try #require(gateway.responses.count == 2 && gateway.counts.last == 5)
+        try gateway.release()
+        let after = try gateway.run(.get, target)
+        let texts = [before, gateway.responses[2], after].map {
+            $0.text.replacing(/,"version":"\d+"/, with: "")
+        }
+        #expect(texts[0] != texts[2] && texts[1] == texts[2])
+    }
+
     /// The first delete gets the last region, while the second one has the middle.
     @Test func overlappingDeletesEndWithoutATimeout() throws {
         let gateway = try ClusterGateway.filled()
