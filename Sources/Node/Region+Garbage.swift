@@ -27,7 +27,7 @@ struct GarbageRounds: Sendable {
     var outcomesAt: Instant?
     /// The round over outcomes deletes those below this timestamp.
     var outcomesBelow = Timestamp.zero
-    var holds = SnapshotHolds()
+    var holds = RecordedHolds()
     /// The keys of the region when the current search began.
     var searched = KeyRange.all
     /// How long history is kept according to the cluster's settings; nil for the default.
@@ -84,17 +84,6 @@ extension Region {
         return try SafePoint.read(engine.get(.raw, group.records.safePoint, tier: .disk)) ?? .zero
     }
 
-    /// How long a snapshot that is read page by page stays readable after each page: a client that
-    /// pauses for longer than history is kept can continue.
-    var snapshotHeld: Duration { settings.historyKept * 2 }
-
-    mutating func hold(_ version: Timestamp, at now: Now) {
-        guard isOracle else { return holdAtOracle(version) }
-        let age = now.wall.milliseconds - min(now.wall.milliseconds, version.wall.milliseconds)
-        guard version >= garbage.safePoint, age < Limits.snapshotHeldMilliseconds else { return }
-        garbage.holds.use(version, until: now.instant + snapshotHeld)
-    }
-
     func settingsRecorded(
         in engine: any KeyValueEngine
     ) throws(StorageError) -> ClusterSettings {
@@ -117,7 +106,7 @@ extension Region {
         return isSettled ? .distantFuture : garbage.nextAt ?? .distantFuture
     }
 
-    /// Schedules the first round of a new leader, after the holds of its predecessor have ended.
+    /// Schedules the first round of a new leader.
     mutating func planGarbage(at now: Now) {
         guard knowsTime else {
             garbage = GarbageRounds()
@@ -150,7 +139,9 @@ extension Region {
         // No later snapshot is older than the last timestamp, and no later leader issues one that
         // is not above the record.
         let issued = min(timestamps.last, .last(of: time.record.start))
-        beginRound(upTo: min(Timestamp(wall), issued, held))
+        let limit = min(Timestamp(wall), issued)
+        raiseHoldFloor(to: limit, at: now)
+        beginRound(upTo: min(limit, held))
     }
 
     /// - Parameter limit: the safe point that region 1 allows.
@@ -177,6 +168,7 @@ extension Region {
 
     /// Continues a round whose entry was applied.
     mutating func goOnWithGarbage(at now: Now, on shard: inout ShardState) {
+        if areHoldsRecorded { garbage.holds.lowering = nil }
         switch garbage.phase {
         case .recording(let entry, _) where isApplied(entry):
             garbage.settledAt = garbage.settledAt ?? WallTime(milliseconds: 0)

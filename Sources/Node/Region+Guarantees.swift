@@ -32,9 +32,10 @@ extension Region {
             || settings.mutations.has(.timestampsWithoutLead) && request.needsTimestamp && knowsTime
     }
 
-    /// A timestamp is returned once the data contains a bound that is not lower.
+    /// A timestamp is returned once the data contains a bound that is not lower, and all holds.
     func isRecorded(_ version: Timestamp) -> Bool {
-        !isOracle || time.covers(version.wall) || settings.mutations.has(.boundIsNotRecorded)
+        guard areHoldsRecorded else { return false }
+        return !isOracle || time.covers(version.wall) || settings.mutations.has(.boundIsNotRecorded)
     }
 
     /// The timestamps and the clock of a new leader begin at the recorded time.
@@ -59,7 +60,7 @@ extension Region {
 
     /// A snapshot is read when everything up to its version is applied.
     func isReadable(_ read: SnapshotRead) -> Bool {
-        guard !read.locks.contains(where: locks.contains) else { return false }
+        guard areHoldsRecorded, !read.locks.contains(where: locks.contains) else { return false }
         return isApplied(read.entry) || settings.mutations.has(.snapshotsDoNotWait)
     }
 
@@ -87,16 +88,20 @@ extension Region {
 
     /// Versions that clients read are kept.
     mutating func oldestHeld(at now: Now) -> Timestamp {
-        let held = garbage.holds.oldest(at: now.instant) ?? .newest
+        let held = garbage.holds.held.oldest(at: now.instant) ?? .newest
         return settings.mutations.has(.holdsAreForgotten) ? .newest : held
     }
 
-    /// A new leader removes nothing while its predecessor's promises may be valid.
+    /// A new leader keeps the versions that its predecessors may have promised to keep.
+    var inheritsHolds: Bool { !settings.mutations.has(.cleanupStartsAtOnce) }
+
+    /// Region 1 begins early, so that a leader with a short term also advances the safe point.
     func firstRound(at now: Now) -> Instant {
         if settings.mutations.has(.cleanupStartsAtOnce) { return now.instant }
         guard isOracle else { return now.instant + settings.garbageRoundPause }
         let hasPredecessor = time.record.bound.milliseconds > 0
-        return now.instant + (hasPredecessor ? snapshotHeld : settings.historyKept)
+        return now.instant
+            + (hasPredecessor ? settings.garbageRoundPause / 4 : settings.historyKept)
     }
 
     /// The log contains the safe point before anything below it is removed.

@@ -189,6 +189,7 @@ extension Region {
             send(allocation, to: receiver, at: now, on: &shard)
         }
         if refusal != nil { garbage.refused(proposal.number) }
+        if refusal != nil { forgetHolds(of: proposal.number, on: &shard) }
         expiries.settled(proposal.number, isApplied: refusal == nil)
         goOnWithSnapshots(at: now, on: &shard)
         goOnWithGarbage(at: now, on: &shard)

@@ -59,6 +59,7 @@ extension Region {
                 garbage.follow(try settingsRecorded(in: shard.engine))
             }
             time = RecordedTime(record ?? TimeRecord())
+            try loadHolds(at: now, on: &shard)
             try loadLocks(at: now, on: &shard)
             try loadDeletions(at: now, on: &shard)
             knowsTime = true
