@@ -40,7 +40,7 @@ package struct IncomingSnapshots: Hashable, Sendable {
         case answer(SnapshotAnswer)
         case refuse(Refusal)
         /// Announce the snapshot to the replica, which will accept or discard it.
-        case tell(RegionDescriptor)
+        case tell(SnapshotSummary)
         case install(UInt64, SnapshotArrival)
         case remove(UInt64)
     }
@@ -201,9 +201,9 @@ package struct IncomingSnapshots: Hashable, Sendable {
     private mutating func told(_ identity: SnapshotIdentity, into effects: inout [Effect]) {
         if let place = staged.firstIndex(where: { $0.arrival.snapshot == identity }) {
             staged[place].told += 1
-            effects.append(.tell(staged[place].arrival.region))
+            effects.append(.tell(staged[place].arrival.summary))
         } else if let installing, installing.arrival.snapshot == identity {
-            effects.append(.tell(installing.arrival.region))
+            effects.append(.tell(installing.arrival.summary))
         }
     }
 

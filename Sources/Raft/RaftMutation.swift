@@ -79,6 +79,8 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
     case claimsUnconfirmedViews
     /// A follower dates a leader's view by its arrival.
     case datesViewsByArrival
+    /// A snapshot replaces a log that contains a committed split which is not applied yet.
+    case snapshotDiscardsSplit
 
     /// The row in docs/bugs.md; nil if there is no similar bug.
     package var row: Int? {
@@ -115,7 +117,8 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
         case .leavesBlankOut: 27
         case .installsOldSnapshots: 57
         case .removedNeverCampaigns, .truncatesWhatMatches, .claimsUnconfirmedViews,
-            .datesViewsByArrival, .promisesEndWithTerm, .leadsAloneTooEarly:
+            .datesViewsByArrival, .promisesEndWithTerm, .leadsAloneTooEarly,
+            .snapshotDiscardsSplit:
             nil
         }
     }

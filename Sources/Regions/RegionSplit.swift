@@ -20,6 +20,8 @@
 /// It needs no largest read timestamp: it commits only with timestamps that region 1 issues after
 /// the split (`OracleClient`). It needs no election promise either: the child exists only once the
 /// split is committed, and a leader uses its lease only when it has applied all committed entries.
+///
+/// The parent keeps the position of the entry in its data (`SnapshotSummary`).
 package import Base
 internal import Raft
 package import Storage

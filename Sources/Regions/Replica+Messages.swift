@@ -7,8 +7,13 @@ internal import Storage
 
 extension Replica {
     /// Ignores a message for another group or replica.
-    mutating func receive(_ message: PeerMessage, at now: Instant) {
+    mutating func receive(
+        _ message: PeerMessage, at now: Instant, into effects: inout [ReplicaEffect]
+    ) {
         guard message.group == group, message.message.to == raft.id else { return }
+        if case .snapshot(_, let beat) = message.message.body {
+            commitSplits(before: message, beat, at: now, into: &effects)
+        }
         raft.step(.received(message.message), at: now, into: &raftEffects)
         switch message.message.body {
         case .append(let append): keep(message.entries, append)

@@ -200,8 +200,10 @@ package struct Replica: Sendable {
         _ event: consuming ReplicaEvent, at now: Instant, into effects: inout [ReplicaEffect]
     ) {
         switch consume event {
-        case .propose(let id, let batch):
-            let command = CommandRecord.encode(batch, isSplit: batch.isSplit)
+        case .propose(let id, var batch):
+            let isSplit = batch.isSplit
+            if isSplit { addSplitRecord(to: &batch) }
+            let command = CommandRecord.encode(batch, isSplit: isSplit)
             proposed = (command, batch)
             raft.step(.propose(id, byteCount: command.count), at: now, into: &raftEffects)
         case .persisted(let token):
@@ -210,7 +212,7 @@ package struct Replica: Sendable {
             finishSnapshot(through: token, into: &effects)
         case .applied(let index): settle(through: index, into: &effects)
         case .flushed(let index): compact(through: index, at: now, into: &effects)
-        case .received(let message): receive(message, at: now)
+        case .received(let message): receive(message, at: now, into: &effects)
         case .read(let id): raft.step(.read(id), at: now, into: &raftEffects)
         case .changeMembership(let id, let changes):
             raft.step(.changeMembership(id, changes), at: now, into: &raftEffects)
@@ -234,12 +236,16 @@ package struct Replica: Sendable {
         case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
         case .deadlineReached: raft.step(.deadlineReached, at: now, into: &raftEffects)
         }
+        executeRaftEffects(into: &effects)
+        cacheStatus()
+    }
+
+    mutating func executeRaftEffects(into effects: inout [ReplicaEffect]) {
         var made: RaftEffects = []
         swap(&made, &raftEffects)
         for effect in made { execute(effect, into: &effects) }
         made.removeAll(keepingCapacity: true)
         swap(&made, &raftEffects)
-        cacheStatus()
     }
 
     private mutating func cacheStatus() {

@@ -140,9 +140,9 @@ extension PeerHub {
             // repeats the message.
             if case .snapshot(let identity, _) = message.message.body {
                 guard isForReplica(message),
-                    let region = settings.receiver.offer(identity, of: message.group)
+                    let summary = settings.receiver.offer(identity, of: message.group)
                 else { return nil }
-                message.region = region
+                message.summary = summary
             }
             let from = UnitAddress(core: 0, unit: .shard, store: store)
             delivery = Envelope(from: from, to: shard, body: .raft(message))

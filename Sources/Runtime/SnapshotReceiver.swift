@@ -166,10 +166,10 @@ final class SnapshotReceiver: Sendable {
 
     // MARK: Decisions of the replica, on any thread
 
-    /// Returns the descriptor in the snapshot if this is complete. It then has to be announced to
+    /// Returns the summary of the snapshot if this is complete. It then has to be announced to
     /// the replica, which will accept or discard it.
-    func offer(_ snapshot: SnapshotIdentity, of group: GroupID) -> RegionDescriptor? {
-        for case .tell(let region) in step(group, .told(snapshot)) { return region }
+    func offer(_ snapshot: SnapshotIdentity, of group: GroupID) -> SnapshotSummary? {
+        for case .tell(let summary) in step(group, .told(snapshot)) { return summary }
         return nil
     }
 

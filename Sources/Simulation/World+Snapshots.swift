@@ -186,17 +186,16 @@ extension World {
     /// Delivers the Raft snapshot message, if the receiver still has the complete snapshot.
     private func announce(_ transfer: SnapshotTransfer, of identity: SnapshotIdentity) {
         let (sender, receiver) = (nodes[transfer.link.from], nodes[transfer.link.to])
-        guard reaches(transfer),
-            receiver.disk.stepIncoming(.told(identity), of: transfer.wanted.group, at: events.now)
-                .contains(
-                    .tell(transfer.source.region))
-        else { return }
+        guard reaches(transfer) else { return }
+        let effects = receiver.disk.stepIncoming(
+            .told(identity), of: transfer.wanted.group, at: events.now)
+        guard case .tell(let summary)? = effects.first else { return }
         let message = RaftMessage(
             from: sender.replica, to: receiver.replica, term: transfer.wanted.term,
             body: .snapshot(identity, transfer.wanted.beat))
         let shard = UnitAddress(core: 0, unit: .shard)
         var peer = PeerMessage(group: transfer.wanted.group, message: message)
-        peer.region = transfer.source.region
+        peer.summary = summary
         let envelope = Envelope(from: shard, to: shard, body: .raft(peer))
         arrives(receiver.place(0), .shard, .received(envelope))
     }

@@ -124,7 +124,7 @@ final class RegionStore {
             from: ReplicaID(on: id), to: receiver, term: term,
             body: .snapshot(source.snapshot, beat))
         var message = PeerMessage(group: group, message: raft)
-        message.region = source.region
+        message.summary = arrival.summary
         return (message, batch)
     }
 

@@ -78,7 +78,7 @@ import Testing
         }
 
         mutating func tell(_ identity: SnapshotIdentity, term: Term) {
-            if step(.told(identity)) == [.tell(.whole)] {
+            if step(.told(identity)) == [.tell(SnapshotSummary(region: .whole))] {
                 messages.append(Message(identity: identity, term: term))
             }
         }

@@ -29,7 +29,7 @@
             .installsOldSnapshots, .leavesJointEarly, .snapshotKeepsMembership,
             .learnersGetNothing, .learnersDenyVotes, .leavesOldTermsUnanswered,
             .ignoresTermOfRefusals, .readsOutliveLeadership, .readsDuringSnapshot,
-            .keepsOldRecords,
+            .keepsOldRecords, .snapshotDiscardsSplit,
         ]
 
         @Test(arguments: foundByRandomRuns) func randomRunsFind(_ mutation: RaftMutation) {

@@ -77,7 +77,7 @@ import Testing
             ("outcomeIsNotRecorded", "idempotency"), ("questionIsNotRecorded", "idempotency"),
             ("staleRouteIsServed", "regions"), ("readsIgnoreSplit", "regions"),
             ("writesPassSplit", "regions"), ("storeLeavesFirstRegionFirst", "regions"),
-            ("splitIsCompactedEarly", "regions"), ("decidedDeleteExpires", "regions"),
+            ("raft.snapshotDiscardsSplit", "regions"), ("decidedDeleteExpires", "regions"),
             ("splitIgnoresIntent", "regions"), ("cluster.snapshotClearsOldRange", "regions"),
             ("cluster.unknownRegionIsIgnored", "regions"), ("cluster.levelIsAssumed", "regions"),
             ("raft.snapshotKeepsMembership", "snapshots"),

@@ -14,12 +14,16 @@ package struct PeerMessage: Hashable, Sendable {
     package var entries: [Bytes]
     /// The time of the group, if the sender knows it.
     package var time: WallTime?
-    /// The region of a `snapshot` message. It is not transmitted: the receiving host takes it from
+    /// The summary of a `snapshot` message. It is not transmitted: the receiving host takes it from
     /// the snapshot's contents.
-    package var region: RegionDescriptor {
-        get { if case .region(let region)? = attachment { region } else { .whole } }
-        set { attachment = .region(newValue) }
+    package var summary: SnapshotSummary {
+        get {
+            guard case .summary(let summary)? = attachment else { return .init(region: .whole) }
+            return summary
+        }
+        set { attachment = .summary(newValue) }
     }
+    package var region: RegionDescriptor { summary.region }
     /// A request or a grant of a region id. The Raft message then only supplies the addresses.
     package var allocation: RegionAllocation? {
         get { if case .allocation(let allocation)? = attachment { allocation } else { nil } }
@@ -34,7 +38,7 @@ package struct PeerMessage: Hashable, Sendable {
 
     // Indirect: otherwise these rare fields would enlarge every event and effect.
     private indirect enum Attachment: Hashable, Sendable {
-        case region(RegionDescriptor)
+        case summary(SnapshotSummary)
         case allocation(RegionAllocation)
         case load(UInt64)
     }

@@ -16,6 +16,7 @@ package struct SnapshotArrival: Hashable, Sendable {
     package private(set) var isComplete = false
     /// The region as of the snapshot. It is valid after the first chunk.
     package private(set) var region = RegionDescriptor.whole
+    private var splits: [LogPosition] = []
     private var metadata: [Key: Bytes] = [:]
 
     package init(of group: GroupID, _ snapshot: SnapshotIdentity, origin: UInt64) {
@@ -37,20 +38,30 @@ package struct SnapshotArrival: Hashable, Sendable {
             throw DecodeError(expected: "the descriptor of region \(group)", offset: 0)
         }
         let ranges = region.dataRanges
+        let splitRecords = SplitRecords(of: group)
+        var found: [LogPosition] = []
         var raw = WriteBatch()
         for operation in batch.operations {
             let key = Key(Bytes(batch.arena[operation.key]))
             let value = Bytes(batch.arena[operation.value])
             switch (operation.kind, operation.family) {
-            case (.put, .raw) where ranges.contains { $0.contains(key) }: raw.put(.raw, key, value)
+            case (.put, .raw) where ranges.contains { $0.contains(key) }:
+                raw.put(.raw, key, value)
+                if let split = try splitRecords.position(in: key) { found.append(split) }
             case (.put, .meta) where chunk.number == 0 && region.metadataKeys.contains(key):
                 metadata[key] = value
             default: throw DecodeError(expected: "puts of keys of region \(group)", offset: 0)
             }
         }
+        splits += found
         wanted += 1
         isComplete = chunk.isLast
         return raw
+    }
+
+    package var summary: SnapshotSummary {
+        invariant(isComplete, "only a complete snapshot is announced to its replica")
+        return SnapshotSummary(region: region, splits: splits)
     }
 
     /// The records that are written when the snapshot is installed.
