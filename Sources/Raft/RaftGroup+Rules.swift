@@ -171,6 +171,19 @@ extension RaftGroup {
     }
 }
 
+// MARK: Hibernation
+
+extension RaftGroup {
+    /// Whether every follower meets a condition for sleep. A majority is not enough, because a
+    /// sleeping leader sends nothing to a follower that lags (docs/bugs.md row 51).
+    func agreeToSleep(_ isReady: (Progress) -> Bool) -> Bool {
+        guard settings.mutations.has(.sleepsWithMajority) else {
+            return followers.allSatisfy(isReady)
+        }
+        return 2 * (followers.count(where: isReady) + 1) > followers.count + 1
+    }
+}
+
 // MARK: Commitment
 
 extension RaftGroup {

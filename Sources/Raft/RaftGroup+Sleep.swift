@@ -26,7 +26,7 @@ extension RaftGroup {
         let isQuiet =
             commit == last && writes.lastToken == nil && leadership.transfer == nil
             && leadership.reads.isEmpty && !membership.isJoint
-            && leadership.followers.allSatisfy {
+            && agreeToSleep {
                 $0.match == last && $0.sentCommit == last && $0.answeredRound == leadership.round
             }
         self.leadership!.quietRounds = isQuiet ? leadership.quietRounds + 1 : 0
@@ -35,7 +35,7 @@ extension RaftGroup {
 
     mutating func fallAsleep() {
         guard let leadership, leadership.asksSleep,
-            leadership.followers.allSatisfy({ $0.asleepSince == leadership.round })
+            agreeToSleep({ $0.asleepSince == leadership.round })
         else { return }
         self.leadership!.heartbeatDeadline = nil
         self.leadership!.isBroadcastDue = false

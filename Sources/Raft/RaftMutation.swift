@@ -81,6 +81,8 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
     case datesViewsByArrival
     /// A snapshot replaces a log that contains a committed split which is not applied yet.
     case snapshotDiscardsSplit
+    /// A leader sleeps as soon as a majority does (row 51).
+    case sleepsWithMajority
 
     /// The row in docs/bugs.md; nil if there is no similar bug.
     package var row: Int? {
@@ -116,6 +118,7 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
         case .acceptsWithoutMatch: 22
         case .leavesBlankOut: 27
         case .installsOldSnapshots: 57
+        case .sleepsWithMajority: 51
         case .removedNeverCampaigns, .truncatesWhatMatches, .claimsUnconfirmedViews,
             .datesViewsByArrival, .promisesEndWithTerm, .leadsAloneTooEarly,
             .snapshotDiscardsSplit:

@@ -18,7 +18,7 @@
             (.changesEarly, "membership"), (.removedNeverCampaigns, "bugs"),
             (.confirmsByEarlierRound, "reads"), (.keepsLeaseInTransfer, "transfer"),
             (.overstaysLease, "reads"), (.promisesEndWithTerm, "reads"),
-            (.leadsAloneTooEarly, "reads"),
+            (.leadsAloneTooEarly, "reads"), (.sleepsWithMajority, "sleep"),
         ]
 
         /// Found in whole clusters, by `make mutants`.

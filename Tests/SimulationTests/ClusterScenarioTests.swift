@@ -82,7 +82,7 @@ import Testing
             ("cluster.unknownRegionIsIgnored", "regions"), ("cluster.levelIsAssumed", "regions"),
             ("raft.snapshotKeepsMembership", "snapshots"),
             ("cluster.flushReportedTooFar", "snapshots"),
-            ("raft.ignoresOutgoingVoters", "membership"),
+            ("raft.ignoresOutgoingVoters", "membership"), ("raft.sleepsWithMajority", "membership"),
             ("raft.leavesJointEarly", "membership"), ("raft.changesEarly", "membership"),
             ("raft.removedNeverCampaigns", "membership"), ("raft.commitsOldTerms", "partitions"),
         ])
