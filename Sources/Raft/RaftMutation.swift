@@ -79,6 +79,10 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
     case claimsUnconfirmedViews
     /// A follower dates a leader's view by its arrival.
     case datesViewsByArrival
+    /// A snapshot replaces a log that contains a committed split which is not applied yet.
+    case snapshotDiscardsSplit
+    /// A leader sleeps as soon as a majority does (row 51).
+    case sleepsWithMajority
 
     /// The row in docs/bugs.md; nil if there is no similar bug.
     package var row: Int? {
@@ -114,8 +118,10 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
         case .acceptsWithoutMatch: 22
         case .leavesBlankOut: 27
         case .installsOldSnapshots: 57
+        case .sleepsWithMajority: 51
         case .removedNeverCampaigns, .truncatesWhatMatches, .claimsUnconfirmedViews,
-            .datesViewsByArrival, .promisesEndWithTerm, .leadsAloneTooEarly:
+            .datesViewsByArrival, .promisesEndWithTerm, .leadsAloneTooEarly,
+            .snapshotDiscardsSplit:
             nil
         }
     }

@@ -18,7 +18,7 @@
             (.changesEarly, "membership"), (.removedNeverCampaigns, "bugs"),
             (.confirmsByEarlierRound, "reads"), (.keepsLeaseInTransfer, "transfer"),
             (.overstaysLease, "reads"), (.promisesEndWithTerm, "reads"),
-            (.leadsAloneTooEarly, "reads"),
+            (.leadsAloneTooEarly, "reads"), (.sleepsWithMajority, "sleep"),
         ]
 
         /// Found in whole clusters, by `make mutants`.
@@ -29,7 +29,7 @@
             .installsOldSnapshots, .leavesJointEarly, .snapshotKeepsMembership,
             .learnersGetNothing, .learnersDenyVotes, .leavesOldTermsUnanswered,
             .ignoresTermOfRefusals, .readsOutliveLeadership, .readsDuringSnapshot,
-            .keepsOldRecords,
+            .keepsOldRecords, .snapshotDiscardsSplit,
         ]
 
         @Test(arguments: foundByRandomRuns) func randomRunsFind(_ mutation: RaftMutation) {
