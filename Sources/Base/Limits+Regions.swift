@@ -17,6 +17,19 @@ extension Limits {
     package static let regionsPerPortion = 64
     /// The pause between two portions, in which woken regions can hold their elections.
     package static let regionPortionPause = Duration.milliseconds(10)
+    /// Regions of a store that may hold an election at the same time. Their messages and syncs take
+    /// a fraction of the heartbeat interval for which a first campaign waits.
+    package static let campaignsPerStore = 64
+    /// The least share of a core, so that its elections still share syncs.
+    package static let campaignsPerCoreMin = 4
+    /// How long a region that finds no leader keeps others from campaigning: several attempts.
+    package static let campaignTurn = Duration.seconds(1)
+    /// Regions of a store above which they sleep as soon as they can. The heartbeats of this many
+    /// regions take a few percent of a core.
+    package static let regionsUncrowded = 256
+    /// How long a region that was woken for a change does not sleep early: longer than a sweep of
+    /// `regionsPerStore` regions and the pause after it.
+    package static let awakeForChange = Duration.seconds(5)
     /// The pause between two sweeps, which is how late a leader notices an imbalance.
     package static let regionSweepPause = Duration.seconds(1)
     /// The same while a drain, a removal or a split waits: a fraction of a heartbeat interval.

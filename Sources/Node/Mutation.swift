@@ -133,8 +133,6 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case overlappingSnapshotIsInstalled
     /// A new region does not inherit its parent's recorded time.
     case childForgetsTime
-    /// A parent's log is compacted before a majority has the child.
-    case splitIsCompactedEarly
     /// Region 1 removes a store without waiting for the other regions.
     case storeLeavesFirstRegionFirst
     /// A follower serves keys that a range delete across regions has closed.
@@ -282,7 +280,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
             .followersIgnoreIntent, .writesPassIntent, .intentIsForgotten, .decidedDeleteExpires,
             .splitIgnoresIntent, .bordersAreNotMarked, .regionsIssueTimestamps,
             .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
-            .childForgetsSafePoint, .splitIsCompactedEarly:
+            .childForgetsSafePoint:
             true
         default: isOfAsyncCommit
         }

@@ -22,7 +22,7 @@ extension Region {
         let place: LeaderPlace =
             if isServing {
                 .here
-            } else if let leader, leader != replica?.raft.id {
+            } else if let leader, leader != replica?.raft.id, !isCampaignHeld {
                 .store(leader.store)
             } else {
                 .unknown

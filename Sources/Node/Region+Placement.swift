@@ -13,6 +13,8 @@ extension Region {
     /// or in the next sweep, so that one broken connection does not wake all regions at once.
     mutating func followStore(at now: Now, on shard: inout ShardState) {
         replica?.hasPlentyOfDisk = shard.disk?.hasPlenty ?? true
+        replica?.isCrowded =
+            shard.store.regionCount > settings.regionsUncrowded && awakeUntil <= now.instant
         if lossesSeen != shard.lossCount {
             let stores = shard.losses.filter { $0.value > lossesSeen }.keys.sorted()
             lossesSeen = shard.lossCount
@@ -205,6 +207,8 @@ extension Region {
     /// next sweep.
     private mutating func wakeIfAsleep(at now: Now, on shard: inout ShardState) -> Bool {
         guard replica?.raft.isAsleep == true else { return false }
+        awakeUntil = now.instant + Limits.awakeForChange
+        replica?.isCrowded = false
         stepReplica(.wake, at: now, on: &shard)
         return true
     }

@@ -57,8 +57,10 @@ struct Region {
     var proposedRegistry: RegionRegistry?
     /// The leader's probe, if it arrived before the split that initializes this replica.
     var earlyAppend: PeerMessage?
-    /// The index of the split that has created this region since the store started.
-    var splitIndex: LogIndex?
+    /// The election deadline that waits for its turn (`CampaignQueue`).
+    var heldDeadline: Instant?
+    /// Until then the region does not sleep early, because a sweep has woken it for a change.
+    var awakeUntil = Instant.origin
     /// The epoch in the last `RegionNotice`.
     var noticedEpoch: UInt64?
     /// `ShardState.lossCount` when this region last reacted to broken connections.
@@ -155,15 +157,16 @@ struct Region {
         if epoch != old?.epoch, replica?.isRangeChanging == true { epoch = old?.epoch ?? 0 }
         var leader = leader
         if case .transfer(let target)? = changeUnderWay?.action { leader = target }
-        let isNew = splitIndex.map { replica?.status.applied ?? 0 <= $0 } ?? false
-        return RegionSummary(
-            epoch: epoch, leader: leader?.store, isCatchingUp: catchUp != .done, isNew: isNew)
+        return RegionSummary(epoch: epoch, leader: leader?.store, isCatchingUp: catchUp != .done)
     }
 
     func nextDeadline(hasFailed: Bool) -> Instant {
-        let raft = hasFailed ? nil : replica?.status.nextDeadline
+        let raft = hasFailed || isCampaignHeld ? nil : replica?.status.nextDeadline
         return min(waitersDeadline, raft ?? .distantFuture, splitRequest?.askAt ?? .distantFuture)
     }
+
+    /// A hold ends by itself when the replica has another deadline, such as after a heartbeat.
+    var isCampaignHeld: Bool { heldDeadline != nil && heldDeadline == replica?.status.nextDeadline }
 
     /// The earliest deadline apart from that of the replica.
     var waitersDeadline: Instant {
@@ -201,6 +204,8 @@ struct Region {
             if envelope.from.store != nil, !admits(request, from: envelope.from, on: &shard) {
                 return
             }
+            // A region that a client needs does not wait for the elections of idle regions.
+            if isCampaignHeld { stepReplica(.deadlineReached, at: now, on: &shard) }
             if isSplit, isServing {
                 for command in request.commands { load.record(command) }
             }
@@ -235,7 +240,12 @@ struct Region {
     }
 
     mutating func handleDeadline(at now: Now, on shard: inout ShardState) {
-        stepReplica(.deadlineReached, at: now, on: &shard)
+        if isCampaignHeld {
+            // The gateways then send their requests here, and not to the silent leader.
+            noteLeader(at: now, on: &shard)
+        } else {
+            stepReplica(.deadlineReached, at: now, on: &shard)
+        }
         expireReads(at: now, on: &shard)
         recordTimeWhenDue(at: now)
         collectWhenDue(at: now, on: &shard)

@@ -4,7 +4,6 @@
 /// split or for a snapshot, and gives keys up only after the host has finished the split or the
 /// snapshot that takes them. So a report that is late only keeps keys claimed for longer.
 internal import Base
-internal import Raft
 internal import Regions
 
 /// What a shard reports to the directory whenever it changes.
@@ -14,8 +13,6 @@ struct RegionSummary: Equatable, Sendable {
     /// The store that leads or is about to.
     var leader: StoreID?
     var isCatchingUp = true
-    /// Whether the region was created by a split and has applied no entry of its own.
-    var isNew = false
 }
 
 struct RegionDirectory {
@@ -23,8 +20,6 @@ struct RegionDirectory {
         var summary: RegionSummary
         /// The keys are claimed for a snapshot that the empty replica may still refuse.
         var isReserved = false
-        /// The children that may be new, with the indexes of their splits.
-        var children: [(group: GroupID, start: LogIndex)] = []
     }
 
     /// The ranges that the regions may write, in key order and without overlaps.
@@ -76,7 +71,7 @@ struct RegionDirectory {
 
     /// Passes the keys of a child from its parent to it in one step, so that no snapshot finds them
     /// unclaimed in between.
-    mutating func split(_ parent: GroupID, into child: RegionDescriptor, at start: LogIndex) {
+    mutating func split(_ parent: GroupID, into child: RegionDescriptor) {
         let (group, position) = (child.route.region, position(of: child.range.start))
         highestGroup = max(highestGroup, group)
         guard position < claims.count, let border = child.range.end,
@@ -86,15 +81,6 @@ struct RegionDirectory {
         (rest.route.epoch, rest.range.start) = (child.route.epoch, border)
         replace(position..<position + 1, with: [rest])
         insert(child, at: position)
-        entries[group]?.summary.isNew = true
-        entries[parent]?.children.append((group, start))
-    }
-
-    /// The index of the oldest split whose child is still new.
-    mutating func oldestNewSplit(of parent: GroupID) -> LogIndex? {
-        let children = entries[parent]?.children.filter { entries[$0.group]?.summary.isNew == true }
-        entries[parent]?.children = children ?? []
-        return children?.first?.start
     }
 
     // MARK: Snapshots

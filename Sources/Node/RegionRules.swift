@@ -52,7 +52,6 @@ struct RegionRules {
     var rechecksKeysBeforeWriting: Bool { !mutations.has(.writesPassSplit) }
     var refusesOverlappingSnapshots: Bool { !mutations.has(.overlappingSnapshotIsInstalled) }
     var childInheritsTime: Bool { !mutations.has(.childForgetsTime) }
-    var keepsLogForChildren: Bool { !mutations.has(.splitIsCompactedEarly) }
     var leavesOtherRegionsFirst: Bool { !mutations.has(.storeLeavesFirstRegionFirst) }
 
     // MARK: Range deletes across regions

@@ -33,7 +33,6 @@ extension Shard {
             return invariant(false, "only a store with replicas applies a split")
         }
         state.counters.splits += 1
-        table.regions[slot].splitIndex = new.start.position.index
         if !table.regions[slot].clock.isKnown { table.regions[slot].clock = new.clock }
         withRegion(slot, at: now) { region, now, state in
             region.stepReplica(.adoptSplit(new.descriptor, new.start), at: now, on: &state)
@@ -62,22 +61,5 @@ extension Shard {
             state.effects.append(.discardSnapshot(message.group, snapshot.position))
         }
         state.tellDirectory(.reservationEnded(message.region, isAccepted: isAccepted))
-    }
-
-    /// A parent keeps its log from a split on until a majority has the child. History: (1) A and B
-    /// commit a split, but B does not learn that, (2) B and C receive snapshots of the parent, (3)
-    /// only A has the child's keys.
-    ///
-    /// A store does not know its new children after a restart, or after a snapshot has skipped
-    /// their splits. It then keeps all logs while its disk has room, because C may become the
-    /// leader that sends the snapshot to B.
-    mutating func compactLog(of group: GroupID, through flushed: LogIndex) {
-        var index = flushed
-        if state.isSplit, first.rules.keepsLogForChildren {
-            let isUnsure = directory.hasGap || directory.catchingUpCount > 0
-            if isUnsure, state.disk?.hasPlenty != false { return }
-            index = min(flushed, directory.oldestNewSplit(of: group) ?? flushed)
-        }
-        state.tell(group, .compact(group, through: index))
     }
 }

@@ -16,6 +16,7 @@ package struct Shard {
     var state: ShardState
     var table = RegionTable()
     var sweep = CoreSweep()
+    var campaigns = CampaignQueue()
     /// Empty on all cores but core 0, like `rounds`.
     var directory: RegionDirectory
     var rounds = StoreSweep()
@@ -54,7 +55,9 @@ package struct Shard {
     /// The earliest deadline of a region or a remote request. Gateways expire local requests.
     package var nextDeadline: Instant? {
         var next = min(state.peerDeadline, first.nextDeadline(hasFailed: state.failure != nil))
-        if state.isSplit { next = min(next, table.deadlines.earliest, sweepDeadline) }
+        if state.isSplit {
+            next = min(next, table.deadlines.earliest, sweepDeadline, campaigns.nextDeadline)
+        }
         return next < .distantFuture ? next : nil
     }
 
@@ -105,7 +108,7 @@ package struct Shard {
             stepReplica(of: group, .persisted(token), at: now)
         case .applied(let group, let index):
             stepReplica(of: group, .applied(through: index), at: now)
-        case .flushed(let group, let index): compactLog(of: group, through: index)
+        case .flushed(let group, let index): state.tell(group, .compact(group, through: index))
         case .readFinished(let token, let result):
             withRegion(state.region(ofRead: token), at: now) {
                 $0.finishRead(token, result, at: $1, on: &$2)
@@ -194,6 +197,7 @@ package struct Shard {
         state.conditionBytes = 0
         state.readBytes = 0
         if state.isSplit {
+            startWaitingCampaigns(at: now)
             for slot in table.touched {
                 // The end of a turn is no reason for the next sweep to visit the region.
                 let visit = table.visits[slot]
@@ -233,6 +237,7 @@ package struct Shard {
         withFirst(at: now) { $0.handleDeadline(at: $1, on: &$2) }
         guard state.isSplit else { return }
         for slot in table.deadlines.takeDue(at: now.instant, limit: Limits.regionDeadlinesPerTurn) {
+            queueCampaign(of: slot, at: now.instant)
             withRegion(slot, at: now) { $0.handleDeadline(at: $1, on: &$2) }
         }
         if sweepDeadline <= now.instant { resumeSweep() }

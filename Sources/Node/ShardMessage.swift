@@ -81,7 +81,7 @@ extension Shard {
         switch content {
         case .summary(let region, let summary): directory.update(region, summary)
         case .split(let new):
-            directory.split(new.parent, into: new.descriptor, at: new.start.position.index)
+            directory.split(new.parent, into: new.descriptor)
             state.tell(new.descriptor.route.region, .start(new))
         case .reservationEnded(let region, let isAccepted):
             directory.endReservation(of: region, isAccepted: isAccepted)

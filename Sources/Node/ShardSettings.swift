@@ -18,6 +18,10 @@ package struct ShardSettings: Sendable {
     package var lockTimeToLive = Limits.lockTimeToLive
     /// Commands per second from which a store gives load to other stores.
     package var busyStoreLoad = Limits.busyStoreLoad
+    /// The regions of one core that may hold an election at the same time.
+    package var campaignsAtOnce: Int
+    /// The regions of a store above which they sleep early (`RaftGroup.isCrowded`).
+    package var regionsUncrowded = Limits.regionsUncrowded
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.
@@ -30,6 +34,7 @@ package struct ShardSettings: Sendable {
         timeRecordedEvery: Duration = Limits.timeRecordedEvery
     ) {
         self.cores = cores
+        campaignsAtOnce = max(Limits.campaignsPerCoreMin, Limits.campaignsPerStore / cores)
         self.unsyncedBytesLimit = unsyncedBytesLimit
         let least = min(readsWaitingLimit, Limits.readsWaitingPerCoreMin)
         self.readsWaitingLimit = max(least, readsWaitingLimit / cores)

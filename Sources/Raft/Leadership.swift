@@ -11,7 +11,7 @@ struct Leadership: Sendable {
     var round: UInt64 = 0
     /// Whether a broadcast is due at the end of this event-loop turn.
     var isBroadcastDue = true
-    /// Nil while the group sleeps.
+    /// While the group sleeps: nil, or when it looks for an absent follower again.
     var heartbeatDeadline: Instant?
     /// When the leadership began or the group woke up. The leader expects messages of a majority
     /// from then on.
@@ -26,6 +26,8 @@ struct Leadership: Sendable {
     /// The number of consecutive heartbeats without work.
     var quietRounds = 0
     var asksSleep = false
+    /// The first of the consecutive broadcasts that ask for sleep.
+    var sleepRound: UInt64 = 0
 
     struct Transfer: Sendable {
         var target: ReplicaID

@@ -138,6 +138,9 @@ package struct Progress: Hashable, Sendable {
         let isQuiet = match == matchAtHeartbeat && !hasSent
         matchAtHeartbeat = match
         hasSent = false
+        // History: (1) the connection to a follower of an idle group breaks, (2) the probe is lost,
+        // and no entry follows, (3) the follower never counts as a target for a transfer again.
+        if state == .probing, match == lastIndex { state = .replicating }
         guard match < lastIndex, isQuiet else { return }
         wantsProbe = state != .awaitingSnapshot
     }

@@ -11,7 +11,9 @@ extension RaftGroup {
         _ message: RaftMessage, at now: Instant, into effects: inout RaftEffects
     ) {
         invariant(message.to == id, "a message reaches the replica to which it is addressed")
+        let asksLeaderFirst = defersPreVote(message)
         wakeUp(for: message, at: now, into: &effects)
+        if asksLeaderFirst { return }
         if message.term > term {
             if isIgnored(message, at: now) { return }
             becomeFollower(of: message.leader, in: message.term, at: now, into: &effects)

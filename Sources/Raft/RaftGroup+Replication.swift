@@ -144,7 +144,7 @@ extension RaftGroup {
         leadership!.followers[place].asleepSince = reply.isAsleep ? reply.beat.round : nil
         detectLoss(at: place)
         if leadership!.transfer?.target == follower { startTargetElection(into: &effects) }
-        fallAsleep()
+        fallAsleep(at: now)
         finishConfirmedReads(at: now, into: &effects)
     }
 

@@ -4,49 +4,92 @@
 /// have confirmed it, not just a majority (docs/bugs.md row 51), the leader sleeps too. The first
 /// message, proposal or read wakes a replica: a leader sends heartbeats again, and a follower waits
 /// an election timeout for its leader.
+///
+/// Thousands of groups that are awake would delay each other's heartbeats, and then never become
+/// quiet. So a crowded group sleeps at its first quiet heartbeat. It also sleeps while a minority
+/// is absent, but only for a limited time, after which the leader looks for the absent followers.
 internal import Base
 
 extension RaftGroup {
     mutating func handleLeaderDeadline(at now: Instant, into effects: inout RaftEffects) {
         expireTransfer(at: now, into: &effects)
         guard let deadline = leadership?.heartbeatDeadline, deadline <= now else { return }
+        guard !isAsleep else { return wake(at: now, into: &effects) }
         guard hearsQuorum(at: now) else {
             becomeFollower(of: nil, in: term, at: now, into: &effects)
             return
         }
-        countQuietRounds()
+        countQuietRounds(at: now)
         leadership!.heartbeatDeadline = now + settings.heartbeatInterval
         leadership!.isBroadcastDue = true
-        fallAsleep()
+        fallAsleep(at: now)
     }
 
-    private mutating func countQuietRounds() {
+    private mutating func countQuietRounds(at now: Instant) {
         guard let leadership, let needed = settings.quietRoundsBeforeSleep else { return }
-        let last = trail.lastIndex
+        let (last, isCrowded) = (trail.lastIndex, isCrowded)
         let isQuiet =
             commit == last && writes.lastToken == nil && leadership.transfer == nil
             && leadership.reads.isEmpty && !membership.isJoint
-            && agreeToSleep {
-                $0.match == last && $0.sentCommit == last && $0.answeredRound == leadership.round
+            && allPresent(at: now) {
+                $0.match == last && $0.sentCommit == last
+                    && (isCrowded || $0.answeredRound == leadership.round)
             }
         self.leadership!.quietRounds = isQuiet ? leadership.quietRounds + 1 : 0
-        self.leadership!.asksSleep = self.leadership!.quietRounds >= needed
+        self.leadership!.asksSleep = self.leadership!.quietRounds >= (isCrowded ? 1 : needed)
+        if !leadership.asksSleep { self.leadership!.sleepRound = leadership.round + 1 }
     }
 
-    mutating func fallAsleep() {
-        guard let leadership, leadership.asksSleep,
-            agreeToSleep({ $0.asleepSince == leadership.round })
-        else { return }
-        self.leadership!.heartbeatDeadline = nil
+    mutating func fallAsleep(at now: Instant) {
+        guard let leadership, leadership.asksSleep, !isAsleep else { return }
+        let round = isCrowded ? leadership.sleepRound : leadership.round
+        func sleeps(_ follower: Progress) -> Bool {
+            follower.asleepSince.map { $0 >= round } == true
+        }
+        guard allPresent(at: now, sleeps) else { return }
+        let rest = settings.electionTimeout * settings.timeoutsAsleepWithoutFollower
+        self.leadership!.heartbeatDeadline = agreeToSleep(sleeps) ? nil : now + rest
         self.leadership!.isBroadcastDue = false
         isAsleep = true
+    }
+
+    /// Whether all followers are ready, or in a crowded group a majority and all that are present.
+    private func allPresent(at now: Instant, _ isReady: (Progress) -> Bool) -> Bool {
+        if agreeToSleep(isReady) { return true }
+        guard isCrowded, let leadership,
+            leadership.followers.allSatisfy({ isReady($0) || isAbsent($0, at: now) })
+        else { return false }
+        let id = id
+        return membership.tally { $0 == id || leadership.progress(of: $0).map(isReady) == true }
+            == .won
+    }
+
+    private func isAbsent(_ follower: Progress, at now: Instant) -> Bool {
+        follower.heardAt + settings.electionTimeout <= now
+    }
+
+    /// Whether a sleeping follower leaves a pre-vote unanswered, and wakes its leader instead. The
+    /// candidate asks again. History: (1) a store restarts while the groups sleep without it, (2)
+    /// the other follower supports it, because it has not heard of the leader for long, (3) every
+    /// group loses a healthy leader.
+    func defersPreVote(_ message: RaftMessage) -> Bool {
+        guard isCrowded, isAsleep, leadership == nil, case .preVote = message.body else {
+            return false
+        }
+        return membership.contains(message.from)
     }
 
     mutating func wakeUp(
         for message: RaftMessage, at now: Instant, into effects: inout RaftEffects
     ) {
         switch message.body {
-        case .heartbeatReply, .appendReply, .voteReply, .preVoteReply, .readIndexReply: break
+        case .heartbeatReply, .appendReply:
+            // A follower that was absent is back.
+            let sender = isAsleep ? leadership?.progress(of: message.from) : nil
+            if let sender, isAbsent(sender, at: now), leadership?.heartbeatDeadline != nil {
+                wake(at: now, into: &effects)
+            }
+        case .voteReply, .preVoteReply, .readIndexReply: break
         case .heartbeat(let heartbeat) where heartbeat.asksSleep: break
         case .heartbeat, .append, .snapshot, .timeoutNow:
             // Only a leader that is awake sends these.

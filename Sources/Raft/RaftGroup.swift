@@ -29,7 +29,7 @@ package struct RaftGroup: Sendable {
     /// When the last message of the leader arrived, or this replica started. In both cases it may
     /// have promised the leader not to vote for an election timeout (docs/bugs.md row 39).
     var leaderHeardAt: Instant?
-    var electionDeadline: Instant?
+    package internal(set) var electionDeadline: Instant?
     /// The randomized election timeout (Raft §5.2), between one and two election timeouts. Each
     /// campaign draws a new one.
     var randomizedTimeout: Duration
@@ -38,6 +38,8 @@ package struct RaftGroup: Sendable {
     var failedCampaigns = 0
     /// A sleeping replica has no deadline until a message, a proposal or a read arrives.
     package internal(set) var isAsleep = false
+    /// Whether the store has so many groups that it cannot afford heartbeats for all of them.
+    package var isCrowded = false
 
     var campaign: Campaign?
     var leadership: Leadership?

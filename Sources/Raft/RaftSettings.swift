@@ -14,6 +14,8 @@ package struct RaftSettings: Hashable, Sendable {
     /// The number of heartbeats without work after which the group sleeps; nil disables
     /// hibernation.
     package var quietRoundsBeforeSleep: Int? = 20
+    /// The election timeouts for which a crowded group sleeps although a follower is absent.
+    package var timeoutsAsleepWithoutFollower = 10
 
     /// The maximum size of one append. It is worth a message and does not delay the next one.
     package var appendBytes = 1 << 20

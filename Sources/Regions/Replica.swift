@@ -81,6 +81,10 @@ package struct Replica: Sendable {
     package var hasPlentyOfDisk = true
     /// The number of regions that share the store's limits for kept and cached entries.
     package var regionCount = 1
+    package var isCrowded: Bool {
+        get { raft.isCrowded }
+        set { raft.isCrowded = newValue }
+    }
 
     struct Item: Sendable {
         var term: Term

@@ -24,6 +24,10 @@ extension World {
         settings.mutations = options.mutations
         settings.lockTimeToLive = shape.commits.lockTimeToLive
         settings.leaderTenure = shape.splits.leaderTenure
+        // Five regions stand for thousands.
+        if options.script == nil, options.seed.isMultiple(of: 3) {
+            (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
+        }
         settings.historyKept = World.historyKept
         settings.garbageRoundPause = World.garbageRoundPause
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)

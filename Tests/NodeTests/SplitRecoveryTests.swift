@@ -117,19 +117,4 @@ import Testing
         #expect(cluster[3].starts == ["", "m"])
         #expect(try cluster[3].log.recover().last?.hardState == vote)
     }
-
-    @Test func theParentKeepsItsLogUntilAMajorityHasTheChild() throws {
-        let cluster = try RegionCluster(3)
-        cluster.drops = { $0.group != .first }
-        try cluster.split("m")
-        let version = try cluster.put("z", "1")
-        cluster[1].flush()
-        try cluster.settle()
-        #expect(cluster[1].shard.groupStatus?.base == cluster[1].status(at: "a")?.base)
-        cluster.drops = { _ in false }
-        try cluster.pass(.seconds(2))
-        cluster[1].flush()
-        try cluster.settle()
-        #expect(cluster[1].shard.groupStatus?.base == version)
-    }
 }
