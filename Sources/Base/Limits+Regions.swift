@@ -62,6 +62,9 @@ extension Limits {
     /// The change of a core's unapplied bytes that it reports to the other cores. Small writes
     /// cause no messages, and 64 cores together misjudge the limits by at most 16 MiB.
     package static let usageStepBytes = 256 << 10
+    /// The data of other stores after which all cores have to confirm that they keep up. It takes
+    /// milliseconds to arrive, so a confirmation is back before the next one is due.
+    package static let peerBytesUnconfirmed = 8 << 20
     /// Cores of a store that asks for a region id, which limits how many ids one split skips.
     package static let coresPerStore = 1_024
     /// How many times less often a region without expiring values records its time than a region

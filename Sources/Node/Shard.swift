@@ -20,6 +20,8 @@ package struct Shard {
     /// Empty on all cores but core 0, like `rounds`.
     var directory: RegionDirectory
     var rounds = StoreSweep()
+    /// Whether a region has taken a step since the last end of a turn.
+    private var isTurnOpen = false
     /// The pattern of the replicas of new regions.
     let emptyReplica: Replica?
 
@@ -54,6 +56,9 @@ package struct Shard {
 
     /// The earliest deadline of a region or a remote request. Gateways expire local requests.
     package var nextDeadline: Instant? {
+        // History: (1) the end of a turn asks for a timestamp, (2) the grant arrives at once, and
+        // the write joins the next batch, (3) only the next heartbeat ends another turn.
+        if isTurnOpen { return .origin }
         var next = min(state.peerDeadline, first.nextDeadline(hasFailed: state.failure != nil))
         if state.isSplit {
             next = min(next, table.deadlines.earliest, sweepDeadline, campaigns.nextDeadline)
@@ -145,6 +150,7 @@ package struct Shard {
     ) {
         let now = table.regions[slot].groupTime(now)
         state.currentRegion = slot
+        isTurnOpen = true
         if state.isSplit { prepareStep(of: slot, at: now) }
         body(&table.regions[slot], now, &state)
         if state.isSplit { finishStep(of: slot) }
@@ -207,6 +213,7 @@ package struct Shard {
             table.endTurn()
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        isTurnOpen = false
         if state.isSplit, state.settings.cores > 1 { shareUsage() }
     }
 

@@ -12,6 +12,8 @@ internal import Synchronization
 package final class AppliedStores: Sendable {
     private let engine: any KeyValueEngine
     private let current: Mutex<Result<StoreTable, StorageError>>
+    /// Several cores write data, and an older table must not replace a newer one.
+    private let reloading = Mutex(())
 
     package init(_ engine: any KeyValueEngine) {
         self.engine = engine
@@ -40,8 +42,10 @@ package final class AppliedStores: Sendable {
     }
 
     func reload() {
-        let found = Self.read(engine)
-        current.withLock { $0 = found }
+        reloading.withLock { _ in
+            let found = Self.read(engine)
+            current.withLock { $0 = found }
+        }
     }
 
     private static func read(_ engine: any KeyValueEngine) -> Result<StoreTable, StorageError> {

@@ -1,8 +1,8 @@
 /// The streams that other stores have opened to this one. The first record is checked, and then the
 /// envelopes are read. Responses are sent on the stream of the request's connection.
 ///
-/// The flow control window of a stream is extended after the core has taken the envelopes. The
-/// windows therefore limit the queued data in the node.
+/// The flow control window of a stream is extended after the cores have taken the envelopes. The
+/// windows therefore limit the queued data in the node (`InboundPace`).
 internal import API
 internal import Base
 internal import Failpoints
@@ -167,14 +167,6 @@ extension PeerHub {
     /// never decide about their snapshot.
     private func isForReplica(_ message: PeerMessage) -> Bool {
         message.message.to == ReplicaID(on: settings.identity.store)
-    }
-
-    /// Extends the window after the shard has taken the data. The core is looked up only then,
-    /// because the node may be stopping.
-    private func consume(_ count: Int, of place: StreamPlace) {
-        loop.execute { [self] in
-            with(place) { $0.front.consume(place.exchange, count) }
-        }
     }
 
     // MARK: Greetings

@@ -69,6 +69,7 @@ final class PeerHub: @unchecked Sendable {
     var inbound: [PeerTable.StreamID: InboundStream] = [:]
     var streamNames: [StreamPlace: PeerTable.StreamID] = [:]
     var connectionNumbers: [StreamPlace: UInt32] = [:]
+    var inboundPace = InboundPace<StreamPlace>()
     var lastStream: UInt64 = 0
     var lastConnection: UInt32 = 0
     /// The buffer for the last encoded reply, which is reused.

@@ -194,6 +194,24 @@ import Testing
         }
     }
 
+    /// A host passes on the envelopes that the end of a turn has caused, without ending it again.
+    @Test func aWriteThatArrivesAfterTheEndOfATurnRequestsTheNextOne() throws {
+        let cluster = try cluster(1, cores: 1, splitAt: ["m"])
+        var shard = cluster[1].shard
+        #expect(try #require(shard.nextDeadline) > cluster.now.instant)
+        let request = RegionRequest(
+            number: 1, deadline: .distantFuture,
+            commands: [.put(RawPut(key: Key(utf8: "a"), value: [1]))],
+            route: try cluster.leader(at: "a").route)
+        let gateway = UnitAddress(core: 0, unit: .gateway)
+        let envelope = Envelope(from: gateway, to: RegionStore.address, body: .request(request))
+        var effects: Effects = []
+        shard.step(.received(envelope), at: cluster.now, into: &effects)
+        #expect(try #require(shard.nextDeadline) <= cluster.now.instant)
+        shard.step(.turnEnded, at: cluster.now, into: &effects)
+        #expect(try #require(shard.nextDeadline) > cluster.now.instant)
+    }
+
     @Test func sweepsVisitOnlyRegionsThatHaveWorked() throws {
         let cluster = try cluster(3, cores: 2, splitAt: ["b", "d", "f"])
         func visits() throws -> UInt64 {
