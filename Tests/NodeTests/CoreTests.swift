@@ -1,5 +1,6 @@
 // The regions of a store run on all its cores, and what concerns the whole store still holds.
 import Base
+import DequeModule
 import Node
 import Raft
 import Regions
