@@ -72,7 +72,8 @@ import Testing
         _ host: inout ShardHost, _ look: (MemoryEngine) throws -> Void
     ) rethrows {
         for _ in 0..<100 {
-            guard let next = host.shard.nextDeadline else { return }
+            guard let due = host.shard.nextDeadline else { return }
+            let next = max(due, host.now.instant)
             let passed = next.since(host.now.instant).wholeNanoseconds / 1_000_000
             host.now = Now(
                 instant: next, wall: WallTime(milliseconds: host.now.wall.milliseconds + passed))
