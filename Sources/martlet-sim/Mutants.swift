@@ -17,6 +17,13 @@ struct Mutants: ParsableCommand {
     var scenarios = "Tests/SimulationTests/Scenarios"
     @Argument(help: "Only these bugs.") var names: [String] = []
 
+    func validate() throws {
+        let known = KnownBug.all.map(\.description)
+        guard let name = names.first(where: { !known.contains($0) }) else { return }
+        let hint = known.contains("cluster.\(name)") ? "use cluster.\(name)" : "see docs/bugs.md"
+        throw ValidationError("this build has no known bug \(name); \(hint)")
+    }
+
     func run() throws {
         var survivors = 0
         var scripted = 0
