@@ -4,6 +4,7 @@ internal import Base
 internal import Coordination
 internal import DequeModule
 internal import Regions
+internal import Storage
 
 struct HostedDeletion: Sendable {
     typealias Handle = Slab<HostedDeletion>.Handle
@@ -55,6 +56,7 @@ extension Gateway {
         _ handle: HostedDeletion.Handle, _ event: CrossRegionDeletion.Event, at now: Now,
         into effects: inout Effects
     ) {
+        let event = ignoringFailedPrepare(event)
         var wanted: [CrossRegionDeletion.Effect] = []
         commits.deletions[handle]?.coordinator.step(
             event, by: regions, at: now.instant, into: &wanted)
@@ -80,6 +82,17 @@ extension Gateway {
                 proceed(exchange, with: [outcome], endsRequest: isUnknown, at: now, into: &effects)
             }
         }
+    }
+
+    /// Returns the event unchanged, unless the known bug is switched on.
+    private func ignoringFailedPrepare(_ event: CrossRegionDeletion.Event)
+        -> CrossRegionDeletion.Event
+    {
+        guard commits.mutations.has(.failedPrepareIsIgnored), case .answered(let step, _) = event,
+            step.action.isPrepare, let id = step.id
+        else { return event }
+        if case .answered(_, .deletion(.prepared)) = event { return event }
+        return .answered(step, .deletion(.prepared(id, live: 0, .none)))
     }
 
     /// Parks a run of reads of which one has found an intent. The whole run is repeated, so that no

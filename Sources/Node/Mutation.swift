@@ -147,6 +147,10 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case splitIgnoresIntent
     /// A count or scan does not notice a range delete between two of its regions.
     case bordersAreNotMarked
+    /// A range delete is decided although one of its regions has not stored an intent.
+    case failedPrepareIsIgnored
+    /// The intent of a range delete whose coordinator is gone is never resolved.
+    case intentsAreNotResolved
     /// A new leader does not load the stored locks.
     case locksAreForgotten
     /// A one-phase commit ignores locks.
@@ -280,7 +284,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
             .followersIgnoreIntent, .writesPassIntent, .intentIsForgotten, .decidedDeleteExpires,
             .splitIgnoresIntent, .bordersAreNotMarked, .regionsIssueTimestamps,
             .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
-            .childForgetsSafePoint:
+            .childForgetsSafePoint, .failedPrepareIsIgnored, .intentsAreNotResolved:
             true
         default: isOfAsyncCommit
         }

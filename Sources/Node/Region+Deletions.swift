@@ -58,6 +58,7 @@ extension Region {
             return
         }
         deletions.reportAt = now.instant + Limits.lockHeartbeat
+        guard rules.resolvesIntents else { return }
         shard.send(
             .overdueIntent(intent), to: UnitAddress(core: shard.address.core, unit: .gateway))
     }

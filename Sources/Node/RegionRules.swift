@@ -61,6 +61,7 @@ struct RegionRules {
     var loadsIntents: Bool { !mutations.has(.intentIsForgotten) }
     var keepsDecisions: Bool { !mutations.has(.decidedDeleteExpires) }
     var splitsWaitForIntent: Bool { !mutations.has(.splitIgnoresIntent) }
+    var resolvesIntents: Bool { !mutations.has(.intentsAreNotResolved) }
     var marksBorders: Bool { !mutations.has(.bordersAreNotMarked) }
 
     // MARK: Time
