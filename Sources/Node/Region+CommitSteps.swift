@@ -137,9 +137,13 @@ extension Region {
         guard let id = step.lock, hasSeenAllLocks(task) else { return }
         if case .prewrite = step { return locks.noteStored(id, at: now.instant) }
         shard.admitAgain(locks.remove(id, claimant: nil))
-        var committedAt = now.wall
-        if case .finish(_, .committed(let version), _) = step { committedAt = version.wall }
-        garbage.note(max(committedAt, task.hold?.expiries?.upperBound ?? now.wall))
+        // The time of versions, because the clock of this region may be far ahead of region 1.
+        // The cleanup would then repeat its rounds until the safe point had reached that time.
+        var settledAt = max(commitTime(at: now), id.start.wall)
+        if case .finish(_, .committed(let version), _) = step {
+            settledAt = max(settledAt, version.wall)
+        }
+        garbage.note(max(settledAt, task.hold?.expiries?.upperBound ?? settledAt))
         garbage.noteOutcome(at: now.instant)
         if let first = task.hold?.expiries?.lowerBound { expiries.noteLate(first, at: now) }
     }
