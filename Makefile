@@ -6,8 +6,10 @@
 
 SHELL := /bin/sh
 .DELETE_ON_ERROR:
-.PHONY: help run build install deb test tidy fix sim soak mutants bench fuzz openapi man \
-    docker ci setup setup-test
+# Tests that run at the same time would disturb each other's timeouts.
+.NOTPARALLEL:
+.PHONY: help run build install deb test test-swift test-engines tidy lint fix sim soak mutants \
+    bench fuzz openapi man docker ci setup setup-test
 
 SWIFT_VERSION := 6.3
 # The commit, for /v1/status. A tarball that is unpacked inside another repository has no commit,
@@ -31,12 +33,12 @@ CHECK_EXCHANGES := .venv/bin/python Tests/Contract/check_exchanges.py openapi.ya
 
 PACKAGES := ca-certificates git g++ pkg-config \
     librocksdb-dev libnghttp2-dev libssl-dev libsimdjson-dev zlib1g-dev
-TEST_PACKAGES := curl nghttp2-client openssl prometheus openjdk-17-jdk-headless python3-venv \
-    protobuf-compiler nftables dpkg-dev jq libfaketime
+TEST_PACKAGES := curl nghttp2-client openssl prometheus default-jdk-headless python3-venv \
+    protobuf-compiler nftables dpkg-dev jq libfaketime shellcheck
 BENCH_PACKAGES := python3 wrk etcd-server redis-server webdis nghttp2-server nghttp2-client
 
 help: ## show this list
-	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 12
+	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
 
 setup:
 	@.ci/toolchain $(SWIFT_VERSION)
@@ -105,11 +107,18 @@ deb: $(PROGRAM) ## make a Debian package
 	$(INSTALL) docker/debian/copyright .build/deb/usr/share/doc/martlet/copyright
 	.ci/deb $(VERSION) .build/deb $(DEB)
 
-test: setup-test ## run all tests, and list the failures again at the end
+test: test-swift ## run all tests, and list the failures again at the end
+
+test-engines: ## run the long suites with other engines as clients
+
+test-swift: setup-test
 	@.ci/with-summary sh -c '$(SWIFT_TEST) && $(CHECK_EXCHANGES)'
 
-tidy: setup ## check the style and the project rules
+lint: setup-test ## run the linters of all languages, without a build
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests
+	@LINT_CFLAGS='$(LINT_CFLAGS)' MYPY_FLAGS='$(MYPY_FLAGS)' .ci/lint
+
+tidy: lint ## check the style and the project rules
 	$(SWIFT_TEST) --filter TidyTests
 
 fix: setup ## correct the style with swift-format
@@ -172,3 +181,7 @@ docker: ## build the container image, martlet:latest
 	    --build-arg REVISION=$(BUILD_REVISION) --build-arg VERSION=$(VERSION) .
 
 ci: tidy test sim mutants ## run all checks of a change
+
+# A component with tools of its own has a file there. It adds its packages to TEST_PACKAGES, and its
+# targets to the prerequisites of test, test-engines, lint and tidy.
+include $(sort $(wildcard .ci/*.mk))
