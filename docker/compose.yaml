@@ -16,10 +16,9 @@ name: martlet
 
 # A command in this file replaces the command of the image completely.
 x-martlet: &martlet
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
   image: martlet:latest
+  # The image is built here, and is in no registry.
+  pull_policy: never
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -33,8 +32,15 @@ services:
   # The first node creates the cluster. The others join it, copy the data and then vote. After a
   # restart they use --join only to learn new addresses. A node also answers requests for the host
   # name in --advertise, which Prometheus uses.
+  #
+  # No node waits for the health of another: a node is healthy only with a majority, so a stopped
+  # cluster would never start again. A new node tries to join for a minute.
   martlet-1:
     <<: *martlet
+    # Only one service builds the image, because several builds of one tag collide.
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
     command:
       - serve
       - --data-dir=/data
@@ -59,8 +65,7 @@ services:
       - "127.0.0.1:7172:7171"
     volumes:
       - martlet-2-data:/data
-    depends_on:
-      martlet-1: { condition: service_healthy }
+    depends_on: [martlet-1]
 
   martlet-3:
     <<: *martlet
@@ -75,8 +80,7 @@ services:
       - "127.0.0.1:7173:7171"
     volumes:
       - martlet-3-data:/data
-    depends_on:
-      martlet-2: { condition: service_healthy }
+    depends_on: [martlet-1]
 
   prometheus:
     image: prom/prometheus:v3.5.0

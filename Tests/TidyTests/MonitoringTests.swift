@@ -58,6 +58,16 @@ import Testing
         #expect(status == 0, "\(said)")
     }
 
+    /// A node is healthy only with a majority. After a stop of all nodes, the first one would wait
+    /// for the others, and they for its health.
+    @Test func noNodeOfTheComposeFileWaitsForTheHealthOfAnother() throws {
+        let text = try SourceTree.text("docker/compose.yaml")
+        #expect(!text.contains("service_healthy"))
+        // Several builds of one tag at the same time fail with "already exists".
+        #expect(text.matches(of: /\n    build:\n/).count == 1)
+        #expect(!text.contains("\n  build:\n"))
+    }
+
     func run(_ command: [String], in folder: String) throws -> (status: Int32, said: String) {
         let program = Tool.named(command[0], Array(command.dropFirst()))
             .in(SourceTree.root.appending(path: folder))
