@@ -19,6 +19,7 @@ import Testing
 
     static let pure = "Sources/Regions/File.swift"
     static let host = "Sources/Runtime/File.swift"
+    static let script = "Sources/Python/martlet/file.py"
     static let test = "Tests/RegionsTests/File.swift"
 
     static let caught: [Plant] = [
@@ -33,6 +34,10 @@ import Testing
         Plant(Shape.openingComment, test, "import Testing\n"),
         Plant(Shape.openingComment, pure, ""),
         Plant(Shape.openingComment, "Sources/C/shim.h", "#pragma once\n"),
+        Plant(Shape.openingComment, script, "import json\n"),
+        Plant(Shape.openingComment, "Sources/SQL/install.sql", "# No comment in SQL.\n"),
+        Plant(Words.documentsExist, script, "pages = size // 2  # As habits.md says."),
+        Plant(Words.documentsExist, "Sources/SQL/install.sql", "-- As habits.md says."),
         Plant(Shape.noTypeNamedLikeItsModule, pure, "package struct Regions {}"),
         Plant(Shape.noTypeNamedLikeItsModule, pure, "enum Regions {}"),
         Plant(Shape.plainNames, host, "final class ConnectionManager {}"),
@@ -90,6 +95,12 @@ import Testing
             "func f() { let a = \"{{{\" /* { */ }  // {\n" + String(repeating: "x\n", count: 99)),
         Plant(Shape.openingComment, test, "// What it is.\n"),
         Plant(Shape.openingComment, ".ci/run", "#!/bin/sh\n"),
+        Plant(Shape.openingComment, script, "\"\"\"What it is.\"\"\"\n"),
+        Plant(Shape.openingComment, "Sources/SQL/install.sql", "-- What it is.\n"),
+        Plant(Shape.plainNames, script, "# Like the class ContextManager."),
+        Plant(Words.noPrinting, script, "    >>> print(value)"),
+        Plant(Words.documentsExist, script, "half = size // len('none.md')"),
+        Plant(Words.bugsAreListed, script, "# Skips row 500."),
         Plant(Shape.noTypeNamedLikeItsModule, pure, "struct RegionsTable {}"),
         Plant(Shape.plainNames, host, "struct Utility {}"),
         Plant(Words.noClockNoChanceNoWaiting, host, "let now = ContinuousClock().now"),

@@ -26,15 +26,10 @@ enum Shape {
 
     static let openingComment = Rule(name: "files open with what they are") { file in
         guard let first = file.lines.first else { return [(1, "an empty file")] }
-        let opening =
-            switch file.path {
-            case let path where path.hasSuffix(".swift") && file.isSource: "/// "
-            case let path where path.hasSuffix(".swift"): "//"
-            case let path where path.hasSuffix(".h") || path.hasSuffix(".c"): "//"
-            case let path where path.hasSuffix(".cpp") || path.hasSuffix(".modulemap"): "//"
-            default: "#"
-            }
-        return first.hasPrefix(opening) || file.path.hasSuffix(".modulemap")
+        let isDocumented = file.path.hasSuffix(".swift") && file.isSource
+        let opening = isDocumented ? "/// " : SourceText.commentMark(of: file.path)
+        let hasDocstring = file.path.hasSuffix(".py") && first.hasPrefix("\"\"\"")
+        return first.hasPrefix(opening) || hasDocstring || file.path.hasSuffix(".modulemap")
             ? [] : [(1, "does not open with a comment that begins with \(opening)")]
     }
 

@@ -1,7 +1,7 @@
 // A source file taken apart into code and comments, so that a rule about calls does not trip over a
 // string, and a rule about braces not over a comment. Knows Swift's nested comments, raw strings,
 // multi-line strings and interpolation; what it takes for code in C is close enough for these
-// rules.
+// rules. Scripts and SQL are divided line by line, at the mark that begins a comment.
 
 struct SourceText {
     let path: String
@@ -13,12 +13,30 @@ struct SourceText {
 
     init(path: String, _ text: String) {
         self.path = path
-        var lexer = Lexer(Array(text.utf8))
-        lexer.run()
-        lines = SourceText.split(Array(text.utf8))
-        code = SourceText.split(lexer.code)
-        comments = SourceText.split(lexer.comments)
+        let lines = SourceText.split(Array(text.utf8))
+        self.lines = lines
+        let mark = SourceText.commentMark(of: path)
+        if mark == "//" {
+            var lexer = Lexer(Array(text.utf8))
+            lexer.run()
+            code = SourceText.split(lexer.code)
+            comments = SourceText.split(lexer.comments)
+        } else {
+            let parts = lines.map { SourceText.divide($0, at: mark) }
+            code = parts.map { $0.code }
+            comments = parts.map { $0.comment }
+        }
     }
+
+    /// The characters that begin a comment in the language of a file.
+    static func commentMark(of path: String) -> String {
+        let likeC = [".swift", ".h", ".c", ".cpp", ".modulemap", ".go", ".ts"]
+        if likeC.contains(where: path.hasSuffix) { return "//" }
+        return path.hasSuffix(".sql") ? "--" : "#"
+    }
+
+    /// Whether the file is Python, shell, make or SQL.
+    var isScript: Bool { SourceText.commentMark(of: path) != "//" }
 
     /// `Sources/Base/Key.swift` belongs to `Base`.
     var target: String? {
@@ -28,6 +46,18 @@ struct SourceText {
 
     var isSource: Bool { path.hasPrefix("Sources/") }
     var isTest: Bool { path.hasPrefix("Tests/") }
+
+    /// A comment's mark stands between spaces, unlike those in `$#`, `"#"` and `--flag`.
+    private static func divide(_ line: String, at mark: String) -> (code: String, comment: String) {
+        guard line.hasOne(of: [Array(mark.utf8)]),
+            let found = Array(" \(line) ".utf8).firstRange(of: Array(" \(mark) ".utf8))
+        else { return (line, "") }
+        let bytes = Array(line.utf8)
+        return (
+            String(decoding: bytes[..<found.lowerBound], as: UTF8.self),
+            String(decoding: bytes[found.lowerBound...], as: UTF8.self)
+        )
+    }
 
     private static func split(_ bytes: [UInt8]) -> [String] {
         var lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)

@@ -16,9 +16,8 @@ enum SourceTree {
                 let path = folder.isEmpty ? name : "\(folder)/\(name)"
                 let hidden =
                     name.hasPrefix(".") && ![".ci", ".gitignore", ".swift-format"].contains(name)
-                if hidden || ["martlet-data", "__pycache__", "Package.resolved"].contains(name) {
-                    continue
-                }
+                let generated = ["martlet-data", "__pycache__", "Package.resolved"]
+                if hidden || generated.contains(name) || name.hasSuffix(".egg-info") { continue }
                 var isFolder: ObjCBool = false
                 let full = root.appending(path: path).path
                 guard FileManager.default.fileExists(atPath: full, isDirectory: &isFolder) else {
@@ -38,7 +37,9 @@ enum SourceTree {
     static let swift: [SourceText] = sources { $0.hasSuffix(".swift") }
 
     static let written: [SourceText] = sources { path in
-        let endings = [".swift", ".h", ".c", ".cpp", ".py", ".sh", ".modulemap"]
+        let endings = [
+            ".swift", ".h", ".c", ".cpp", ".modulemap", ".go", ".ts", ".py", ".sh", ".sql", ".mk",
+        ]
         return endings.contains { path.hasSuffix($0) } || path.hasPrefix(".ci/")
             || path == "Makefile"
     }

@@ -67,7 +67,9 @@ import Testing
 
     @Test func everyMergeIsFinished() throws {
         let marks = ["<", ">"].map { String(repeating: $0, count: 7) + " " }
-        let endings = [".md", ".yaml", ".yml", ".json", ".swift", ".txt", ".py", ".proto"]
+        let endings = [
+            ".md", ".yaml", ".yml", ".json", ".swift", ".txt", ".py", ".proto", ".sql", ".toml",
+        ]
         for path in SourceTree.paths where endings.contains(where: path.hasSuffix) {
             let lines = try SourceTree.text(path).split(separator: "\n")
             #expect(!lines.contains { line in marks.contains(where: line.hasPrefix) }, "\(path)")

@@ -128,9 +128,8 @@ enum Words {
     }
 
     static let noPrinting = Rule(name: "only the command line prints") { file in
-        guard file.isSource, let target = file.target, !target.hasPrefix("martlet") else {
-            return []
-        }
+        guard file.isSource, !file.isScript, let target = file.target, !target.hasPrefix("martlet")
+        else { return [] }
         // The case of an enum may be called so.
         let pattern = /^(?! *case \w+\()(?:.*[^.\w])?(?:print|debugPrint|dump|puts|printf)\(/
         return file.matches(pattern, in: file.code, with: ["rint(", "dump(", "puts(", "printf("])
@@ -197,7 +196,8 @@ extension Words {
     }()
 
     static let bugsAreListed = Rule(name: "a row that a comment names is in docs/bugs.md") { file in
-        guard file.isSource else { return [] }
+        // In SQL and in the Python package, a row is a row of a table.
+        guard file.isSource, !file.isScript else { return [] }
         let pattern = /\brows? (\d+(?:, \d+)*(?: (?:and|to) \d+)?)/
         return file.matches(pattern, in: file.comments, with: ["row"]).flatMap { line in
             file.comments[line - 1].matches(of: pattern)
