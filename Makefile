@@ -34,7 +34,7 @@ CHECK_EXCHANGES := .venv/bin/python Tests/Contract/check_exchanges.py openapi.ya
 PACKAGES := ca-certificates git g++ pkg-config \
     librocksdb-dev libnghttp2-dev libssl-dev libsimdjson-dev zlib1g-dev
 TEST_PACKAGES := curl nghttp2-client openssl prometheus default-jdk-headless python3-venv \
-    protobuf-compiler nftables dpkg-dev jq libfaketime shellcheck
+    protobuf-compiler nftables dpkg-dev jq libfaketime shellcheck golang-go nodejs node-typescript
 BENCH_PACKAGES := python3 wrk etcd-server redis-server webdis nghttp2-server nghttp2-client
 
 help: ## show this list
@@ -104,7 +104,6 @@ deb: $(PROGRAM) ## make a Debian package
 	rm -rf .build/deb
 	umask 022 && $(MAKE) install PREFIX=/usr DESTDIR=.build/deb \
 	    ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
-	$(INSTALL) docker/debian/copyright .build/deb/usr/share/doc/martlet/copyright
 	.ci/deb $(VERSION) .build/deb $(DEB)
 
 test: test-swift ## run all tests, and list the failures again at the end

@@ -2,6 +2,9 @@
 # The client ignores unknown fields, so that it works with later servers.
 # Enumerations of different types may share a value.
 generatorName: go
+# NewStore is also the name of the function that creates a Store.
+modelNameMappings:
+  NewStore: StoreToAdd
 additionalProperties:
   packageName: martlet
   disallowAdditionalPropertiesIfNotPresent: false

@@ -4,11 +4,11 @@ import ProcessSupport
 import Testing
 
 @Suite struct GeneratedClientTests {
-    @Test(arguments: ["go", "java", "swift6", "typescript-fetch"])
-    func theSettingsForOtherLanguagesAreTaken(language: String) throws {
+    /// Debian has no Swift 6, so this client is only generated.
+    @Test func theSettingsForSwiftAreTaken() throws {
         let said = try Tool.succeed(
             Tool.python(
-                tool: "openapi-generator-cli", "generate", "--config", "codegen/\(language).yaml",
+                tool: "openapi-generator-cli", "generate", "--config", "codegen/swift6.yaml",
                 "--input-spec", "openapi.yaml", "--output", "/nowhere", "--dry-run"),
             within: .seconds(120))
         #expect(said.contains("Generating with dryRun=true"), "\(said)")
@@ -38,7 +38,7 @@ import Testing
             let classes = node.folder.appending(path: "classes").path
             try Tool.succeed(
                 Tool.system(
-                    "javac", package: "openjdk-17-jdk-headless", "-nowarn", "-proc:none",
+                    "javac", package: "default-jdk-headless", "-nowarn", "-proc:none",
                     "-implicit:class", "-d", classes, "-cp", archive, "-sourcepath",
                     "\(client)/src/main/java:Tests/Contract/java",
                     "Tests/Contract/java/Transfer.java"
@@ -46,11 +46,47 @@ import Testing
                 within: .seconds(120))
             let said = try Tool.succeed(
                 Tool.system(
-                    "java", package: "openjdk-17-jdk-headless", "-cp", "\(classes):\(archive)",
+                    "java", package: "default-jdk-headless", "-cp", "\(classes):\(archive)",
                     "Transfer", node.url),
                 within: .seconds(60))
             #expect(said == "transferred\n")
         }
+    }
+
+    @Test func aTransferInGo() throws {
+        try RecordedNode.run { node in
+            let client = try Self.generate("go", in: node.folder)
+            let source = Tool.root.appending(path: "Tests/Contract/go/transfer.go").path
+            // The client needs only the standard library, so nothing may be downloaded.
+            let go = try Tool.system("go", package: "golang-go", "run", source, node.url)
+                .with("HOME", node.folder.path).with("PATH", "/usr/bin:/bin")
+                .with("GOPROXY", "off").with("GOTOOLCHAIN", "local")
+            let said = try Tool.succeed(go.in(URL(filePath: client)), within: .seconds(300))
+            #expect(said == "transferred\n")
+        }
+    }
+
+    @Test func aTransferInTypeScript() throws {
+        try RecordedNode.run { node in
+            let client = URL(filePath: try Self.generate("typescript-fetch", in: node.folder))
+            try FileManager.default.copyItem(
+                at: Tool.root.appending(path: "Tests/Contract/typescript/transfer.ts"),
+                to: client.appending(path: "src/transfer.ts"))
+            let compiler = try Tool.system("tsc", package: "node-typescript")
+            try Tool.succeed(
+                compiler.with("PATH", "/usr/bin:/bin").in(client), within: .seconds(300))
+            let said = try Tool.succeed(
+                Tool.system("node", package: "nodejs", "dist/transfer.js", node.url).in(client),
+                within: .seconds(60))
+            #expect(said == "transferred\n")
+        }
+    }
+
+    @Test func everyLanguageOfTheSettingsIsTestedHere() throws {
+        let folder = Tool.root.appending(path: "codegen").path
+        let names = try FileManager.default.contentsOfDirectory(atPath: folder)
+        let languages = names.filter { $0.hasSuffix(".yaml") }.map { String($0.dropLast(5)) }
+        #expect(languages.sorted() == ["go", "java", "python", "swift6", "typescript-fetch"])
     }
 
     /// - Returns: the folder of the client.

@@ -1,0 +1,52 @@
+// A transfer, a scan, a raw key and a refusal, by the client that openapi-generator makes.
+// The test copies this file beside the generated sources.
+import { Configuration, KvOp, KvPage, KVApi, RawApi, ResponseError, TransactionsApi } from ".";
+
+declare const process: { argv: string[] };
+
+function same<Value>(actual: Value, expected: Value) {
+    const [found, wanted] = [JSON.stringify(actual), JSON.stringify(expected)];
+    if (found !== wanted) throw new Error(`${found} is not ${wanted}`);
+}
+
+function put(key: string, value: string): KvOp {
+    return { op: "put", key, value };
+}
+
+async function pages(kv: KVApi, page: KvPage): Promise<string[]> {
+    const found = page.entries.map((entry) => `${entry.key}=${entry.value}`);
+    if (page.nextCursor === undefined) return found;
+    return found.concat(await pages(kv, await kv.scanKeys({ cursor: page.nextCursor })));
+}
+
+async function main() {
+    const configuration = new Configuration({ basePath: process.argv[2] });
+    const kv = new KVApi(configuration);
+    const raw = new RawApi(configuration);
+    const transactions = new TransactionsApi(configuration);
+    const accounts = { prefix: "ts/", limit: 1 };
+
+    await transactions.runTxn({ txn: { then: [put("ts/ada", "100"), put("ts/bob", "0")] } });
+    const before = await kv.scanKeys(accounts);
+    const txn = {
+        compare: [{ key: "ts/ada", value: "100" }],
+        then: [put("ts/ada", "70"), put("ts/bob", "30")],
+    };
+    same((await transactions.runTxn({ txn })).succeeded, true);
+    same((await transactions.runTxn({ txn })).succeeded, false);
+    same(await pages(kv, before), ["ts/ada=100", "ts/bob=0"]);
+    same(await pages(kv, await kv.scanKeys(accounts)), ["ts/ada=70", "ts/bob=30"]);
+
+    const key = "a/../b +é";
+    await raw.rawPutValue({ key, body: new Blob([key]) });
+    same((await raw.rawGetEntry({ key })).value, key);
+
+    const code = await raw.rawGetEntry({ key: "missing" }).then(
+        () => "found",
+        async (error: ResponseError) => (await error.response.json()).code,
+    );
+    same(code, "key_not_found");
+    console.log("transferred");
+}
+
+main();
