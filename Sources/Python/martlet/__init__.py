@@ -1,0 +1,81 @@
+"""A client for Martlet, a distributed transactional key-value service.
+
+    db = martlet.Client("http://127.0.0.1:7171")
+    db.put("greeting", "hello")
+
+The client needs only the standard library.
+"""
+
+from ._client import Client
+from ._errors import (
+    AccessDenied,
+    Conflict,
+    DiskFull,
+    InvalidRequest,
+    KeyNotFound,
+    LockLost,
+    LockTimeout,
+    MartletError,
+    NotANumber,
+    NumberOverflow,
+    OutcomeUnknown,
+    Overloaded,
+    PreconditionFailed,
+    ServerError,
+    SnapshotExpired,
+    TooLarge,
+    Unavailable,
+    UntrustedCertificate,
+)
+from ._lock import Lock
+from ._operations import (
+    Compare,
+    Count,
+    Delete,
+    DeleteRange,
+    Get,
+    Increment,
+    Operation,
+    Put,
+    Scan,
+    Touch,
+    TxnResult,
+)
+from ._transaction import Transaction
+from ._values import Entry
+
+__all__ = [
+    "AccessDenied",
+    "Client",
+    "Compare",
+    "Conflict",
+    "Count",
+    "Delete",
+    "DeleteRange",
+    "DiskFull",
+    "Entry",
+    "Get",
+    "Increment",
+    "InvalidRequest",
+    "KeyNotFound",
+    "Lock",
+    "LockLost",
+    "LockTimeout",
+    "MartletError",
+    "NotANumber",
+    "NumberOverflow",
+    "Operation",
+    "OutcomeUnknown",
+    "Overloaded",
+    "PreconditionFailed",
+    "Put",
+    "Scan",
+    "ServerError",
+    "SnapshotExpired",
+    "TooLarge",
+    "Touch",
+    "Transaction",
+    "TxnResult",
+    "Unavailable",
+    "UntrustedCertificate",
+]

@@ -1,0 +1,135 @@
+"""The exceptions. Each class stands for the problems that need the same reaction."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ._transport import Request
+
+
+class MartletError(Exception):
+    """The base of all exceptions. A failed write had no effect, except after `OutcomeUnknown`."""
+
+    def __init__(self, message: str, problem: dict[str, Any] | None = None) -> None:
+        super().__init__(message)
+        #: The problem document of the node. It is empty if no node has sent one.
+        self.problem: dict[str, Any] = problem or {}
+
+    @property
+    def code(self) -> str | None:
+        """The stable code of the problem, such as `txn_conflict`."""
+        return self.problem.get("code")
+
+
+class InvalidRequest(MartletError):
+    """The node refuses the request as it is."""
+
+
+class TooLarge(InvalidRequest):
+    """A key, a value, a request or its response exceeds a limit."""
+
+
+class AccessDenied(MartletError):
+    """The node or a proxy refuses this client."""
+
+
+class UntrustedCertificate(MartletError):
+    """The certificate of the node cannot be verified."""
+
+
+class KeyNotFound(MartletError):
+    """The key has no value."""
+
+
+class PreconditionFailed(MartletError):
+    """The condition `if_version` or `if_absent` is false."""
+
+
+class Conflict(MartletError):
+    """Another client has changed a key that the transaction has read or writes."""
+
+
+class SnapshotExpired(MartletError):
+    """The version is older than the history that the cluster keeps."""
+
+
+class NotANumber(MartletError):
+    """An operation needs an integer, and the key has another value."""
+
+
+class NumberOverflow(MartletError):
+    """The result of an increment has more than 64 bits."""
+
+
+class Unavailable(MartletError):
+    """No node could serve the request within the timeout. It may succeed later."""
+
+
+class Overloaded(Unavailable):
+    """The nodes have too many requests."""
+
+
+class DiskFull(Unavailable):
+    """The nodes have no space for the write."""
+
+
+class ServerError(MartletError):
+    """A node has failed internally, or the address belongs to another service."""
+
+
+class OutcomeUnknown(MartletError):
+    """The write may have taken effect, or may do so later. `Client.repeat` decides it.
+
+    This is no `Unavailable`, so that code which retries that exception never writes twice.
+    """
+
+    #: The request with its `Idempotency-Key`.
+    request: Request
+
+
+class LockTimeout(MartletError):
+    """Another client has held the lock for the whole waiting time."""
+
+
+class LockLost(MartletError):
+    """The lock was deleted, or could not be renewed in time."""
+
+
+_BY_CODE: dict[str, type[MartletError]] = {
+    "key_not_found": KeyNotFound,
+    "key_too_large": TooLarge,
+    "not_a_number": NotANumber,
+    "number_overflow": NumberOverflow,
+    "txn_conflict": Conflict,
+    "txn_aborted": Conflict,
+    "change_in_progress": Unavailable,
+}
+_BY_STATUS: dict[int, type[MartletError]] = {
+    401: AccessDenied,
+    403: AccessDenied,
+    408: Unavailable,
+    410: SnapshotExpired,
+    412: PreconditionFailed,
+    413: TooLarge,
+    414: TooLarge,
+    421: AccessDenied,
+    429: Overloaded,
+    431: TooLarge,
+    502: Unavailable,
+    503: Unavailable,
+    504: Unavailable,
+    507: DiskFull,
+}
+
+
+def error_of(url: str, status: int, problem: dict[str, Any] | None) -> MartletError:
+    """Returns the exception for a response. A proxy's response has no problem document."""
+    if problem is None:
+        return _BY_STATUS.get(status, ServerError)(
+            f"{url} responded with status {status}, but not as a Martlet node does. "
+            "Check the address, and the proxy if there is one."
+        )
+    other = InvalidRequest if 400 <= status < 500 else ServerError
+    kind = _BY_CODE.get(problem["code"]) or _BY_STATUS.get(status, other)
+    return kind(f"{problem['code']}: {problem.get('detail', '')}", problem)

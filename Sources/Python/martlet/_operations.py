@@ -1,0 +1,190 @@
+"""The conditions and operations of `Client.txn`.
+
+They are classes with keyword arguments instead of dictionaries, so that a misspelt name is an
+error before anything is sent.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, ClassVar
+
+from ._values import (
+    UNSET,
+    Data,
+    Entry,
+    Json,
+    KeyRange,
+    Unset,
+    encode,
+    entry_of,
+    expiry,
+    to_flag,
+    to_integer,
+)
+
+
+class Compare:
+    """One condition on one key, such as `Compare("seat/12", exists=False)`.
+
+    `not_equal` is true for a missing key. The four comparisons of integers count a missing key as
+    0, and are false for a value that is no integer.
+    """
+
+    def __init__(
+        self,
+        key: Data,
+        *,
+        exists: bool | Unset = UNSET,
+        version: int | Unset = UNSET,
+        value: Data | Unset = UNSET,
+        not_equal: Data | Unset = UNSET,
+        less: int | Unset = UNSET,
+        at_most: int | Unset = UNSET,
+        greater: int | Unset = UNSET,
+        at_least: int | Unset = UNSET,
+    ) -> None:
+        conditions: Json = {}
+        if exists is not UNSET:
+            conditions["exists"] = to_flag(exists, "exists")
+        if version is not UNSET:
+            conditions["version"] = str(to_integer(version, "version"))
+        for name, data in {"value": value, "not_equal": not_equal}.items():
+            if data is not UNSET:
+                conditions.update(encode(name, data))
+        bounds = {"less": less, "at_most": at_most, "greater": greater, "at_least": at_least}
+        for name, bound in bounds.items():
+            if bound is not UNSET:
+                conditions[name] = to_integer(bound, name)
+        if len(conditions) != 1:
+            raise TypeError(
+                "Compare needs exactly one condition, such as exists=False. "
+                "Use one Compare for each condition."
+            )
+        self.fields: Json = {**encode("key", key), **conditions}
+
+
+class Operation:
+    """The base of all operations."""
+
+    writes: ClassVar[bool] = True
+    fields: Json
+
+    def result(self, document: Json) -> object:
+        """Converts the node's result of this operation."""
+        return None
+
+
+class Get(Operation):
+    """Reads a key. The result is its `Entry`, or None."""
+
+    writes = False
+
+    def __init__(self, key: Data) -> None:
+        self.fields = {"op": "get", **encode("key", key)}
+
+    def result(self, document: Json) -> Entry | None:
+        return entry_of(document["entry"]) if document["found"] else None
+
+
+class Scan(Operation):
+    """Reads the first page of a range. The result is a pair: the entries, and whether there may
+    be more."""
+
+    writes = False
+
+    def __init__(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        limit: int = 1000,
+        reverse: bool = False,
+        keys_only: bool = False,
+    ) -> None:
+        options = {"limit": limit, "reverse": reverse, "keys_only": keys_only}
+        self.fields = {"op": "scan", **KeyRange.of(prefix, start, end).fields, **options}
+
+    def result(self, document: Json) -> tuple[list[Entry], bool]:
+        return [entry_of(entry) for entry in document["entries"]], "next_cursor" in document
+
+
+class Count(Operation):
+    """Counts the keys of a range."""
+
+    writes = False
+
+    def __init__(
+        self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None
+    ) -> None:
+        self.fields = {"op": "count", **KeyRange.of(prefix, start, end).fields}
+
+    def result(self, document: Json) -> int:
+        return int(document["count"])
+
+
+class Put(Operation):
+    """Writes a value, which expires after `ttl` seconds if that is given."""
+
+    def __init__(self, key: Data, value: Data, *, ttl: int | None = None) -> None:
+        self.fields = {"op": "put", **encode("key", key), **encode("value", value), **expiry(ttl)}
+
+
+class Delete(Operation):
+    """Deletes a key, if it has a value."""
+
+    def __init__(self, key: Data) -> None:
+        self.fields = {"op": "delete", **encode("key", key)}
+
+
+class DeleteRange(Operation):
+    """Deletes the keys of a range. The result is their number."""
+
+    def __init__(
+        self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None
+    ) -> None:
+        self.range = KeyRange.of(prefix, start, end)
+        # An empty variable must not widen the range to the first or the last of all keys.
+        if not (prefix or (start and end)):
+            raise ValueError("Give a prefix, or both start and end. They must not be empty.")
+        self.fields = {"op": "delete_range", **self.range.fields}
+
+    def result(self, document: Json) -> int:
+        return int(document["count"])
+
+
+class Increment(Operation):
+    """Adds to an integer. A missing key counts as 0, and gets `ttl`. The result is the sum."""
+
+    def __init__(self, key: Data, delta: int = 1, *, ttl: int | None = None) -> None:
+        delta = to_integer(delta, "delta")
+        self.fields = {"op": "increment", **encode("key", key), "delta": delta, **expiry(ttl)}
+
+    def result(self, document: Json) -> int:
+        return int(document["value"])
+
+
+class Touch(Operation):
+    """Lets a value expire in `ttl` seconds, or never with None. The result is whether it exists."""
+
+    def __init__(self, key: Data, *, ttl: int | None) -> None:
+        self.fields = {"op": "touch", **encode("key", key), **(expiry(ttl) or {"persist": True})}
+
+    def result(self, document: Json) -> bool:
+        return bool(document.get("found", True))
+
+
+@dataclass(frozen=True)
+class TxnResult:
+    """The outcome of `Client.txn`. It is true if all conditions were true."""
+
+    succeeded: bool
+    #: One result for each operation of the branch that ran.
+    results: list[Any]
+    version: int
+    #: The index of the first false condition.
+    failed_compare: int | None
+
+    def __bool__(self) -> bool:
+        return self.succeeded
