@@ -1,0 +1,198 @@
+"""The programs in docs/recipes.md, as a reader saves them: alone, at once, when one fails, and
+with hostile input."""
+
+import fcntl
+import re
+import signal
+import subprocess
+
+import martlet
+import pytest
+from nodes import environment, refusing_address, until
+from pages import blocks
+
+
+class Recipes:
+    def __init__(self, folder, url):
+        self.folder = folder
+        self.url = url
+        self.started = []
+        programs = blocks("recipes.md", "python", "sh")
+        assert len(programs) == 5
+        for program in programs:
+            (folder / program.split()[1]).write_text(program)
+
+    def change(self, name, old, new):
+        text = (self.folder / name).read_text()
+        assert old in text
+        (self.folder / name).write_text(text.replace(old, new))
+
+    def start(self, *words):
+        """The output goes to a file, because a child that survives would keep a pipe open."""
+        output = self.folder / f"output{len(self.started)}"
+        with output.open("w") as file:
+            process = subprocess.Popen(
+                words, cwd=self.folder, env=environment(self.url), stdout=file
+            )
+        process.text = output.read_text
+        self.started.append(process)
+        return process
+
+    def run(self, *words):
+        process = self.start(*words)
+        return process.wait(120), process.text()
+
+    def is_running(self):
+        """Whether a process of CHILD is alive: they hold the lock of a file."""
+        with (self.folder / "alive").open("a") as file:
+            try:
+                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            except BlockingIOError:
+                return True
+        return False
+
+
+CHILD = "flock alive sleep 100 & wait"
+
+
+@pytest.fixture
+def recipes(node, tmp_path):
+    saved = Recipes(tmp_path, node.url)
+    yield saved
+    for process in saved.started:
+        process.kill()
+        process.wait()
+
+
+def state(db):
+    return {entry.key_text: entry.text for entry in db.scan()}
+
+
+def test_the_page_shows_what_happens(recipes):
+    text = "".join(blocks("recipes.md", "console")).replace("http://127.0.0.1:7171", recipes.url)
+    steps = re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", text)
+    assert len(steps) == 10
+    variables = ""
+    for command, expected in steps:
+        if re.fullmatch(r"\w+=\S*", command):
+            variables += command + "\n"
+            continue
+        said = recipes.run("bash", "-c", variables + command)[1]
+        assert re.fullmatch(re.escape(expected.strip()).replace("…", ".*"), said.strip()), command
+
+
+def test_transfers_at_the_same_time_move_what_they_report(db, recipes):
+    db.txn(then=[martlet.Put("account/a", "20"), martlet.Put("account/b", "20")])
+    orders = [("a", "b", "7"), ("b", "a", "5")] * 6
+    started = [recipes.start("python3", "transfer.py", *order) for order in orders]
+    has_moved = [process.wait(120) == 0 for process in started]
+    change = 5 * sum(has_moved[1::2]) - 7 * sum(has_moved[::2])
+    assert sum(has_moved) >= 6 and abs(change) <= 20
+    assert state(db) == {"account/a": str(20 + change), "account/b": str(20 - change)}
+
+
+def test_a_transfer_survives_a_lost_response(db, recipes, proxy):
+    db.txn(then=[martlet.Put("account/a", "100"), martlet.Put("account/b", "0")])
+    recipes.url, proxy.steps = proxy.url, ["lose"]
+    replays = proxy.node.metric("martlet_txn_replays_total")
+    assert recipes.run("python3", "transfer.py", "a", "b", "30") == (0, "transferred\n")
+    assert state(db) == {"account/a": "70", "account/b": "30"}
+    assert proxy.node.metric("martlet_txn_replays_total") == replays + 1
+
+
+@pytest.mark.parametrize("order", ["a b -50", "a b 0", "a b 1.5", "a typo 5", "a other 5", "a a 5"])
+def test_no_transfer_creates_or_takes_money(db, recipes, order):
+    db.txn(then=[martlet.Put(key, "100") for key in ("account/a", "account/b", "other")])
+    before = state(db)
+    status, _ = recipes.run("python3", "transfer.py", *order.split())
+    assert (status, state(db)) == (0 if order == "a a 5" else 1, before)
+
+
+def test_a_lock_has_one_holder(db, recipes):
+    step = "echo $TOKEN >> tokens; sleep 0.05; echo $TOKEN >> tokens"
+    started = [recipes.start("python3", "lock.py", "a", "sh", "-c", step) for _ in range(6)]
+    assert [process.wait(120) for process in started] == [0] * 6
+    tokens = [int(line) for line in (recipes.folder / "tokens").read_text().split()]
+    assert tokens == sorted(tokens) and len(set(tokens)) == 6
+    assert state(db) == {}
+
+
+@pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGTERM, signal.SIGSTOP, "deleted"])
+def test_no_child_of_the_command_survives_its_lock(db, recipes, fault):
+    recipes.change("lock.py", "ttl=30", "ttl=3")
+    holder = recipes.start("python3", "lock.py", "a", "sh", "-c", CHILD)
+    until(recipes.is_running, "the command runs")
+    if fault == "deleted":
+        db.delete("lock/a")
+        assert holder.wait(60) == 1
+    else:
+        holder.send_signal(fault)
+        until(lambda: db.get("lock/a") is None, "the lock expires")
+    until(lambda: not recipes.is_running(), "the command has ended", seconds=10)
+
+
+def test_no_child_of_a_finished_command_survives_its_lock(recipes):
+    command = "flock alive sh -c 'touch begun; sleep 100' & until [ -e begun ]; do sleep 0.01; done"
+    assert recipes.run("python3", "lock.py", "a", "sh", "-c", command) == (0, "")
+    until(lambda: not recipes.is_running(), "the child has ended", seconds=10)
+
+
+def test_a_failed_leader_is_replaced(recipes):
+    recipes.change("leader.sh", ":10}", ":3}")
+    recipes.change("leader.sh", "sleep 2", "sleep 0.2")
+    first = recipes.start("sh", "leader.sh")
+    until(lambda: first.text() == "leader\n", "the first one leads")
+    second = recipes.start("sh", "leader.sh")
+    until(lambda: second.text() == "follower\n", "the second one follows")
+    assert first.text() == "leader\n"
+    first.kill()
+    until(lambda: second.text() == "follower\nleader\n", "the second one leads")
+
+
+def test_each_job_is_done_once_by_one_of_many_workers(db, recipes):
+    db.txn(then=[martlet.Put(f"job/{number}", f"{number}\n") for number in range(30)])
+    workers = [recipes.start("python3", "worker.py", "cat") for _ in range(4)]
+    assert [worker.wait(120) for worker in workers] == [0] * 4
+    done = "".join(worker.text() for worker in workers).split()
+    assert (sorted(map(int, done)), state(db)) == (list(range(30)), {})
+
+
+def test_a_job_is_data_and_a_failed_one_is_kept(db, recipes):
+    hostile = "touch executed; $(touch executed)"
+    db.txn(then=[martlet.Put("job/1", hostile), martlet.Put("job/2", "good")])
+    assert recipes.run("python3", "worker.py", "grep", "good") == (0, "good\n")
+    assert state(db) == {"failed/1": hostile}
+    assert not (recipes.folder / "executed").exists()
+
+
+def test_a_job_that_is_replaced_while_it_runs_is_not_lost(db, recipes):
+    db.put("job/1", "old")
+    replace = 'grep new || curl -s -o /dev/null -X PUT -d new "$MARTLET_URL/v1/kv/job/1"'
+    assert recipes.run("python3", "worker.py", "sh", "-c", replace) == (0, "new\n")
+
+
+def test_a_job_of_a_failed_worker_is_done_by_another(db, recipes):
+    recipes.change("worker.py", "ttl=60", "ttl=3")
+    db.put("job/1", "work")
+    first = recipes.start("python3", "worker.py", "sh", "-c", CHILD)
+    until(recipes.is_running, "the job runs")
+    first.kill()
+    assert recipes.run("python3", "worker.py", "flock", "-n", "alive", "cat") == (0, "work")
+    assert state(db) == {}
+
+
+@pytest.mark.parametrize(
+    "name", ['x"},{"op":"delete","key":"victim"},{"op":"get","key":"x', "a\\", "$(id) é\n", "-n"]
+)
+def test_a_user_name_is_only_a_name(db, recipes, name):
+    db.put("victim", "alive")
+    assert recipes.run("sh", "allowed.sh", name) == (0, "")
+    assert state(db) == {"victim": "alive", f"recent/{name}": "1", f"requests/{name}": "1"}
+
+
+def test_the_rate_limit_says_no_if_it_cannot_count(db, recipes):
+    db.put("recent/ada", "no number")
+    assert recipes.run("sh", "allowed.sh", "ada")[0] != 0
+    assert recipes.run("sh", "allowed.sh", "")[0] != 0
+    with refusing_address() as recipes.url:
+        assert recipes.run("sh", "allowed.sh", "bob")[0] != 0
