@@ -7,7 +7,12 @@ package enum StandardStream {
     /// Whether to use colors: only on a terminal, and not if the user has disabled them
     /// (no-color.org).
     package static func isPainted(_ descriptor: Int32) -> Bool {
-        isInteractive(descriptor) && !isSet("NO_COLOR") && text("TERM") != "dumb"
+        canErase(descriptor) && !isSet("NO_COLOR")
+    }
+
+    /// Whether the stream is a terminal that understands escape sequences.
+    static func canErase(_ descriptor: Int32) -> Bool {
+        isInteractive(descriptor) && text("TERM") != "dumb"
     }
 
     private static func isSet(_ name: String) -> Bool { text(name)?.isEmpty == false }

@@ -1,0 +1,206 @@
+/// Reads the entries of a CSV or TSV file in pieces, as spreadsheets save it.
+///
+/// A row with two readings is a mistake. What is read in one way but may surprise, such as a
+/// skipped title or a repeated key, becomes a warning.
+package import Base
+
+package struct CSVReader {
+    package struct Warning: Hashable, Sendable {
+        /// The raw values are the codes of the messages.
+        package enum Kind: String, Sendable {
+            case title = "title_skipped"
+            case columns = "columns_ignored"
+            case encoding = "encoding_assumed"
+            case header = "header_repeated"
+            case spaces = "spaces_kept"
+            case key = "key_repeated"
+            case total = "total_imported"
+        }
+
+        package var kind: Kind
+        /// Describes the first occurrence.
+        package var fact: String
+        package var count = 1
+    }
+
+    private enum Encoding {
+        case undecided, utf8, windows1252
+    }
+
+    /// At most one of each kind.
+    package private(set) var warnings: [Warning] = []
+    private let header: CSVHeader
+    private let columns: CSVColumns
+    private var splitter: CSVSplitter
+    private var encoding: Encoding
+    /// The hashes of the first keys.
+    private var keys = Set<UInt64>()
+
+    /// The amount of input in which the header is searched.
+    package static let startBytes = 256 << 10
+    /// The rows of a full spreadsheet. Their hashes take 16 MiB.
+    private static let keysMax = 1 << 20
+    /// The number of names, and of characters of a cell, that a message shows.
+    private static let shownMax = (names: 12, characters: 40)
+    /// The labels that spreadsheets give to a row of sums.
+    private static let totals = Set(
+        ["Total", "TOTAL", "Totals", "Grand Total", "Sum", "Summe", "Ergebnis"].map {
+            Bytes($0.utf8)
+        })
+    private static let byteOrderMark: Bytes = [0xEF, 0xBB, 0xBF]
+
+    /// - Parameters:
+    ///   - start: the first `startBytes` of the input or more, or all of it.
+    ///   - keyColumn: the column with the keys; each value is then the row as a JSON object. Nil
+    ///     for a table with the columns `key` and `value`.
+    package init(start: Bytes, keyColumn: String?) throws(CSVMistake) {
+        let text = Bytes(start.trimmingPrefix(Self.byteOrderMark))
+        let sample = Bytes(text.prefix(Self.startBytes))
+        guard let header = CSVHeader.find(in: sample, keyColumn: keyColumn) else {
+            throw Self.missingHeader(in: sample, keyColumn: keyColumn)
+        }
+        self.header = header
+        columns = try CSVColumns(header, keyColumn: keyColumn)
+        encoding = text.count < start.count ? .utf8 : .undecided
+        splitter = CSVSplitter(separator: header.separator, bytesMax: ImportEntry.textBytesMax)
+        splitter.append(text)
+        if header.titleRows > 0 {
+            warn(.title, "the header is in line \(header.line); the text above it is not imported")
+        }
+        let ignored = columns.ignored
+        if !ignored.isEmpty {
+            warn(
+                .columns,
+                "these columns are not imported: \(Self.shown(ignored)); --key-column key stores "
+                    + "whole rows")
+        }
+    }
+
+    /// Adds input. Call it only after `next` has returned nil.
+    package mutating func append(_ bytes: Bytes) { splitter.append(bytes) }
+
+    /// The next entry; nil if more input is needed.
+    package mutating func next() throws(CSVMistake) -> ImportEntry? {
+        while let row = splitter.next() {
+            if let entry = try entry(in: row) { return entry }
+        }
+        return nil
+    }
+
+    /// The entry at the end of the input, which no line break has ended; nil if there is none.
+    package mutating func last() throws(CSVMistake) -> ImportEntry? {
+        guard let row = splitter.last() else { return nil }
+        return try entry(in: row)
+    }
+
+    private mutating func entry(in row: CSVRow) throws(CSVMistake) -> ImportEntry? {
+        guard row.line >= header.line else { return nil }
+        if let fault = row.fault { throw CSVMistake(line: row.line, fact: fault.fact) }
+        guard !row.isBlank else { return nil }
+        let cells = try utf8(
+            row.cells.map { header.isPadded && !$0.isQuoted ? $0.trimmed : $0.bytes },
+            line: row.line)
+        guard row.line > header.line else { return nil }
+        guard !isHeader(cells) else {
+            warn(.header, "line \(row.line) repeats the header and is not imported")
+            return nil
+        }
+        let entry = try columns.entry(cells, line: row.line)
+        if !header.isPadded, row.cells.contains(where: \.hasStraySpace) {
+            warn(.spaces, "line \(row.line): the spaces at the start or end of a cell are stored")
+        }
+        if Self.totals.contains(entry.key) {
+            let key = Self.shown(entry.key)
+            warn(.total, "line \(row.line) may be a row of sums, and is stored with the key \(key)")
+        }
+        let hash = Fingerprint(of: entry.key).low
+        if keys.contains(hash) {
+            warn(
+                .key,
+                "line \(row.line) replaces an earlier row with the key \(Self.shown(entry.key))")
+        } else if keys.count < Self.keysMax {
+            keys.insert(hash)
+        }
+        return entry
+    }
+
+    /// Files that were joined have several headers, and may have several byte-order marks.
+    private func isHeader(_ cells: [Bytes]) -> Bool {
+        cells.elementsEqual(header.names) { cell, name in
+            let text = CSVRow.Cell(bytes: cell).trimmed.trimmingPrefix(Self.byteOrderMark)
+            return text.elementsEqual(name.utf8)
+        }
+    }
+
+    /// Converts a row. The first row that is not ASCII determines the encoding of the file.
+    private mutating func utf8(_ cells: [Bytes], line: Int) throws(CSVMistake) -> [Bytes] {
+        guard let example = cells.first(where: { $0.contains { $0 >= 0x80 } }) else { return cells }
+        let found: Encoding = cells.allSatisfy { TextScan.isUTF8($0) } ? .utf8 : .windows1252
+        guard encoding == .undecided || encoding == found else {
+            throw CSVMistake(
+                line: line,
+                fact: "it has another encoding than the lines before; save the file as UTF-8")
+        }
+        defer { encoding = found }
+        guard found == .windows1252 else { return cells }
+        guard cells.allSatisfy(Windows1252.isPlausible) else {
+            throw CSVMistake(
+                line: line, fact: "its encoding is neither UTF-8 nor Windows-1252",
+                remedy: .convertEncoding)
+        }
+        if encoding == .undecided {
+            let text = Self.shown([Windows1252.text(example)])
+            warn(.encoding, "the input is read as Windows-1252, in which line \(line) has \(text)")
+        }
+        return cells.map { Bytes(Windows1252.text($0).utf8) }
+    }
+
+    private mutating func warn(_ kind: Warning.Kind, _ fact: @autoclosure () -> String) {
+        if let index = warnings.firstIndex(where: { $0.kind == kind }) {
+            warnings[index].count += 1
+        } else {
+            warnings.append(Warning(kind: kind, fact: fact()))
+        }
+    }
+
+    private static func missingHeader(in sample: Bytes, keyColumn: String?) -> CSVMistake {
+        let header = CSVHeader.likeliest(in: sample)
+        let names = header?.names.filter { !$0.isEmpty } ?? []
+        let fact =
+            keyColumn.map { "no header has the column \(shown([$0]))" }
+            ?? "the input is neither JSON nor a table with the columns \"key\" and \"value\""
+        let nearest = keyColumn.flatMap { NearestName.find($0, among: names) } ?? names.first
+        let isUsable = nearest.map { $0.count <= shownMax.characters && Table.printable($0) == $0 }
+        return CSVMistake(
+            line: header?.line ?? 1,
+            fact: fact + (names.isEmpty ? "" : "; this line has \(shown(names))"),
+            remedy: .nameKeyColumn(isUsable == true ? nearest ?? "" : "NAME"))
+    }
+
+    private static func shown(_ key: Bytes) -> String {
+        shown([String(decoding: key, as: UTF8.self)])
+    }
+
+    private static func shown(_ texts: [String]) -> String {
+        let quoted = texts.prefix(shownMax.names).map { text in
+            let start = text.prefix(shownMax.characters)
+            return JSONObject.quoted(start + (start.endIndex < text.endIndex ? "…" : ""))
+        }
+        return quoted.joined(separator: ", ") + (texts.count > shownMax.names ? ", …" : "")
+    }
+}
+
+extension CSVRow.Cell {
+    fileprivate var hasStraySpace: Bool { !isQuoted && (bytes.first == 0x20 || bytes.last == 0x20) }
+}
+
+extension CSVRow.Fault {
+    fileprivate var fact: String {
+        switch self {
+        case .textAfterQuote:
+            "text follows the closing quote of a cell; write a quote inside of quotes as \"\""
+        case .unclosedQuote: "a quote is not closed; close it, or check that the file is complete"
+        case .tooLong: "the row is too long for one entry; divide it"
+        }
+    }
+}

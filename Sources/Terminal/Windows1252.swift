@@ -1,0 +1,29 @@
+/// The encoding in which Excel saves CSV in Western Europe and the Americas.
+internal import Base
+
+enum Windows1252 {
+    /// The characters of the bytes 0x80 to 0x9F. All other bytes are their own code points.
+    private static let differing = Array(
+        "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
+    private static let unassigned: Set<UInt8> = [0x81, 0x8D, 0x8F, 0x90, 0x9D]
+    /// Words of Western languages have at most three letters in a row that are not ASCII.
+    private static let runMax = 3
+
+    static func text(_ bytes: Bytes) -> String {
+        var text = ""
+        for byte in bytes {
+            let isDiffering = (0x80...0x9F).contains(byte)
+            text.unicodeScalars.append(isDiffering ? differing[Int(byte) - 0x80] : .init(byte))
+        }
+        return text
+    }
+
+    /// False for bytes that are more likely Cyrillic, Greek, Chinese or Japanese in a code page of
+    /// their own, where whole words consist of bytes above ASCII.
+    static func isPlausible(_ bytes: Bytes) -> Bool {
+        !bytes.contains(where: unassigned.contains)
+            && bytes.split { $0 < 0x80 }.allSatisfy { run in
+                run.count <= runMax || text(Bytes(run)).allSatisfy("äöüßÄÖÜéè€…„“”–".contains)
+            }
+    }
+}
