@@ -38,6 +38,7 @@ struct CommandPath {
         let word = arguments[place]
         let siblings = Self.names(below: type)
         let familiar = FamiliarWords.command(for: word).flatMap { siblings.contains($0) ? $0 : nil }
+        if familiar == "export", place == 0 { throw wholeCopy(instead: word) }
         let path = familiar == nil ? Self.elsewhere(word) : nil
         let sibling = familiar ?? NearestName.find(word, among: siblings)
         let meant = path ?? sibling.map { names + [$0] }
@@ -56,6 +57,21 @@ struct CommandPath {
                 advice: corrected
                     ?? (meant.map { ["martlet"] + $0 } ?? [text, "--help"]).joined(separator: " ")),
             .usage)
+    }
+
+    /// A user who asks for a backup wants both key spaces. An operand would be a file name there,
+    /// and a prefix here, so only the options are kept.
+    private func wholeCopy(instead word: String) -> CommandFailure {
+        let options = arguments.dropFirst().drop { !$0.hasPrefix("-") }.map(shellQuoted)
+        let exports = [("export", "raw.ndjson"), ("kv export", "kv.ndjson")].map { command, file in
+            (["martlet", command] + options + [">", file]).joined(separator: " ")
+        }
+        return CommandFailure(
+            Diagnosis(
+                .error, "unknown_command",
+                "unknown command \(Table.printable(word)). Did you mean export? It saves the raw "
+                    + "keys, and kv export the versioned ones",
+                advice: exports.joined(separator: " && ")), .usage)
     }
 
     private static func names(below parent: any ParsableCommand.Type) -> [String] {

@@ -135,10 +135,10 @@ struct TrustOptions: ParsableArguments {
 }
 
 struct Connection {
-    private let nodes: NodeAddresses
+    let nodes: NodeAddresses
     private var client: HTTPClient { nodes.current }
     /// The limit for each request; a scan sends one for each page.
-    private let timeout: Duration
+    let timeout: Duration
     /// When reading the input or writing the output has to end.
     let deadline: ContinuousClock.Instant
     /// The URL that the user gave. Advice uses it instead of an address from `/v1/stores`, which
@@ -240,7 +240,17 @@ struct Connection {
     ) async throws(CommandFailure) -> ClientResponse {
         let request = ClientRequest(
             method, target, headers: headers, body: body, timeout: timeout)
-        return try await nodes.send(request) { error in
+        guard space == .versioned, changes == .key else {
+            return try await send(request, changes: changes)
+        }
+        return try await RepeatedWrite(request, at: self).send()
+    }
+
+    /// Sends a request without repeating it after an unknown outcome.
+    func send(
+        _ request: ClientRequest, changes: Change
+    ) async throws(CommandFailure) -> ClientResponse {
+        try await nodes.send(request) { error in
             let isClear = await speaksClear(error)
             return failure(
                 isClear ? .peerSpeaksCleartext(address: authority) : error, changes: changes)

@@ -86,8 +86,10 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         if let ttl { request.add("ttl_seconds", Int(try secondsToLive(ttl))) }
         let server = try connection.connect(to: Space.space)
         let response = try await server.change("increment", request, key: key, json: json)
-        if json { return emit(response.body) }
-        printLine(try AnswerObject(response.body, of: server.origin).text("value") ?? "")
+        let sum = try AnswerObject(response.body, of: server.origin).text("value") ?? ""
+        if json { emit(response.body) } else { printLine(sum) }
+        // The counter has started at 0, so the user may have meant the other one.
+        if sum == "\(by)" { await server.mentionOtherSpace(key, not: "incremented") }
     }
 }
 

@@ -46,6 +46,11 @@ struct TextForm: ParsableArguments {
         (base64 ? "--base64 " : "") + (key.hasPrefix("-") ? "-- " : "") + shellQuoted(key)
     }
 
+    /// An option whose value is a key, for a suggested command line.
+    func option(_ name: String, _ key: String) -> String {
+        name + (key.hasPrefix("-") ? "=" : " ") + shellQuoted(key) + (base64 ? " --base64" : "")
+    }
+
     /// The query parameter that selects the encoding of a JSON response.
     var query: String { base64 ? "encoding=base64" : "" }
 
@@ -221,19 +226,19 @@ struct PutCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
 /// The value of `--ttl`.
 func secondsToLive(_ text: String) throws(CommandFailure) -> Int64 {
-    guard let span = TimeSpan(text), span.duration >= .seconds(1),
-        span.duration.components.attoseconds == 0,
-        span.duration <= .seconds(Int64(Limits.timeToLiveSecondsMax))
-    else {
-        throw CommandFailure(
-            Diagnosis(
-                .error, "invalid_ttl",
-                "the time to live is \"\(Table.printable(text))\", "
-                    + "and must be whole seconds, from 1s to "
-                    + "\(Limits.timeToLiveSecondsMax / 86_400)d",
-                advice: "--ttl 60s"), .usage)
+    if let seconds = TimeSpan(text)?.wholeSeconds, 1...Int64(Limits.timeToLiveSecondsMax) ~= seconds
+    {
+        return seconds
     }
-    return span.duration.components.seconds
+    let isUnixTime = text.isDigits && Int64(text).map { $0 >= TimeSpan.unixSecondsMin } == true
+    let rule =
+        isUnixTime
+        ? "which is a Unix time and not a duration"
+        : "and must be whole seconds, from 1s to \(Limits.timeToLiveSecondsMax / 86_400)d"
+    throw CommandFailure(
+        Diagnosis(
+            .error, "invalid_ttl", "the time to live is \"\(Table.printable(text))\", \(rule)",
+            advice: "--ttl 60s"), .usage)
 }
 
 struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
@@ -292,28 +297,46 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect(to: Space.space)
-        guard let prefix else {
-            let key = try form.key(key ?? "")
-            let response = try await server.call(
-                "DELETE", server.target(ofKey: key.bytes, [form.query]),
-                headers: condition.headers(), changes: .key, key: key, json: json)
-            return try server.printWritten(response, json: json)
-        }
+        if let prefix { return try await delete(prefix: prefix, at: server) }
+        let key = try form.key(key ?? "")
+        let response = try await server.call(
+            "DELETE", server.target(ofKey: key.bytes, [form.query]),
+            headers: condition.headers(), changes: .key, key: key, json: json)
+        try server.printWritten(response, json: json)
+        await server.mentionOtherSpace(key, not: "deleted")
+    }
+
+    private func delete(prefix: String, at server: Connection) async throws {
         let bytes = try form.bytes(prefix, "the prefix")
         var request = JSONObject()
         request.add("prefix_base64", String(decoding: Base64.encode(bytes), as: UTF8.self))
         if dryRun { request.add("dry_run", true) }
         let response = try await server.deleteRange(request, changes: dryRun ? .nothing : .key)
-        let body: Bytes
-        if !dryRun, ServerProblem(response).code == ProblemCode.requestTooLarge.rawValue {
-            var deletion = PartedDeletion(KeyRange(prefix: Key(bytes)), at: server)
-            body = try await deletion.run()
+        var deletion = PartedDeletion(KeyRange(prefix: Key(bytes)), at: server)
+        let body =
+            if !dryRun, ServerProblem(response).code == ProblemCode.requestTooLarge.rawValue {
+                try await deletion.run()
+            } else {
+                try server.success(response, changes: .key, json: json).body
+            }
+        let answer = try AnswerObject(body, of: server.origin)
+        let count = answer.number("count") ?? 0
+        let option = form.option("--prefix", prefix)
+        if json {
+            emit(body)
         } else {
-            body = try server.success(response, changes: .key, json: json).body
+            printLine(counted(count) + (dryRun ? " would be removed" : " removed"))
         }
-        if json { return emit(body) }
-        let count = try AnswerObject(body, of: server.origin).number("count") ?? 0
-        let keys = count == 1 ? "1 key" : "\(count) keys"
-        printLine(dryRun ? "\(keys) would be removed" : "\(keys) removed")
+        if Space.space == .versioned, !json, !dryRun, count > 0,
+            let first = UInt64(deletion.firstVersion ?? answer.text("version") ?? ""), first > 0
+        {
+            // Standard output stays the one line that scripts read.
+            let undo = server.keyCommand(
+                "undo --to \(first - 1) \(option)", because: "takes this back")
+            writeLine("     undo: \(undo)", to: STDERR_FILENO)
+        }
+        await server.mentionOtherSpace(
+            [try form.parameter("prefix", prefix)], not: "deleted",
+            advice: server.command("\(Space.space.other.group)delete \(option) --dry-run"))
     }
 }

@@ -7,6 +7,7 @@
 internal import API
 internal import ArgumentParser
 internal import Base
+internal import Glibc
 internal import HTTP
 internal import Settings
 internal import Terminal
@@ -20,11 +21,11 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             : "All entries are of one moment, whatever others write while it runs."
         return CommandConfiguration(
             commandName: "export",
-            abstract: "Print all entries as lines of JSON, for martlet \(group)import.",
+            abstract: "Print the \(Space.space.name) as lines of JSON, for martlet \(group)import.",
             discussion: """
                 \(consistency)
                 If it is interrupted, it prints the command that exports the rest, and its exit
-                status is not 0.
+                status is not 0. A whole copy also needs martlet \(Space.space.other.group)export.
 
                   martlet \(group)export > all.ndjson
                   martlet \(group)export users/ | gzip > users.ndjson.gz
@@ -74,17 +75,29 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         let page = try await server.page(
             of: range, query.filter { !$0.isEmpty }.joined(separator: "&"))
         Self.emit(page)
-        try await export(from: page.text("next_cursor"), at: server)
+        try await export(
+            from: page.text("next_cursor"), after: page.objects("entries").count, at: server)
+        let other = server.command("\(Space.space.other.group)export", prefix.map(form.shown))
+        await server.mentionOtherSpace(
+            [try form.parameter("prefix", prefix)], not: "exported", advice: other + " > FILE")
     }
 
     /// Exports what a scan would still return.
-    private func export(from cursor: String?, at server: Connection) async throws {
+    /// - Parameter exported: the number of entries that were printed before.
+    private func export(
+        from cursor: String?, after exported: Int = 0, at server: Connection
+    ) async throws {
+        var progress = ProgressLine(isWanted: !StandardStream.isInteractive(STDOUT_FILENO))
+        defer { progress.clear() }
+        var count = exported
         // Only a missing cursor marks the last page, and not the number of its entries.
         var next = cursor
         while let cursor = next {
+            progress.show("\(counted(count, "entry", "entries")) exported")
             do throws(CommandFailure) {
                 let page = try await server.page(from: cursor)
                 Self.emit(page)
+                count += page.objects("entries").count
                 next = page.text("next_cursor")
             } catch {
                 var failure = error

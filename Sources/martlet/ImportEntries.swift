@@ -1,191 +1,119 @@
-/// The entries that `martlet import` reads: as `martlet export` prints them, as people write them,
-/// and as `/v1/raw/scan` returns them in pages.
+/// The entries of the input of `martlet import`, which is JSON or a table.
 ///
-/// A mistake is reported with its line and an example of what is right. A page that ends with
-/// `next_cursor` is only a part of its scan: unless the next page follows, the input is incomplete.
-internal import API
+/// The content decides, because a pipe has no file name: JSON begins with a bracket.
 internal import Base
 internal import Settings
 internal import Terminal
 
-struct ImportEntry {
-    enum End {
-        case never
-        case seconds(UInt64)
-        case at(WallTime)
+struct ImportEntries {
+    private(set) var input: ImportInput
+    private let keyColumn: String?
+    private let keyPrefix: Bytes
+    /// One of the two readers exists once the start of the input has been read.
+    private var documents: ImportDocuments?
+    private var table: CSVReader?
+
+    /// White space and the bytes of a byte-order mark.
+    private static let blanks: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D, 0xEF, 0xBB, 0xBF]
+
+    init(_ input: ImportInput, keyColumn: String?, keyPrefix: Bytes) {
+        self.input = input
+        self.keyColumn = keyColumn
+        self.keyPrefix = keyPrefix
     }
 
-    var key: Bytes
-    var value: Bytes
-    var end: End
-    var line: Int
-}
-
-struct ImportEntries {
-    private var input: ImportInput
-    private var splitter = DocumentSplitter(bytesMax: Self.documentBytesMax)
-    private var pages = ImportedPages()
-
-    /// Enough for a key and the largest value if every byte is escaped as six characters.
-    private static let documentBytesMax = 32 << 20
-
-    private static let names = [
-        "key", "key_base64", "value", "value_base64", "expires_at", "ttl_seconds",
-    ]
-    /// Further members that `martlet get --json` prints.
-    private static let ignoredNames = ["etag", "version", "staleness_ms"]
-
-    init(_ input: ImportInput) { self.input = input }
+    var warnings: [Diagnosis] {
+        (table?.warnings ?? []).map { warning in
+            let more = warning.count > 1 ? " (\(warning.count) such lines)" : ""
+            return Diagnosis(
+                .warning, warning.kind.rawValue, warning.fact + more,
+                advice: warning.kind == .encoding ? conversion(because: "if that is wrong") : nil)
+        }
+    }
 
     /// Returns nil at the end of complete input.
     mutating func next() throws(CommandFailure) -> ImportEntry? {
-        while let document = try nextDocument() {
-            if let entry = try entry(in: document) {
-                pages.read(Key(entry.key))
-                return entry
-            }
+        if documents == nil, table == nil { try begin() }
+        guard var entry = try table == nil ? documents?.next(from: &input) : nextRow() else {
+            return nil
         }
-        if let cursor = pages.missing { throw incomplete(cursor) }
-        return nil
+        if !entry.key.isEmpty { entry.key.insert(contentsOf: keyPrefix, at: 0) }
+        guard 1...Limits.keyBytes ~= entry.key.count else {
+            let fact = "a key has 1 to \(Limits.keyBytes) bytes, and not \(entry.key.count)"
+            throw refused(entry.line, fact, "correct the line and repeat the command")
+        }
+        guard entry.value.count <= Limits.valueBytes else {
+            let fact = "its value is larger than \(ByteSize(bytes: Limits.valueBytes))"
+            throw refused(entry.line, fact, "divide it among several keys")
+        }
+        return entry
     }
 
-    private mutating func nextDocument() throws(CommandFailure) -> DocumentSplitter.Document? {
+    private mutating func begin() throws(CommandFailure) {
+        var start = Bytes()
+        var first: UInt8?
+        var isJSON: Bool { first.map { keyColumn == nil && "{[".utf8.contains($0) } ?? false }
+        while !isJSON, start.count < CSVReader.startBytes, let more = try input.next() {
+            start += more
+            first = first ?? more.first { !Self.blanks.contains($0) }
+        }
+        guard first != nil, !isJSON else {
+            documents = ImportDocuments(start: start, source: input.source)
+            return
+        }
+        if let (fact, advice) = input.source.wrapping(of: start) { throw refused(1, fact, advice) }
+        do throws(CSVMistake) {
+            table = try CSVReader(start: start, keyColumn: keyColumn)
+        } catch {
+            throw refused(error)
+        }
+    }
+
+    private mutating func nextRow() throws(CommandFailure) -> ImportEntry? {
         while true {
-            if let document = splitter.next() { return document }
-            if let text = try input.next() {
-                splitter.append(text)
-            } else if let document = splitter.last() {
-                return document
-            } else if let line = splitter.unfinished {
-                throw CommandFailure(
-                    Diagnosis(
-                        .error, "input_incomplete",
-                        "the input is cut off: what begins in line \(line) has no end",
-                        advice: "martlet export > FILE   # again, and import that"), .dataWrong)
-            } else {
-                return nil
+            do throws(CSVMistake) {
+                if let entry = try table?.next() { return entry }
+            } catch { throw refused(error) }
+            guard let text = try input.next() else { break }
+            table?.append(text)
+        }
+        do throws(CSVMistake) { return try table?.last() } catch { throw refused(error) }
+    }
+
+    private func refused(_ mistake: CSVMistake) -> CommandFailure {
+        let source = input.source
+        let advice =
+            switch mistake.remedy {
+            case .edit: "correct the line and repeat the command"
+            case .convertEncoding: conversion(because: "with the encoding of the file")
+            case .nameKeyColumn(let name):
+                "\(source.plainCommand) --key-column \(shellQuoted(name)) \(source.operand)   "
+                    + "# stores rows as JSON; or add the first line key,value"
             }
-        }
+        return refused(mistake.line, mistake.fact, advice)
     }
 
-    /// Returns nil for the end of a page, whose entries were returned before.
-    private mutating func entry(
-        in document: DocumentSplitter.Document
-    ) throws(CommandFailure) -> ImportEntry? {
-        let mistake = ImportMistake(document: document, source: input.source)
-        guard document.text.count <= Self.documentBytesMax else {
-            throw mistake.refused("it is longer than \(ByteSize(bytes: Self.documentBytesMax))")
-        }
-        let object: AnswerObject
-        do throws(Problem) {
-            object = try AnswerObject(document.text)
-        } catch {
-            throw mistake.malformed(error.detail)
-        }
-        guard object["key"] == nil, object["key_base64"] == nil else {
-            return try entry(object, mistake)
-        }
-        let folded = ["common_prefixes", "prefix", "prefix_base64"]
-        if object.members.contains(where: { folded.contains($0.name) && !$0.value.isEmptyList }) {
-            throw mistake.refused(
-                "it stands for several keys, because the scan had a delimiter",
-                "martlet export > FILE   # has every key")
-        }
-        guard object["entries"] != nil || object["next_cursor"] != nil else {
-            return try entry(object, mistake)
-        }
-        pages.end(cursor: object.text("next_cursor"))
-        return nil
+    private func conversion(because reason: String) -> String {
+        input.source.command(after: "iconv -t UTF-8 -f WINDOWS-1251", because: reason)
     }
 
-    private func entry(
-        _ object: AnswerObject, _ mistake: ImportMistake
-    ) throws(CommandFailure) -> ImportEntry {
-        let known = Self.names + Self.ignoredNames
-        if let stranger = object.members.first(where: { !known.contains($0.name) }) {
-            throw mistake.unknown(stranger.name, in: object, known: Self.names)
-        }
-        func bytes(_ name: String) throws(CommandFailure) -> Bytes {
-            guard object[name] == nil || object[name + "_base64"] == nil else {
-                throw mistake.refused("it has both \"\(name)\" and \"\(name)_base64\"")
-            }
-            guard let bytes = object.bytes(name) else { throw mistake.missing(name, in: object) }
-            return bytes
-        }
-        let (key, value) = (try bytes("key"), try bytes("value"))
-        guard 1...Limits.keyBytes ~= key.count else {
-            throw mistake.refused("a key has 1 to \(Limits.keyBytes) bytes, and not \(key.count)")
-        }
-        guard value.count <= Limits.valueBytes else {
-            throw mistake.refused("its value is larger than \(ByteSize(bytes: Limits.valueBytes))")
-        }
-        return ImportEntry(
-            key: key, value: value, end: try end(object, mistake), line: mistake.document.line)
-    }
-
-    private func end(
-        _ object: AnswerObject, _ mistake: ImportMistake
-    ) throws(CommandFailure) -> ImportEntry.End {
-        if object["ttl_seconds"] != nil {
-            guard let seconds = object.number("ttl_seconds"),
-                1...Limits.timeToLiveSecondsMax ~= seconds
-            else {
-                throw mistake.refused("\"ttl_seconds\" is from 1 to \(Limits.timeToLiveSecondsMax)")
-            }
-            return .seconds(seconds)
-        }
-        guard object["expires_at"] != nil else { return .never }
-        do throws(DecodeError) {
-            return .at(try WallTime(rfc3339: Bytes((object.text("expires_at") ?? "").utf8)))
-        } catch {
-            throw mistake.refused(
-                "\"expires_at\" is no time like 2026-12-24T18:00:00Z or 2026-12-24T19:00:00+01:00")
-        }
-    }
-
-    private func incomplete(_ cursor: String) -> CommandFailure {
-        let group = (ImportedPages.cursor(cursor)?.space ?? .raw).group
-        return CommandFailure(
-            Diagnosis(
-                .error, "input_incomplete",
-                "the input is incomplete: a page in it ends with next_cursor, and the next page is "
-                    + "missing",
-                advice: "martlet \(group)export --url SOURCE --cursor \(shellQuoted(cursor)) | "
-                    + "\(input.source.command)   # the rest; SOURCE: the node that has it"),
-            .dataWrong)
+    private func refused(_ line: Int, _ fact: String, _ advice: String) -> CommandFailure {
+        CommandFailure(
+            Diagnosis(.error, "invalid_line", "line \(line): \(fact)", advice: advice), .dataWrong)
     }
 }
 
-/// Detects scans of which the input contains only some pages.
-private struct ImportedPages {
-    /// The end of the last page, until its continuation is found.
-    private var cursor: String?
-    /// The first cursor whose next page did not follow.
-    private var abandoned: String?
-
-    /// Where the missing entries begin; nil if none are known to be missing.
-    var missing: String? { abandoned ?? cursor }
-
-    /// An entry continues the page before it if the scan would have returned it next.
-    mutating func read(_ key: Key) {
-        guard let last = cursor else { return }
-        cursor = nil
-        if !Self.continues(last, at: key), abandoned == nil { abandoned = last }
-    }
-
-    private static func continues(_ text: String, at key: Key) -> Bool {
-        cursor(text)?.rest.contains(key) ?? true
-    }
-
-    /// Returns nil for an unreadable cursor: a newer node may use another format.
-    static func cursor(_ text: String) -> ScanCursor? {
-        do throws(DecodeError) {
-            return try ScanCursor(text: Bytes(text.utf8))
-        } catch {
-            return nil
+extension ImportInput.Source {
+    /// Recognizes text inside of an archive or an HTTP response.
+    fileprivate func wrapping(of start: Bytes) -> (fact: String, advice: String)? {
+        // The header of a tar archive has this at its end.
+        if start.dropFirst(257).starts(with: "ustar".utf8), start.prefix(257).contains(0) {
+            return ("the input is a tar archive", command(after: "tar -xOf"))
         }
+        guard start.starts(with: "HTTP/".utf8) else { return nil }
+        return (
+            "the input begins with the header of an HTTP response",
+            command(after: "sed '1,/^\\r*$/d'", because: "or curl without -i")
+        )
     }
-
-    /// - Parameter cursor: nil on the last page.
-    mutating func end(cursor: String?) { self.cursor = cursor }
 }

@@ -2,6 +2,9 @@
 ///
 /// It is read piece by piece, so that its size does not matter. Other formats are refused with the
 /// command that unpacks them.
+///
+/// gzip has one checksum, at its end, and damaged data may unpack to valid entries. So a file is
+/// checked completely before its first byte is returned. A pipe cannot be read twice.
 internal import Base
 internal import Glibc
 internal import HTTP
@@ -11,16 +14,32 @@ internal import Terminal
 struct ImportInput {
     /// A file or standard input, and the command that reads it.
     struct Source {
-        var descriptor: Int32
+        let descriptor: Int32
         /// The path that the user gave; nil for standard input.
-        var file: String?
-        /// `martlet import` with all options of this command.
-        var command: String
+        let file: String?
+        /// The command with the options that say where and how to write.
+        let plainCommand: String
+        /// The options that say how to read the input, with a space before each.
+        var inputOptions = ""
+
+        /// Opens the file.
+        /// - Parameter prompt: what to print if the input is typed.
+        init(_ path: String?, command: String, prompt: () -> String) throws(CommandFailure) {
+            file = path == "-" ? nil : path
+            plainCommand = command
+            descriptor = file.map { open($0, O_RDONLY | O_CLOEXEC) } ?? STDIN_FILENO
+            guard descriptor >= 0 else { throw ImportInput.unreadable(self, .last) }
+            if StandardStream.isInteractive(descriptor) { writeLine(prompt(), to: STDERR_FILENO) }
+        }
+
+        /// The command with all its options.
+        var command: String { plainCommand + inputOptions }
+
+        var operand: String { file.map(shellQuoted) ?? "FILE" }
 
         /// Returns a pipeline that imports the output of `program`.
         func command(after program: String, because reason: String? = nil) -> String {
-            let file = file.map(shellQuoted) ?? "FILE"
-            return "\(program) \(file) | \(command)" + (reason.map { "   # \($0)" } ?? "")
+            "\(program) \(operand) | \(command)" + (reason.map { "   # \($0)" } ?? "")
         }
     }
 
@@ -37,12 +56,18 @@ struct ImportInput {
     private var gzip: GzipDecoder?
     private var utf16: UTF16Reader?
     private var isAtStart = true
+    /// A terminal returns more input after its end.
+    private var isAtEnd = false
+    private var isChecked = false
 
     private static let chunkBytes = 1 << 20
     /// The number of bytes unpacked at a time. Each one expands to at most 1,032.
     private static let packedBytes = 4 << 10
     /// The length of the longest magic number.
     private static let startBytes = 4
+    /// The start of an old Excel file, and a name near the start of a zipped workbook.
+    private static let excelStart: Bytes = [0xD0, 0xCF, 0x11, 0xE0]
+    private static let workbookNames = ["xl/worksheets/", "[Content_Types].xml", "opendocument.s"]
 
     private static let gzipFormat = Format(
         name: "gzip", start: [0x1F, 0x8B], unpacking: "gunzip -c")
@@ -58,7 +83,26 @@ struct ImportInput {
         Format(name: "UTF-32", start: [0, 0, 0xFE, 0xFF], unpacking: "iconv -f UTF-32 -t UTF-8"),
     ]
 
-    init(_ source: Source) { self.source = source }
+    init(_ source: Source) throws(CommandFailure) {
+        self.source = source
+        var status = stat()
+        let offset = lseek(source.descriptor, 0, SEEK_CUR)
+        var start = Bytes(repeating: 0, count: Self.gzipFormat.start.count)
+        guard fstat(source.descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG,
+            pread(source.descriptor, &start, start.count, offset) > 0,
+            start == Self.gzipFormat.start
+        else { return }
+        var check = self
+        check.gzip = GzipDecoder()
+        while try check.unpacked() != nil {}
+        guard lseek(source.descriptor, offset, SEEK_SET) == offset else {
+            throw Self.unreadable(source, .last)
+        }
+        isChecked = true
+    }
+
+    /// Whether text was returned that no checksum has confirmed yet, although the input has one.
+    var isUnconfirmed: Bool { !isChecked && gzip?.isDone == false }
 
     /// The next piece of text, which is never empty; nil at the end.
     mutating func next() throws(CommandFailure) -> Bytes? {
@@ -77,13 +121,14 @@ struct ImportInput {
 
     /// Reads the first piece and detects its format.
     private mutating func start() throws(CommandFailure) -> Bytes? {
-        var piece = try first { () throws(CommandFailure) in try read() }
+        var piece = try first()
         if piece.starts(with: Self.gzipFormat.start) {
             gzip = GzipDecoder()
             packed = piece[...]
-            piece = try first { () throws(CommandFailure) in try unpacked() }
+            piece = try first()
         }
         isAtStart = false
+        try refuseWorkbook(piece)
         let formats = Self.formats + (gzip == nil ? [] : [Self.gzipFormat])
         if let format = formats.first(where: { piece.starts(with: $0.start) }) {
             throw CommandFailure(
@@ -97,12 +142,21 @@ struct ImportInput {
         return piece.isEmpty ? nil : piece
     }
 
+    private func refuseWorkbook(_ start: Bytes) throws(CommandFailure) {
+        let isZipped =
+            start.starts(with: "PK\u{3}\u{4}".utf8)
+            && Self.workbookNames.contains { start.firstRange(of: $0.utf8) != nil }
+        guard isZipped || start.starts(with: Self.excelStart) else { return }
+        throw CommandFailure(
+            Diagnosis(
+                .error, "format_unsupported", "the input is a workbook, which import cannot read",
+                advice: "save the sheet as \"CSV UTF-8\", and import that file"), .dataWrong)
+    }
+
     /// Reads enough for a magic number, because a pipe may return one byte at a time.
-    private func first(
-        _ next: () throws(CommandFailure) -> Bytes?
-    ) throws(CommandFailure) -> Bytes {
+    private mutating func first() throws(CommandFailure) -> Bytes {
         var piece = Bytes()
-        while piece.count < Self.startBytes, let more = try next() { piece += more }
+        while piece.count < Self.startBytes, let more = try unpacked() { piece += more }
         return piece
     }
 
@@ -149,14 +203,16 @@ struct ImportInput {
         }
     }
 
-    private func read() throws(CommandFailure) -> Bytes? {
+    private mutating func read() throws(CommandFailure) -> Bytes? {
+        guard !isAtEnd else { return nil }
         var chunk = Bytes(repeating: 0, count: Self.chunkBytes)
         var count = Glibc.read(source.descriptor, &chunk, chunk.count)
         while count < 0, errno == EINTR {
             count = Glibc.read(source.descriptor, &chunk, chunk.count)
         }
         guard count >= 0 else { throw Self.unreadable(source, .last) }
-        return count == 0 ? nil : Bytes(chunk[..<count])
+        isAtEnd = count == 0
+        return isAtEnd ? nil : Bytes(chunk[..<count])
     }
 
     static func unreadable(_ source: Source, _ error: SystemError) -> CommandFailure {
@@ -171,10 +227,7 @@ struct ImportInput {
     }
 
     private func failed(_ fact: String, _ code: String = "input_damaged") -> CommandFailure {
-        let file = source.file.map(shellQuoted) ?? "FILE"
-        return CommandFailure(
-            Diagnosis(
-                .error, code, fact, advice: "ls -l \(file)   # then copy or export it again"),
-            .dataWrong)
+        let advice = "ls -l \(source.operand)   # then copy or export it again"
+        return CommandFailure(Diagnosis(.error, code, fact, advice: advice), .dataWrong)
     }
 }

@@ -19,22 +19,7 @@ struct ImportMistake {
 
     /// - Parameter detail: the parser's message.
     func malformed(_ detail: String) -> CommandFailure {
-        let text = document.text
-        // The header of a tar archive has this at its end.
-        if text.dropFirst(257).starts(with: "ustar".utf8) {
-            return refused("the input is a tar archive", source.command(after: "tar -xOf"))
-        }
-        if text.starts(with: "HTTP/".utf8) {
-            return refused(
-                "the input begins with the header of an HTTP response",
-                source.command(after: "sed '1,/^\\r*$/d'", because: "or curl without -i"))
-        }
-        if text.first != UInt8(ascii: "{"), text.contains(UInt8(ascii: "\t")) {
-            return refused(
-                "it is a row of a table, and not JSON",
-                "martlet export > FILE   # prints what import reads; martlet scan prints tables")
-        }
-        return refused(detail.replacing("The JSON body", with: "it"))
+        refused(detail.replacing("The JSON body", with: "it"))
     }
 
     func missing(_ name: String, in object: AnswerObject) -> CommandFailure {

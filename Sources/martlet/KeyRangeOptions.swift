@@ -47,6 +47,12 @@ func percentEncoded(_ text: String) -> String {
     String(decoding: PercentCoding.encode(Bytes(text.utf8)), as: UTF8.self)
 }
 
+/// A number with its noun, as in `1 key` and `2 keys`.
+func counted(_ count: some BinaryInteger, _ one: String = "key", _ many: String = "keys") -> String
+{
+    "\(count) \(count == 1 ? one : many)"
+}
+
 struct CountCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         let count = "martlet \(Space.space.group)count"
@@ -71,8 +77,13 @@ struct CountCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         let query = try await range.parameters(form) + [moment.parameter(at: server)]
         let target = server.target("count", query)
         let response = try await server.call("GET", target, json: json)
-        if json { return emit(response.body) }
-        let answer = try AnswerObject(response.body, of: server.origin)
-        printLine("\(answer.number("count") ?? 0)")
+        if json {
+            emit(response.body)
+        } else {
+            printLine("\(try AnswerObject(response.body, of: server.origin).number("count") ?? 0)")
+        }
+        guard moment.isNewest else { return }
+        await server.mentionOtherSpace(
+            try range.parameters(form), not: "counted", advice: server.lineForOtherSpace)
     }
 }

@@ -66,10 +66,9 @@ struct NewestMoment: MomentOptions {
 struct AnyMoment: MomentOptions {
     @Option(
         help: ArgumentHelp(
-            "Read the state of this time: an age such as 5m, a time such as "
-                + "2026-12-24T18:00:00Z, or a version that a write has printed. [newest]",
+            "Read the state of this time: \(Moment.forms). [newest]",
             valueName: "time"),
-        transform: Moment.init)
+        transform: Moment.init(option:))
     var at: Moment?
 
     var isNewest: Bool { at == nil }
@@ -145,7 +144,7 @@ extension ConditionOptions {
 func unquoted(_ tag: String) -> String { tag.filter { $0 != "\"" } }
 
 private func checkVersion(_ text: String, of option: String) throws {
-    guard UInt64(unquoted(text)) == nil else { return }
+    if unquoted(text).isDigits, UInt64(unquoted(text)) != nil { return }
     throw ValidationError(
         "\(option) is \"\(Table.printable(text))\", and must be a version: a number that "
             + "martlet kv put prints.")
@@ -161,6 +160,9 @@ struct NamedKey {
 }
 
 extension Connection {
+    /// The number of further pages that a search for a key of the other space reads.
+    private static let emptyPagesMax = 10
+
     /// A command for keys of the same space, to be pasted.
     func keyCommand(
         _ words: String, _ operand: String? = nil, because reason: String? = nil
@@ -183,11 +185,45 @@ extension Connection {
         }
     }
 
-    /// - Parameter range: parameters of a scan that has found nothing here.
-    func otherSpaceHasKeys(_ range: [String]) async -> Bool {
+    /// Warns that a command has left out matching keys, because they are in the other space.
+    /// - Parameters:
+    ///   - range: the parameters of a scan of the command's keys.
+    ///   - effect: what the command has not done with them, as in `exported`.
+    func mentionOtherSpace(_ range: [String], not effect: String, advice: String?) async {
+        guard await otherSpaceHasKeys(range) else { return }
+        warnOfOtherSpace("has matching keys, which are not \(effect)", advice: advice)
+    }
+
+    /// The same for one key.
+    func mentionOtherSpace(_ key: NamedKey, not effect: String) async {
+        guard await otherSpaceHas(key) else { return }
+        warnOfOtherSpace(
+            "has this key, which is not \(effect)",
+            advice: command("\(space.other.group)get", key.word))
+    }
+
+    /// This command line for the other space; nil if it is too long to show.
+    var lineForOtherSpace: String? {
+        let words = ProgramArguments.words
+        return FamiliarWords.line(space == .raw ? ["kv"] + words : Array(words.dropFirst()))
+    }
+
+    private func warnOfOtherSpace(_ fact: String, advice: String?) {
+        let warning = Diagnosis(
+            .warning, "other_key_space", "the \(space.other.name) \(fact)", advice: advice)
+        report(warning, format: .text)
+    }
+
+    private func otherSpaceHasKeys(_ range: [String]) async -> Bool {
         await isTrueInOtherSpace { (other) throws(CommandFailure) in
             let target = other.target("scan", range + ["keys_only=true", "limit=1"])
-            let page = try AnswerObject(try await other.call("GET", target).body, of: origin)
+            let first = try AnswerObject(try await other.call("GET", target).body, of: origin)
+            // A page that ends early has only passed deleted or expired keys.
+            var page = first
+            for _ in 0..<Self.emptyPagesMax where page.objects("entries").isEmpty {
+                guard let cursor = page.text("next_cursor") else { break }
+                page = try await other.page(from: cursor)
+            }
             return !page.objects("entries").isEmpty
         }
     }

@@ -8,7 +8,7 @@ struct KvCommand: ParsableCommand {
         discussion: """
             A node has two separate key spaces. martlet get, put and so on use the raw
             one, which is faster. martlet kv uses the versioned one: it keeps the history
-            of the last ten minutes, and POST /v1/txn changes several of its keys at once.
+            of the last ten minutes, and kv txn changes several of its keys at once.
 
               martlet kv put greeting hello       # prints the version of the change
               martlet kv get greeting --at 5m     # as it was five minutes ago
@@ -19,6 +19,6 @@ struct KvCommand: ParsableCommand {
             DeleteCommand<VersionedOptions>.self, ScanCommand<VersionedOptions>.self,
             CountCommand<VersionedOptions>.self, TouchCommand<VersionedOptions>.self,
             IncrementCommand<VersionedOptions>.self, ExportCommand<VersionedOptions>.self,
-            ImportCommand<VersionedOptions>.self, UndoCommand.self,
+            ImportCommand<VersionedOptions>.self, UndoCommand.self, KvTxnCommand.self,
         ])
 }

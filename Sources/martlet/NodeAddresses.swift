@@ -1,7 +1,7 @@
 /// The addresses that a command may use, with failover to the next if a node does not answer.
 ///
 /// A write with an unknown outcome is never sent to another node, where it could overwrite a later
-/// write.
+/// write, unless an `Idempotency-Key` prevents that (`RepeatedWrite`).
 internal import API
 internal import Base
 internal import HTTP
@@ -18,6 +18,14 @@ final class NodeAddresses {
 
     /// The node that answered last, or the first one.
     var current: HTTPClient { clients[index] }
+
+    var count: Int { clients.count }
+
+    /// Continues with the next node, for a write that takes effect only once.
+    func moveOn() {
+        isBound = false
+        index = (index + 1) % clients.count
+    }
 
     /// The answer of the first node that gives one.
     /// - Parameter failed: called for each node that gives none, while it is the current one.

@@ -13,6 +13,8 @@ struct PartedDeletion {
     private var count = 0
     /// The version of the last part, if the node has returned one.
     private var version: String?
+    /// The version of the first part, which an undo has to precede.
+    private(set) var firstVersion: String?
     /// True if a part was too large because of expired keys, which a scan cannot divide.
     private var hasTooManyExpired = false
 
@@ -23,8 +25,11 @@ struct PartedDeletion {
 
     /// Returns a body in the format of a single `delete-range` response.
     mutating func run() async throws(CommandFailure) -> Bytes {
+        var progress = ProgressLine()
+        defer { progress.clear() }
         do throws(CommandFailure) {
             while let end = try await partEnd() {
+                progress.show("\(counted(count)) removed")
                 try await delete(KeyRange(start: rest.start, end: end))
                 rest.start = end
             }
@@ -76,6 +81,7 @@ struct PartedDeletion {
         let deleted = try AnswerObject(response.body, of: server.origin)
         count += Int(deleted.number("count") ?? 0)
         version = deleted.text("version") ?? version
+        firstVersion = firstVersion ?? version
     }
 }
 

@@ -80,24 +80,9 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             rest -= entries.count + folders.count
             cursor = answer.text("next_cursor")
         } while cursor != nil && rest > 0
-        if output.isAligned, rest == limit ?? .max, moment.isNewest {
-            try await mentionOtherSpace(server)
-        }
-    }
-
-    /// Explains an empty result if the other key space contains matching keys.
-    private func mentionOtherSpace(_ server: Connection) async throws {
-        let other = server.space.other
-        let query = try range.parameters(form)
-        guard await server.otherSpaceHasKeys(query) else { return }
-        let words = ProgramArguments.words
-        report(
-            Diagnosis(
-                .warning, "other_key_space",
-                "the \(server.space.name) has no such keys, but the \(other.name) has",
-                advice: FamiliarWords.line(
-                    server.space == .raw ? ["kv"] + words : Array(words.dropFirst()))),
-            format: .text)
+        guard moment.isNewest else { return }
+        await server.mentionOtherSpace(
+            try range.parameters(form), not: "listed", advice: server.lineForOtherSpace)
     }
 
     /// Prints entries and common prefixes, merged in key order. They never compare equal, because

@@ -37,6 +37,7 @@ struct ServerProblem {
                     advice: "curl -v \(origin)/"), status ?? .unreachable)
         }
         let status = status ?? exitStatus
+        let detail = historyLimit ?? detail
         if json {
             emit(completed(advice, status), before: status)
             return CommandFailure(status)
@@ -58,12 +59,22 @@ struct ServerProblem {
             + response.body[(end + 1)...]
     }
 
-    private var oldestVersion: String? {
+    private func member(_ name: String) -> String? {
         do throws(Problem) {
-            return try AnswerObject(response.body).text("oldest_version")
+            return try AnswerObject(response.body).text(name)
         } catch {
             return nil
         }
+    }
+
+    /// Replaces the detail of `snapshot_expired`, which names the parameters of a request.
+    private var historyLimit: String? {
+        guard code == ProblemCode.snapshotExpired.rawValue,
+            let oldest = member("oldest_version").flatMap({ UInt64($0) })
+        else { return nil }
+        return "that state is no longer kept: the history reaches back to "
+            + "\(Moment.time(ofVersion: oldest).text); history_seconds in PATCH /v1/settings "
+            + "keeps more of it from now on"
     }
 
     private func advice(
@@ -82,7 +93,7 @@ struct ServerProblem {
                 "get --json", key,
                 because: "shows the \(server.space == .raw ? "tag" : "version") that it has now")
         case .snapshotExpired:
-            oldestVersion.map {
+            member("oldest_version").map {
                 "\(server.momentOption) \($0)   # the oldest version that can be read"
             }
         case .outcomeUnknown where changes == .stores: server.storesAdvice
@@ -92,7 +103,10 @@ struct ServerProblem {
             server.command(
                 "transfer-leader \(server.successor.map { "\($0)" } ?? "N")",
                 because: "then the same again")
-        case .outcomeUnknown: server.keyCommand("get", key, because: "before writing again")
+        case .outcomeUnknown:
+            member("txn_id").map {
+                "curl \(shellQuoted("\(origin)/v1/txns/\($0)"))   # says whether it has committed"
+            } ?? server.keyCommand("get", key, because: "before writing again")
         // The detail contains the next step; waiting may not help.
         case .notReady: nil
         case .overloaded, .noLeader, .requestTimeout, .deadlineExceeded,

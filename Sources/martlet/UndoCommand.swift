@@ -35,9 +35,8 @@ struct UndoCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Restore the state of this time: an age such as 5m, a time such as "
-                + "2026-12-24T18:00:00Z, or a version.", valueName: "time"),
-        transform: Moment.init)
+            "Restore the state of this time: \(Moment.forms).", valueName: "time"),
+        transform: Moment.init(option:))
     var to: Moment
 
     @Flag(help: "Print what would change, and change nothing.") var dryRun = false
@@ -71,9 +70,7 @@ struct UndoCommand: AsyncParsableCommand {
         if all, !dryRun, !yes { try await confirm(request, version, at: server) }
         let outcome: UndoOutcome
         do throws(CommandFailure) {
-            outcome = try await undo(request, dryRun: dryRun, at: server) { body in
-                if json { emit(body) }
-            }
+            outcome = try await undo(request, dryRun: dryRun, isPrinted: json, at: server)
         } catch {
             var failure = error
             // With an age, the same command would restore a later state.
@@ -83,7 +80,11 @@ struct UndoCommand: AsyncParsableCommand {
             }
             throw failure
         }
-        guard !json else { return }
+        if !json { show(outcome, at: server) }
+        if outcome.isEmpty { try await explainEmptyUndo(to: version, at: server) }
+    }
+
+    private func show(_ outcome: UndoOutcome, at server: Connection) {
         if dryRun { outcome.printChanges(form) }
         printLine(outcome.sentence(isPlan: dryRun))
         if !dryRun, let previous = outcome.previousVersion {
@@ -91,14 +92,36 @@ struct UndoCommand: AsyncParsableCommand {
         }
     }
 
+    /// Looks for the keys that the user may have meant: a folder, or keys of the raw space.
+    private func explainEmptyUndo(to version: String, at server: Connection) async throws {
+        guard let key else {
+            return await server.mentionOtherSpace(
+                [try form.parameter("prefix", prefix)], not: "restored: they have no history",
+                advice: nil)
+        }
+        let named = try form.key(key)
+        await server.mentionOtherSpace(named, not: "restored: it has no history")
+        var request = JSONObject()
+        request.add("prefix_base64", encoded(named.bytes))
+        request.add("version", version)
+        // The undo has succeeded, and a failure here only loses a hint.
+        guard let plan = try? await undo(request, dryRun: true, at: server), !plan.isEmpty
+        else { return }
+        let warning = Diagnosis(
+            .warning, "prefix_has_changed",
+            "the undo was for one key; for the keys that begin with it, "
+                + plan.sentence(isPlan: true),
+            advice: server.keyCommand(
+                "undo --to \(version) \(form.option("--prefix", key)) --dry-run"))
+        report(warning, format: .text)
+    }
+
     /// The same undo to another version, to be pasted.
     private func command(
         _ version: String, at server: Connection, because reason: String
     ) -> String {
         var words = "undo --to \(version)"
-        if let prefix {
-            words += " --prefix \(shellQuoted(prefix))\(form.base64 ? " --base64" : "")"
-        }
+        if let prefix { words += " " + form.option("--prefix", prefix) }
         if all { words += " --all --yes" }
         return server.keyCommand(words, key.map(form.shown), because: reason)
     }
@@ -108,22 +131,26 @@ struct UndoCommand: AsyncParsableCommand {
     }
 
     /// Sends the requests for all parts of an undo.
+    /// - Parameter isPrinted: prints each response, also that of a failure, as JSON.
     private func undo(
-        _ first: JSONObject, dryRun: Bool, at server: Connection, _ received: (Bytes) -> Void
+        _ first: JSONObject, dryRun: Bool, isPrinted: Bool = false, at server: Connection
     ) async throws(CommandFailure) -> UndoOutcome {
         var first = first
         if dryRun { first.add("dry_run", true) }
         var outcome = UndoOutcome()
+        var progress = ProgressLine(isWanted: !isPrinted)
+        defer { progress.clear() }
         var next: Bytes? = Bytes(first.text.utf8)
         while let body = next {
             let response = try await server.call(
                 "POST", server.target("undo", [form.query]),
                 headers: [ClientHeader("content-type", "application/json")], body: body,
-                changes: dryRun ? .nothing : .key, json: json)
-            received(response.body)
+                changes: dryRun ? .nothing : .key, json: isPrinted)
+            if isPrinted { emit(response.body) }
             let answer = try AnswerObject(response.body, of: server.origin)
             outcome.add(answer, shownChanges: Self.shownChanges)
             next = answer.object("next").map { Bytes($0.json.text.utf8) }
+            if next != nil { progress.show(outcome.progress) }
         }
         return outcome
     }
@@ -140,7 +167,7 @@ struct UndoCommand: AsyncParsableCommand {
                     advice: server.keyCommand("undo --all --to \(version) --dry-run")),
                 .usage)
         }
-        let plan = try await undo(request, dryRun: true, at: server) { _ in }
+        let plan = try await undo(request, dryRun: true, at: server)
         guard !plan.isEmpty else { return }
         writeLine(plan.sentence(isPlan: true) + ". Continue? [y/N]", to: STDERR_FILENO)
         guard let answer = readLine(), ["y", "yes"].contains(answer.lowercased()) else {
@@ -161,6 +188,8 @@ private struct UndoOutcome {
 
     var isEmpty: Bool { restored + deleted == 0 }
 
+    var progress: String { "\(counted(restored + deleted)) found changed so far" }
+
     mutating func add(_ answer: AnswerObject, shownChanges: Int) {
         restored += Int(answer.number("restored") ?? 0)
         deleted += Int(answer.number("deleted") ?? 0)
@@ -171,10 +200,9 @@ private struct UndoOutcome {
 
     func sentence(isPlan: Bool) -> String {
         guard !isEmpty || kept > 0 else { return "no key has changed since then" }
-        func keys(_ count: Int) -> String { count == 1 ? "1 key" : "\(count) keys" }
         let verb = isPlan ? " would be" : ""
-        let rest = kept == 0 ? "" : "; \(keys(kept)) changed meanwhile and keep their values"
-        return "\(keys(restored))\(verb) restored, \(keys(deleted))\(verb) deleted\(rest)"
+        let rest = kept == 0 ? "" : "; \(counted(kept)) changed meanwhile and keep their values"
+        return "\(counted(restored))\(verb) restored, \(counted(deleted))\(verb) deleted\(rest)"
     }
 
     func printChanges(_ form: TextForm) {

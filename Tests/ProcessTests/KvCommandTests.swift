@@ -91,24 +91,31 @@ import Testing
         }
     }
 
-    @Test func anEmptyTableMentionsTheOtherSpace() throws {
+    @Test func matchingKeysOfTheOtherSpaceAreMentioned() throws {
         try withShell { martlet in
-            _ = try martlet("kv", "put", "a/1", "1")
-            let table = try martlet.run(["scan", "a/", "--output", "table"])
-            #expect(table.status == 0 && table.output.isEmpty)
-            #expect(
-                table.messages == """
-                    warning[other_key_space]: the raw space has no such keys, but the versioned \
-                    space has
-                         try: martlet kv scan a/ --output table
-
-                    """)
-            for silent in [["scan", "a/"], ["scan", "b/", "-o", "table"], ["kv", "scan"]] {
+            let version = try martlet("kv", "put", "a/1", "1")
+            for key in ["a/2", "b"] { _ = try martlet("put", key, "1") }
+            for (command, effect, advice) in [
+                ("export", "exported", "kv export > FILE"),
+                ("kv export a/", "exported", "export a/ > FILE"),
+                ("scan a/ -o table", "listed", "kv scan a/ -o table"),
+                ("kv scan b", "listed", "scan b"), ("count a/", "counted", "kv count a/"),
+                ("increment a/1", "incremented", "kv get a/1"),
+                ("delete a/1", "deleted", "kv get a/1"),
+                ("delete --prefix a/ --yes", "deleted", "kv delete --prefix a/ --dry-run"),
+                ("kv undo b --to \(version)", "restored: it has no history", "get b"),
+            ] {
+                let outcome = try martlet.run(command.split(separator: " ").map(String.init))
+                #expect(outcome.status == 0)
+                #expect(outcome.messages.hasPrefix("warning[other_key_space]: the "), "\(command)")
+                let end = " not \(effect)\n     try: martlet \(advice)\n"
+                #expect(outcome.messages.hasSuffix(end), "\(outcome.messages)")
+            }
+            for silent in [
+                ["export", "b"], ["scan", "b"], ["kv", "count", "a/"], ["delete", "b"],
+            ] {
                 try #expect(martlet.run(silent).messages.isEmpty)
             }
-            _ = try martlet("put", "b", "1")
-            let other = try martlet.run(["kv", "scan", "b", "-o", "table"]).messages
-            #expect(other.hasSuffix("     try: martlet scan b -o table\n"), "\(other)")
         }
     }
 
@@ -142,6 +149,7 @@ import Testing
             "kv get [OPTIONS] -- KEY   # if it is a key or a value; else "
         ),
         ("kv put a b --if-version 1x", "--if-version is \"1x\"", "kv put --help"),
+        ("kv put a b --if-version +1", "--if-version is \"+1\"", "kv put --help"),
         ("kv put a b --if-absent --if-version 1", "exclude each other", "kv put --help"),
     ]) func misuse(_ command: String, _ fact: String, _ advice: String) throws {
         let outcome = try Program(arguments: command.split(separator: " ").map(String.init)).run()

@@ -5,12 +5,7 @@ import Testing
 
 @Suite struct KvExportTests {
     private func shell(_ script: String, _ url: String, in folder: URL) throws -> String {
-        var program = Program("-euc", "martlet() { \"$MARTLET\" \"$@\"; }; \(script)").in(folder)
-            .with("MARTLET", Program.binary.path).with("MARTLET_URL", url)
-        program.executable = URL(filePath: "/bin/bash")
-        let outcome = try program.run()
-        try #require(outcome.status == 0, "\(outcome.messages)")
-        return outcome.text
+        try runScript(script, url, in: folder).text
     }
 
     private func lines(_ value: String) -> Data {
@@ -64,6 +59,21 @@ import Testing
                 """#
             let shown = text.replacing(/"(version|expires_at)":"[^"]+"/) { "\"\($0.1)\":\"…\"" }
             #expect(shown == pattern)
+        }
+    }
+
+    @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/script")))
+    func onlyATerminalShowsProgress() throws {
+        try withNode { _, url, folder in
+            try lines("v").write(to: folder.appending(path: "in"))
+            let commands = #""$MARTLET" import in && "$MARTLET" export > out"#
+            let plain = try runScript(commands, url, in: folder)
+            #expect(plain.text == "3500 entries imported\n" && plain.messages.isEmpty)
+            let shown = try shell("TERM=xterm script -qec '\(commands)' /dev/null", url, in: folder)
+            let states = shown.components(separatedBy: "\r\u{1B}[K")
+            #expect(states.contains("1000 entries imported"), "\(states)")
+            #expect(states.contains("3500 entries imported\r\n"), "\(states)")
+            #expect(states.contains("1000 entries exported") && states.last == "", "\(states)")
         }
     }
 

@@ -16,3 +16,13 @@ func withNode(
         try body(node, node.readyURL(), folder)
     }
 }
+
+/// Runs a bash script in which `martlet` asks the node at `url`. Every command has to succeed.
+func runScript(_ script: String, _ url: String, in folder: URL) throws -> Program.Outcome {
+    var program = Program("-euc", "martlet() { \"$MARTLET\" \"$@\"; }; \(script)").in(folder)
+        .with("MARTLET", Program.binary.path).with("MARTLET_URL", url)
+    program.executable = URL(filePath: "/bin/bash")
+    let outcome = try program.run(within: .seconds(60))
+    try #require(outcome.status == 0, "\(outcome.messages)")
+    return outcome
+}

@@ -80,7 +80,43 @@ import Testing
         }
     }
 
+    @Test func aUnixTimeIsATime() throws {
+        try withNode { _, url, _ in
+            let version = try #require(UInt64(try run(url, "kv put app/a old").text.dropLast()))
+            let milliseconds = version >> 18
+            try #expect(run(url, "kv put app/a new").status == 0)
+            try #expect(run(url, "kv get app/a --at \(milliseconds - 1)").status == 1)
+            for time in ["\(milliseconds)", "\(milliseconds)000000"] {
+                try #expect(run(url, "kv get app/a --at \(time)").text == "old")
+            }
+            let seconds = milliseconds / 1000 + 1
+            try #require(
+                poll(.seconds(20)) { try run(url, "kv count --at \(seconds)").status == 0 })
+            let then = try run(url, "kv get app/a --at \(seconds)").text
+            try #expect(run(url, "kv put app/a newest").status == 0)
+            try #expect(run(url, "kv undo --prefix app/ --to \(seconds)").status == 0)
+            try #expect(["old", "new"].contains(then) && run(url, "kv get app/a").text == then)
+        }
+    }
+
+    @Test func aDeletedFolderIsRestoredByThePrintedCommands() throws {
+        try withNode { _, url, _ in
+            let before = try run(url, "kv put app/a 1").text.dropLast()
+            let deletion = try run(url, "kv delete --prefix app/ --yes")
+            #expect(deletion.text == "1 key removed\n")
+            let forgotten = try run(url, "kv undo app/ --to \(before)").messages
+            let advice = "try: martlet kv undo --to \(before) --prefix app/ --dry-run\n"
+            #expect(forgotten.hasSuffix(advice), "\(forgotten)")
+            let undo = try #require(deletion.messages.firstMatch(of: /undo: martlet (.*) +#/))
+            try #expect(run(url, String(undo.1)).text.hasPrefix("1 key restored"))
+            try #expect(run(url, "kv get app/a").text == "1")
+        }
+    }
+
     @Test(arguments: [
+        ("kv undo a --to 2026-12-24T18:00:00", "It has no time zone."),
+        ("kv undo a --to 47185920000000000", "A number of 17 digits is neither a version"),
+        ("kv put a 1 --ttl 1798135200", "which is a Unix time and not a duration"),
         ("kv get a --at yesterday", "It must be an age such as 5m, a time such as"),
         ("kv undo --to 5m", "Give a key, --prefix or --all, and only one of them."),
         ("kv undo a --all --to 5m", "Give a key, --prefix or --all, and only one of them."),

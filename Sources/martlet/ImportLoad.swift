@@ -1,0 +1,134 @@
+/// Collects the entries of an import into batches, sends them, and counts them.
+///
+/// A node takes a time to live, but an export has the time of the expiry. The difference is
+/// computed for each attempt and by the cluster's clock, so that a slow input, a retry or the clock
+/// of this machine does not move the expiry.
+internal import Base
+internal import HTTP
+internal import Settings
+internal import Terminal
+
+struct ImportLoad {
+    private(set) var imported = 0
+    private(set) var expired = 0
+    var importedText: String { counted(imported, "entry", "entries") + " imported" }
+    private let server: Connection
+    private var entries: [ImportEntry] = []
+    private var entryBytes = 0
+    /// The cluster's clock, once an entry has needed it.
+    private var clock: ClusterClock?
+
+    /// A log entry of this size does not delay other writes noticeably.
+    private static let batchBytes = 768 << 10
+    private static let batchOperations = 1_000
+
+    init(_ server: Connection) { self.server = server }
+
+    /// Returns true if the batch is full and has to be flushed.
+    mutating func add(_ entry: ImportEntry) -> Bool {
+        entries.append(entry)
+        entryBytes += entry.key.count + entry.value.count
+        return entryBytes >= Self.batchBytes || entries.count == Self.batchOperations
+    }
+
+    mutating func flush() async throws(CommandFailure) {
+        var pauses = RetryPauses(within: server.timeout)
+        while let failure = await send() {
+            guard failure.isWorthRepeating, await pauses.wait() else { throw failure }
+        }
+        entries.removeAll(keepingCapacity: true)
+        entryBytes = 0
+    }
+
+    /// Returns nil if every entry was written or has expired.
+    private mutating func send() async -> CommandFailure? {
+        do throws(CommandFailure) {
+            let hasTime = entries.contains { if case .at = $0.expiry { true } else { false } }
+            if hasTime, clock == nil { clock = try await ClusterClock(of: server) }
+            let (body, lines) = batch(at: clock?.now ?? .current)
+            if !lines.isEmpty {
+                let response = try await server.call(
+                    "POST", server.target("batch"),
+                    headers: [ClientHeader("content-type", "application/json")], body: body)
+                let answer = try AnswerObject(response.body, of: server.origin)
+                for (line, result) in zip(lines, answer.objects("results")) {
+                    if let problem = result.object("error") { return failure(problem, line) }
+                }
+            }
+            imported += lines.count
+            expired += entries.count - lines.count
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    /// The request for the entries that have not expired, and their lines in the input.
+    private func batch(at now: WallTime) -> (body: Bytes, lines: [Int]) {
+        var json = JSONWriter(reservingCapacity: 2 * entryBytes)
+        var lines: [Int] = []
+        json.beginObject()
+        json.name("ops")
+        json.beginArray()
+        for entry in entries {
+            let timeToLive = entry.expiry.seconds(from: now)
+            guard timeToLive != 0 else { continue }
+            json.beginObject()
+            json.member("op", "put")
+            json.twin("key", "key_base64", entry.key, alwaysBase64: true)
+            json.twin("value", "value_base64", entry.value, alwaysBase64: true)
+            if let timeToLive { json.member("ttl_seconds", timeToLive) }
+            json.endObject()
+            lines.append(entry.line)
+        }
+        json.endArray()
+        json.endObject()
+        return (json.bytes, lines)
+    }
+
+    private func failure(_ problem: AnswerObject, _ line: Int) -> CommandFailure {
+        let code = problem.text("code") ?? ""
+        let status = ServerProblem.exitStatus(
+            of: code, status: Int(problem.number("status") ?? 500))
+        return CommandFailure(
+            Diagnosis(
+                .error, Table.printable(code),
+                "line \(line): " + Table.printable(problem.text("detail") ?? "no detail given"),
+                advice: "repeat the command: importing an entry twice does no harm"), status)
+    }
+}
+
+/// The cluster's time of day. It is behind by the time of one response, so no entry expires early.
+private struct ClusterClock {
+    private let time: WallTime
+    private let askedAt: ContinuousClock.Instant
+
+    /// A cluster without versions, such as one with an older program, has only the `Date` header.
+    init(of server: Connection) async throws(CommandFailure) {
+        let response = try await server.exchange("GET", Bytes("/v1/version".utf8))
+        askedAt = .now
+        if response.status == 200,
+            let text = try AnswerObject(response.body, of: server.origin).text("version"),
+            let version = UInt64(text)
+        {
+            time = Moment.time(ofVersion: version)
+        } else {
+            // A proxy may remove the header, which leaves the clock of this machine.
+            time = (try? TimeText.read(response["date"] ?? "")) ?? .current
+        }
+    }
+
+    var now: WallTime {
+        let elapsed = (ContinuousClock.now - askedAt).wholeNanoseconds / 1_000_000
+        return WallTime(milliseconds: time.milliseconds + elapsed)
+    }
+}
+
+extension CommandFailure {
+    /// The node may accept the batch in a moment. If it has written it already, writing it again
+    /// changes nothing.
+    fileprivate var isWorthRepeating: Bool {
+        [.tryAgain, .outcomeUnknown, .unreachable].contains(status)
+            && diagnosis?.code != "not_martlet"
+    }
+}

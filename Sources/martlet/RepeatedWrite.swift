@@ -1,0 +1,85 @@
+/// A write of versioned keys with an `Idempotency-Key`, which is repeated until its outcome is
+/// known. It takes effect once, whichever nodes receive it.
+///
+/// A refused repetition proves nothing. History: (1) a write committed and its response was lost,
+/// (2) the repetition got 503 during the election, (3) the command reported "try again", and the
+/// user's second increment counted twice.
+internal import API
+internal import Base
+internal import HTTP
+internal import Settings
+
+struct RepeatedWrite {
+    private let server: Connection
+    private var request: ClientRequest
+
+    init(_ request: ClientRequest, at server: Connection) {
+        self.server = server
+        self.request = request
+        let name = (0..<16).map { _ in UInt8.random(in: .min ... .max) }
+        let text = String(decoding: Base64.encodeForURL(name), as: UTF8.self)
+        self.request.headers.append(ClientHeader("idempotency-key", "martlet-\(text)"))
+    }
+
+    /// Returns the response, whatever its status. The repetitions get one more timeout in total.
+    func send() async throws(CommandFailure) -> ClientResponse {
+        var unknown = await attempt(request)
+        guard Self.isUnknown(unknown) else { return try unknown.get() }
+        var pauses = RetryPauses(within: server.timeout)
+        var repetition = request
+        while await pauses.wait() {
+            server.nodes.moveOn()
+            // A node that hangs leaves time for the others.
+            repetition.timeout = min(pauses.remaining, server.timeout / server.nodes.count)
+            guard case .success(let response) = await attempt(repetition) else { continue }
+            if Self.isOutcome(response) { return response }
+            // This response contains the id under which the outcome can be asked for later.
+            if Self.isUnknown(.success(response)) { unknown = .success(response) }
+        }
+        return try unknown.get()
+    }
+
+    private func attempt(_ request: ClientRequest) async -> Result<ClientResponse, CommandFailure> {
+        do throws(CommandFailure) {
+            return .success(try await server.send(request, changes: .key))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    private static func isUnknown(_ result: Result<ClientResponse, CommandFailure>) -> Bool {
+        switch result {
+        case .success(let response): ServerProblem(response).exitStatus == .outcomeUnknown
+        case .failure(let failure): failure.status == .outcomeUnknown
+        }
+    }
+
+    /// Whether the transaction was decided: it has committed, or its failure is recorded.
+    private static func isOutcome(_ response: ClientResponse) -> Bool {
+        let recorded: [ProblemCode] = [
+            .preconditionFailed, .keyNotFound, .notANumber, .numberOverflow,
+        ]
+        return (200..<300).contains(response.status) || response["martlet-replayed"] != nil
+            || recorded.map(\.rawValue).contains(ServerProblem(response).code ?? "")
+    }
+}
+
+/// The growing pauses between the attempts of one request.
+struct RetryPauses {
+    private let end: ContinuousClock.Instant
+    private var pause = Duration.milliseconds(100)
+
+    private static let pauseMax = Duration.seconds(1)
+
+    init(within limit: Duration) { end = .now + limit }
+
+    var remaining: Duration { max(end - .now, .milliseconds(1)) }
+
+    /// Waits before the next attempt. Returns false if there is no time for one.
+    mutating func wait() async -> Bool {
+        guard pause < remaining else { return false }
+        do { try await Task.sleep(for: pause) } catch { return false }
+        pause = min(pause * 2, Self.pauseMax)
+        return true
+    }
+}
