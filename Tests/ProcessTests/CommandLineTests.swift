@@ -177,7 +177,8 @@ import Testing
         "serve", "playground", "get", "put", "delete", "scan", "stores", "region",
         "transfer-leader", "drain", "recover", "status", "healthcheck", "doctor", "config", "bench",
         "count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
-        "kv increment", "kv export", "kv import", "kv undo", "txn list", "region list",
+        "kv increment", "kv export", "kv import", "kv undo", "kv txn", "import", "export",
+        "txn list", "region list",
         "region split",
     ])
     func helpIsWrittenForEightyColumns(command: String) throws {
@@ -211,10 +212,10 @@ import Testing
 
     @Test func version() throws {
         let text = try Program("version").run().text
-        #expect(text.hasPrefix("Martlet 0.1.0 (Swift "))
+        #expect(text.hasPrefix("Martlet 0.2.0 (Swift "))
         let json = try Program("version", "--json").run().output
         let object = try #require(JSONSerialization.jsonObject(with: json) as? [String: Any])
-        #expect(object["version"] as? String == "0.1.0")
+        #expect(object["version"] as? String == "0.2.0")
     }
 
     @Test func precedenceIsShownWithOrigins() throws {
