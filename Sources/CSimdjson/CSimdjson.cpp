@@ -21,6 +21,18 @@ struct Workspace {
 
 thread_local std::unique_ptr<Workspace> workspace;
 
+// Later versions of simdjson have their own code for an integer beyond 64 bits. The version is no
+// number for the preprocessor, so overload resolution finds out whether the code exists.
+template <class Code>
+auto is_big_integer(Code code, int) -> decltype(code == Code::BIGINT_ERROR) {
+    return code == Code::BIGINT_ERROR;
+}
+
+template <class Code>
+bool is_big_integer(Code, long) {
+    return false;
+}
+
 csimdjson_status status_of(simdjson::error_code code) {
     switch (code) {
     case simdjson::SUCCESS: return CSIMDJSON_OK;
@@ -36,7 +48,7 @@ csimdjson_status status_of(simdjson::error_code code) {
     case simdjson::EMPTY: return CSIMDJSON_EMPTY;
     case simdjson::MEMALLOC:
     case simdjson::CAPACITY: return CSIMDJSON_NO_MEMORY;
-    default: return CSIMDJSON_BAD_GRAMMAR;
+    default: return is_big_integer(code, 0) ? CSIMDJSON_BAD_NUMBER : CSIMDJSON_BAD_GRAMMAR;
     }
 }
 
