@@ -136,12 +136,13 @@ package struct Request: Hashable, Sendable {
 }
 
 extension Request {
-    /// Whether this is a transaction whose body is too large to be parsed on an event loop.
+    /// Whether the body is JSON that is too large to be parsed on an event loop: that of a large
+    /// transaction, but also of a batch. A value is not parsed.
     // Hot path: every request, as far as the guard.
     package var isLargeTransaction: Bool {
         guard body?.count ?? 0 > Limits.transactionBytesParsedInline else { return false }
         let route = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route
-        return route == .transaction || route == .commit
+        return route != .value && route != .rawValue && !method.isSafe
     }
 
     /// Whether the body is a multipart form (RFC 7578), which `curl -F` and web pages use for
