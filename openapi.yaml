@@ -813,10 +813,8 @@ paths:
       tags: [Transactions]
       summary: Ask whether a request took effect whose response was lost
       description: |
-        A request with an Idempotency-Key whose outcome is unknown gets an id in `txn_id`. After
-        `not_committed` the request is refused, even if a copy of it arrives later. To carry it out
-        instead, send it again with the same Idempotency-Key: that needs no id. Ask within 24 hours:
-        after that the record is deleted, and a committed request appears as `not_committed`.
+        The same as `resolveTxn`. Prefer that: this GET may cancel the request, so a program that
+        merely follows the address has an effect.
       parameters:
         - { $ref: '#/components/parameters/TxnId' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -830,6 +828,36 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/TxnOutcome' }
               example: { txn_id: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU, state: committed, version: '464200000000000007' }
+        '410': { $ref: '#/components/responses/Problem' }
+        '422': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    post:
+      operationId: resolveTxn
+      tags: [Transactions]
+      summary: Ask whether a request took effect, and cancel it if it did not
+      description: |
+        A request with an Idempotency-Key whose outcome is unknown gets an id in `txn_id`. After
+        `not_committed` the request is refused, even if a copy of it arrives later. To carry it out
+        instead, send it again with the same Idempotency-Key: that needs no id.
+
+        Ask within a day of the first attempt. If the id is about a day old and there is no record,
+        the response is 410 `outcome_expired`: the request may have committed. It is 422 if the
+        Idempotency-Key belongs to another request.
+      parameters:
+        - { $ref: '#/components/parameters/TxnId' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The outcome, which does not change any more.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/TxnOutcome' }
+              example: { txn_id: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU, state: committed, version: '464200000000000007' }
+        '410': { $ref: '#/components/responses/Problem' }
+        '422': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/locks:
     get:
@@ -1528,8 +1556,11 @@ components:
       description: |
         1 to 255 characters that name this request, such as a UUID. However often it is sent in 24
         hours, it takes effect once and gets the first response, whether that was a success or an
-        error. Another request with the same name is 422, if it begins with the same key.
-      schema: { type: string, minLength: 1, maxLength: 255, pattern: '^[!-~]+$' }
+        error. Repeat the request byte for byte. A different request with the same name is 422 if it
+        has the same first or the same least key, so the order of its operations does not matter.
+        The name may stand in quotes as a String of RFC 8941, without parameters; it may then
+        contain spaces.
+      schema: { type: string, minLength: 1, maxLength: 255, pattern: '^([!#-~][!-~]*|"[ !#-\[\]-~]+")$' }
       example: 8e03978e-40d5-43e8-bc93-6894a57f9324
     TxnId:
       name: txn_id
@@ -1613,7 +1644,7 @@ components:
       in: query
       description: |
         A `version` from an earlier response: read the state at this version. By default the newest
-        state is read.
+        state is read. A Unix time is refused: `getVersion` converts a time into a version.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
     Time:
       name: time
@@ -1629,7 +1660,7 @@ components:
     IfVersion:
       name: if_version
       in: query
-      description: The version that the value must have, or `*` for any.
+      description: 'The version that the value must have, `*` for any, or `0` for a missing key.'
       schema: { type: string }
     VersionMatch:
       name: If-Match
@@ -1702,6 +1733,9 @@ components:
       description: 'With `retry: same_request`, the number of seconds to wait.'
       schema: { type: string }
       example: '1'
+    AcceptPatch:
+      description: 'With 415 for a PATCH, `application/json`.'
+      schema: { type: string }
     AcceptEncoding:
       description: 'With 415 for a Content-Encoding, `identity` or `gzip, identity`.'
       schema: { type: string }
@@ -1711,6 +1745,7 @@ components:
       headers:
         Allow: { $ref: '#/components/headers/Allow' }
         Accept-Encoding: { $ref: '#/components/headers/AcceptEncoding' }
+        Accept-Patch: { $ref: '#/components/headers/AcceptPatch' }
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
         Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
         Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
@@ -1804,7 +1839,7 @@ components:
         value: { type: string }
         value_base64: { type: string }
         ttl_seconds: { type: integer, format: int64, minimum: 1, maximum: 3153600000 }
-        if_version: { type: string, description: 'The version that the value must have, or `*`.' }
+        if_version: { type: string, description: 'The version that the value must have, `*` for any, or `0` for a missing key.' }
         if_absent: { type: boolean, description: Write only if the key has no value. }
         return_previous: { type: boolean, description: Return the previous value too. }
       additionalProperties: false
@@ -2031,18 +2066,28 @@ components:
       example: { results: [{ ok: true, version: '7' }], failed: 0 }
     KvComparison:
       type: object
-      description: 'A condition on one key: exists, version, value or value_base64.'
+      description: |
+        A key and exactly one condition. `less`, `at_most`, `greater` and `at_least` read the value
+        as an increment does: a missing key counts as 0. They are all false for a value that is not
+        a whole decimal number of 64 bits.
       properties:
         key: { type: string, minLength: 1 }
         key_base64: { type: string, minLength: 1 }
         exists: { type: boolean }
-        version: { type: string }
+        version: { type: string, description: '`0` stands for a missing key.' }
         value: { type: string }
         value_base64: { type: string }
+        not_equal: { type: string, description: 'True if the key has another value, or none.' }
+        not_equal_base64: { type: string }
+        less: { type: integer, format: int64 }
+        at_most: { type: integer, format: int64 }
+        greater: { type: integer, format: int64 }
+        at_least: { type: integer, format: int64 }
       additionalProperties: false
       example: { key: seat/12, exists: false }
     Txn:
       type: object
+      description: At least one of the lists has an element. With only `compare` nothing is written.
       properties:
         compare:
           type: array
@@ -2131,6 +2176,7 @@ components:
         txn_id: { type: string }
         state: { type: string, description: '`committed` or `not_committed`.' }
         version: { type: string, description: With `committed`. }
+        hint: { type: string, description: 'With `not_committed`, if the id does not tell the age of its request.' }
       example: { txn_id: B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU, state: not_committed }
     Commit:
       type: object
@@ -2490,6 +2536,16 @@ components:
           description: |
             The node closes a connection after this time without a request. Proxies and connection
             pools need a shorter limit, so that they do not send a request on a closing connection.
+        undo_keys: { type: integer, format: int64, description: 'The keys that one transaction of an undo restores.' }
+        undo_bytes: { type: integer, format: int64, description: 'The size of restored keys and values from which on an undo returns `next`.' }
+        undo_versions: { type: integer, format: int64, description: 'The versions that one transaction of an undo compares.' }
+        undo_changes_listed: { type: integer, format: int64, description: 'The changes that the dry run of an undo lists.' }
+        history_seconds_min: { type: integer, format: int64 }
+        history_seconds_max: { type: integer, format: int64 }
+        idempotency_key_bytes: { type: integer, format: int64 }
+        idempotency_answer_bytes: { type: integer, format: int64, description: 'The results of a request with an Idempotency-Key.' }
+        idempotency_seconds: { type: integer, format: int64, description: 'How long the outcome of such a request is kept.' }
+        regions: { type: integer, format: int64, description: 'The regions of a cluster.' }
       example:
         key_bytes: 4096
         value_bytes: 4194304
@@ -2509,6 +2565,16 @@ components:
         request_timeout_seconds_default: 30
         json_depth: 16
         idle_timeout_seconds: 60
+        undo_keys: 100000
+        undo_bytes: 16777216
+        undo_versions: 500000
+        undo_changes_listed: 1000
+        history_seconds_min: 60
+        history_seconds_max: 2592000
+        idempotency_key_bytes: 255
+        idempotency_answer_bytes: 65536
+        idempotency_seconds: 86400
+        regions: 16384
     NodeStatus:
       type: object
       required: [version, revision, node_id, store_id, started_at, uptime_seconds, ready, store, checks]
@@ -2526,7 +2592,7 @@ components:
         store: { $ref: '#/components/schemas/StoreStatus' }
         checks: { type: array, items: { $ref: '#/components/schemas/HealthCheck' } }
       example:
-        version: 0.1.0
+        version: 0.2.0
         revision: 7b2e9151a0c3
         node_id: 9a43c9f57e6b4baf1d6113bf26114ea5-1
         store_id: '1'
@@ -2776,7 +2842,7 @@ components:
         examples: { type: object, additionalProperties: { type: string } }
       example:
         service: martlet
-        version: 0.1.0
+        version: 0.2.0
         api_version: 1.0.0
         links: { status: /v1/status }
         examples: { read: curl HOST/v1/raw/kv/greeting }
@@ -2794,7 +2860,9 @@ components:
         actual_etag: { type: string, description: 'With `precondition_failed`, the etag of the current value.' }
         actual_version: { type: string, description: 'With `precondition_failed`, the version of the current value.' }
         oldest_version: { type: string, description: 'With `snapshot_expired`, the oldest readable version.' }
-        txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key; see getTxn.' }
+        txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key; see resolveTxn.' }
+        key: { type: string, description: 'With `not_a_number` and `number_overflow`, the versioned key.' }
+        key_base64: { type: string }
         conflicts:
           type: array
           description: 'With `txn_conflict`, up to 16 keys that others have changed.'

@@ -51,6 +51,8 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case until
     case historySeconds
     case readVersion, readKeys, readRanges
+    case notEqual, notEqualBase64
+    case less, atMost, greater, atLeast
 
     package var text: String {
         switch self {
@@ -111,6 +113,12 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .readVersion: "read_version"
         case .readKeys: "read_keys"
         case .readRanges: "read_ranges"
+        case .notEqual: "not_equal"
+        case .notEqualBase64: "not_equal_base64"
+        case .less: "less"
+        case .atMost: "at_most"
+        case .greater: "greater"
+        case .atLeast: "at_least"
         }
     }
 
@@ -124,6 +132,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .end: .endBase64
         case .delimiter: .delimiterBase64
         case .previousValue: .previousValueBase64
+        case .notEqual: .notEqualBase64
         default: nil
         }
     }
@@ -156,7 +165,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     }
 }
 
-/// A set of names, stored in one integer.
+/// A set of names, stored in one integer. There can be 64 names.
 struct FieldNames: OptionSet, Sendable {
     var rawValue: UInt64
 

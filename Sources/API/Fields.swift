@@ -91,8 +91,9 @@ struct Fields {
 
     /// Reads the members of a JSON object and replaces the previous contents, so that the storage
     /// is reused.
+    /// - Parameter unnamed: further names, which a later check refuses with a better reason.
     mutating func read(
-        _ object: JSONValue, at place: Place, allowed: FieldNames
+        _ object: JSONValue, at place: Place, allowed: FieldNames, unnamed: FieldNames = []
     ) throws(Problem) {
         self.place = place
         names = FieldNames()
@@ -113,7 +114,7 @@ struct Fields {
                 errors: [FieldError(pointer: pointer, detail: "must be a JSON object")])
         }
         try object.forEachMember { (text, value) throws(Problem) in
-            guard let name = FieldName(text), allowed.contains(name) else {
+            guard let name = FieldName(text), allowed.union(unnamed).contains(name) else {
                 throw Self.unknown(Bytes(text), at: place, allowed: allowed)
             }
             try add(name, .member(value))

@@ -4,28 +4,45 @@
 /// request gets the first response, whether that was a success or an error, and the same key with
 /// another request is 422. A request that was refused before it was carried out, such as with 503,
 /// leaves no record and is tried again.
-internal import Base
-internal import Regions
+package import Base
+package import Regions
 internal import Transactions
 
 extension Request {
-    /// The client's name for the request; nil if it gave none. The draft wants quotes around it,
-    /// and most clients leave them out: both mean the same name.
+    /// The client's name for the request; nil if it gave none. The draft wants a String of RFC
+    /// 8941, and most clients leave out its quotes: both mean the same name.
     fileprivate func idempotencyKey() throws(Problem) -> Bytes? {
-        guard var name = headers[.idempotencyKey] else { return nil }
-        let quote = UInt8(ascii: "\"")
-        if name.count > 2, name.first == quote, name.last == quote {
-            name = Bytes(name.dropFirst().dropLast())
-        }
+        guard let field = headers[.idempotencyKey] else { return nil }
+        let isQuoted = field.first == UInt8(ascii: "\"")
+        let name = isQuoted ? try Self.content(ofString: field) : field
+        let characters: ClosedRange<UInt8> = (isQuoted ? 0x20 : 0x21)...0x7E
         guard (1...Limits.idempotencyKeyBytes).contains(name.count),
-            name.allSatisfy({ (0x21...0x7E).contains($0) })
+            name.allSatisfy(characters.contains)
         else {
             throw .mistake(
                 .invalidArgument, at: HeaderName.idempotencyKey.rawValue,
                 "Must be 1 to \(Limits.idempotencyKeyBytes) letters, digits and signs of ASCII, "
-                    + "such as a UUID.")
+                    + "such as a UUID. Spaces need quotes around the key.")
         }
         return name
+    }
+
+    /// The text between the quotes of a String (RFC 8941 §3.3.3). Programs below level 5 keep the
+    /// escapes in the name, and so does this one. They also keep parameters, so a repetition that
+    /// ignored them would miss its record: parameters are refused.
+    private static func content(ofString field: Bytes) throws(Problem) -> Bytes {
+        var end = 1
+        while end < field.count, field[end] != UInt8(ascii: "\"") {
+            end += field[end] == UInt8(ascii: "\\") ? 2 : 1
+        }
+        guard end == field.count - 1 else {
+            throw .mistake(
+                .invalidArgument, at: HeaderName.idempotencyKey.rawValue,
+                end < field.count
+                    ? "Has text after its closing quote. Send the key without parameters."
+                    : "Begins with a quote, but lacks the closing one. Add it, or omit both.")
+        }
+        return Bytes(field[1..<end])
     }
 
     /// The fingerprint of everything that decides what the request does. The timeout and the
@@ -51,9 +68,10 @@ extension Request {
 }
 
 extension VersionedRoute {
-    /// Every write except a batch accepts the key.
+    /// Every write of keys or settings except a batch accepts the key.
     func refuseIdempotencyKey(_ request: Request) throws(Problem) {
-        guard request.headers[.idempotencyKey] != nil, request.method.isSafe || self == .batch
+        guard request.headers[.idempotencyKey] != nil,
+            request.method.isSafe || self == .batch || self == .outcome
         else { return }
         throw .mistake(
             .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
@@ -74,19 +92,45 @@ extension RawRequest {
             anchor: transaction.anchor, name: name, fingerprint: request.fingerprint)
         commands[0] = .transaction(transaction)
     }
+
+    /// Notes the time for the request's `txn_id`, unless a connected node would refuse such an id.
+    // Hot path: every request for keys, as far as the first conditions.
+    package mutating func date(_ now: WallTime, among levels: ClusterLevel) {
+        guard case .versioned = answer.lane, transaction?.identity != nil,
+            !levels.hasStore(below: .comparisons)
+        else { return }
+        answer.receivedAt = now
+    }
 }
 
 // MARK: Transaction ids
 
-/// The id under which a client asks for the outcome: the key whose region has the record, the
-/// client's own name for the request, and a checksum, so that a mistyped id writes no record.
+/// The id under which a client asks for the outcome, in URL-safe base64. Frozen.
+///
+///     anchor | name | [time of receipt | fingerprint] | checksum
+///
+/// The checksum keeps a mistyped id from writing a record. Programs below level 5 neither write nor
+/// accept the part in brackets.
 extension TransactionIdentity {
     var id: Bytes {
         var record = Bytes()
         record.appendPrefixed(anchor.bytes)
         record.appendPrefixed(name)
+        if let subject {
+            record.appendUInt64(subject.receivedAt.milliseconds)
+            record.appendUInt64(subject.fingerprint.high)
+            record.appendUInt64(subject.fingerprint.low)
+        }
         record.appendUInt64(Fingerprint(of: record).low)
         return Base64.encodeForURL(record)
+    }
+
+    /// The question about this request, or the question itself.
+    func question(receivedAt: WallTime?) -> TransactionIdentity {
+        guard let fingerprint else { return self }
+        return TransactionIdentity(
+            anchor: anchor, name: name,
+            subject: receivedAt.map { Subject(fingerprint: fingerprint, receivedAt: $0) })
     }
 
     init(id: ArraySlice<UInt8>) throws(Problem) {
@@ -95,13 +139,21 @@ extension TransactionIdentity {
                 try Base64.decode(try PercentCoding.decode(id, plusIsSpace: false)))
             let anchor = Key(try cursor.readPrefixed("a key"))
             let name = try cursor.readPrefixed("an Idempotency-Key")
+            var subject: Subject?
+            if cursor.remaining > MemoryLayout<UInt64>.size {
+                let receivedAt = WallTime(milliseconds: try cursor.readUInt64())
+                let fingerprint = Fingerprint(
+                    high: try cursor.readUInt64(), low: try cursor.readUInt64())
+                subject = Subject(fingerprint: fingerprint, receivedAt: receivedAt)
+            }
             let checked = Bytes(cursor.bytes[..<cursor.offset])
             guard try cursor.readUInt64() == Fingerprint(of: checked).low,
                 anchor.bytes.count <= Limits.keyBytes,
-                (1...Limits.idempotencyKeyBytes).contains(name.count)
+                (1...Limits.idempotencyKeyBytes).contains(name.count),
+                subject.map({ $0.receivedAt <= Timestamp.newest.wall }) ?? true
             else { throw DecodeError(expected: "the checksum", offset: cursor.offset) }
             try cursor.expectEnd()
-            self.init(anchor: anchor, name: name)
+            self.init(anchor: anchor, name: name, subject: subject)
         } catch {
             throw .mistake(
                 .invalidArgument, at: "txn_id",

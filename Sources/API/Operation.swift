@@ -65,6 +65,9 @@ package struct RawAnswer: Hashable, Sendable {
     /// See `EntityTagList.alteredTags`.
     package var alteredTags: [Fingerprint] = []
     package var alteredVersions: [Timestamp] = []
+    /// When the node received a request with an `Idempotency-Key`, for its `txn_id`; nil if the id
+    /// must have the earlier form.
+    package var receivedAt: WallTime?
 
     package init(_ lane: Lane) { self.lane = lane }
 }

@@ -51,6 +51,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case snapshotExpired = "snapshot_expired"
     case transactionConflict = "txn_conflict"
     case transactionAborted = "txn_aborted"
+    case outcomeExpired = "outcome_expired"
     // 412, 413, 414, 417, 422, 431
     case idempotencyKeyReused = "idempotency_key_reused"
     case preconditionFailed = "precondition_failed"
@@ -92,7 +93,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .transactionAborted:
             409
         case .methodNotAllowed: 405
-        case .snapshotExpired: 410
+        case .snapshotExpired, .outcomeExpired: 410
         case .requestTimeout: 408
         case .unsupportedMediaType: 415
         case .preconditionFailed: 412
@@ -129,7 +130,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .valueTooLarge,
             .requestTooLarge, .answerTooLarge, .targetTooLong, .expectationFailed,
             .headersTooLarge, .internal, .outcomeUnknown, .versionNotSupported,
-            .idempotencyKeyReused:
+            .idempotencyKeyReused, .outcomeExpired:
             "no"
         }
     }
@@ -161,6 +162,8 @@ package struct Problem: Error, Hashable, Sendable {
     package var allow: String?
     /// For an unsupported content coding: the supported ones (RFC 9110 §12.5.3).
     package var acceptEncoding: String?
+    /// For an unsupported media type of a PATCH: the supported one (RFC 5789 §2.2).
+    package var acceptPatch: String?
     /// For `precondition_failed` in the raw space: the entity tag of the current value.
     package var actualEntityTag: String?
     /// For `precondition_failed` in the versioned space: the current version.
@@ -169,6 +172,10 @@ package struct Problem: Error, Hashable, Sendable {
     package var oldestVersion: String?
     /// For `txn_conflict`: some of the keys that other clients have changed.
     package var conflicts: [ConflictingKey] = []
+    /// For a failed increment of a versioned key: that key.
+    var key: Bytes?
+    /// `encoding=base64`: keys that are text are encoded too.
+    var forcesBase64 = false
     /// For `…_too_large`: the limit and the size of the request.
     package var limit: Int?
     package var actual: Int?

@@ -88,10 +88,13 @@ extension ProblemCode {
         case .transactionAborted:
             "A question about this request came before the request itself, and was answered with "
                 + "not_committed. Nothing was written. Send it with a new Idempotency-Key."
+        case .outcomeExpired:
+            "The request is about a day old or older, so its outcome is no longer recorded. It may "
+                + "have committed. Read the keys that it writes before you send it again."
         case .idempotencyKeyReused:
-            "Another request had the same Idempotency-Key in the last 24 hours. Nothing was "
-                + "written. A repeated request must be the same as the first; another one "
-                + "needs a new key."
+            "Another request had the same Idempotency-Key in the last 24 hours, and may have taken "
+                + "effect. This one wrote nothing. A repeated request must equal the first byte "
+                + "for byte; only a request that should take effect in addition needs a new key."
         case .transactionConflict:
             "Another client has changed a key that this transaction has read or writes; conflicts "
                 + "names some. Nothing was written. Read again at a new version and commit what "

@@ -46,11 +46,7 @@ extension Problem {
                 "This replica is too far behind: \(reason). Repeat the request, or use "
                     + "another node or replica=leader.")
         case .versionExpired(let oldest):
-            self.init(
-                .snapshotExpired,
-                "The history at this version was deleted; the oldest readable version is "
-                    + "\(oldest). Repeat the request without at and cursor.")
-            oldestVersion = String(oldest)
+            self = .historyDeleted(before: oldest, "Repeat the request without at and cursor.")
         case .versionUnknown(let index):
             self = .mistake(
                 .invalidArgument, at: FieldName.versionMin.text,
@@ -193,12 +189,13 @@ extension Problem {
         if let actualVersion { json.member("actual_version", actualVersion) }
         if let oldestVersion { json.member("oldest_version", oldestVersion) }
         if let transactionID { json.member("txn_id", transactionID) }
+        if let key { json.twin("key", "key_base64", key, alwaysBase64: forcesBase64) }
         if !conflicts.isEmpty {
             json.name("conflicts")
             json.beginArray()
             for conflict in conflicts {
                 json.beginObject()
-                json.twin("key", "key_base64", conflict.key.bytes)
+                json.twin("key", "key_base64", conflict.key.bytes, alwaysBase64: forcesBase64)
                 json.member("change", conflict.change)
                 json.member("version", conflict.version)
                 json.endObject()
@@ -242,6 +239,7 @@ extension Response {
         }
         if let allow = problem.allow { set(.allow, allow) }
         if let codings = problem.acceptEncoding { set(.acceptEncoding, codings) }
+        if let type = problem.acceptPatch { set(.acceptPatch, type) }
     }
 
     /// Equals `Response(Problem.valueMissing, requestID: requestID)` byte for byte.

@@ -293,10 +293,12 @@ extension Router {
             $0.trimmingSpace.elementsEqual("application/json".utf8) { $0 == $1 || $0 | 0x20 == $1 }
         }
         guard isJSON == true else {
-            throw .mistake(
+            var problem = Problem.mistake(
                 .unsupportedMediaType, at: HeaderName.contentType.rawValue,
                 "Must be application/json (curl: --json DATA, "
                     + "or -H 'Content-Type: application/json').")
+            if request.method == .patch { problem.acceptPatch = ContentType.json.rawValue }
+            throw problem
         }
         return try JSONValue.read(body) { (top) throws(Problem) in
             var fields = Fields(.body)

@@ -25,6 +25,7 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
 /// `date`. The raw value is the lower-case field name.
 package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case acceptEncoding = "accept-encoding"
+    case acceptPatch = "accept-patch"
     case acceptRanges = "accept-ranges"
     case accessControlAllowHeaders = "access-control-allow-headers"
     case accessControlAllowMethods = "access-control-allow-methods"
@@ -112,6 +113,8 @@ package struct Response: Hashable, Sendable {
         guard let index = headers.firstIndex(where: { $0.name == .vary }) else {
             return set(.vary, name.rawValue)
         }
+        let named = headers[index].value.split { $0 == UInt8(ascii: ",") || $0 == 0x20 }
+        guard !named.contains(where: { $0.elementsEqual(name.rawValue.utf8) }) else { return }
         headers[index].value += Bytes(", \(name.rawValue)".utf8)
     }
 

@@ -77,6 +77,16 @@ extension Response {
                 "request_timeout_seconds_default", Limits.requestTimeoutDefault.wholeSeconds)
             json.member("json_depth", Limits.jsonDepth)
             json.member("idle_timeout_seconds", Limits.idleTimeout.wholeSeconds)
+            json.member("undo_keys", Limits.keysPerUndo)
+            json.member("undo_bytes", Limits.undoBytes)
+            json.member("undo_versions", Limits.versionsPerUndo)
+            json.member("undo_changes_listed", Limits.changesListed)
+            json.member("history_seconds_min", Limits.historySeconds.lowerBound)
+            json.member("history_seconds_max", Limits.historySeconds.upperBound)
+            json.member("idempotency_key_bytes", Limits.idempotencyKeyBytes)
+            json.member("idempotency_answer_bytes", Limits.outcomeBytes)
+            json.member("idempotency_seconds", Limits.outcomeKeptSeconds)
+            json.member("regions", Limits.regionsPerStore)
             json.endObject()
         }
     }
@@ -168,6 +178,8 @@ extension Response {
             case .yaml: Response(status: 200, contentType: .yaml, body: contractYAML)
             case .json: Response(status: 200, contentType: .json, body: contractJSON)
             }
+        // A cache must not give a web page the copy that lacks its CORS fields.
+        response.vary(on: .origin)
         response.requestID = requestID
         return response
     }

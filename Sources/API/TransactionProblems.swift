@@ -36,6 +36,15 @@ extension Problem {
                 + "/v1/batch accepts.")
     }
 
+    static func historyDeleted(before oldest: UInt64, _ advice: String) -> Problem {
+        let time = String(decoding: Timestamp(rawValue: oldest).wall.rfc3339, as: UTF8.self)
+        var problem = Problem(
+            .snapshotExpired,
+            "The history reaches back only to \(time), which is version \(oldest). \(advice)")
+        problem.oldestVersion = String(oldest)
+        return problem
+    }
+
     static func readExpired(oldest: UInt64) -> Problem {
         var problem = Problem(
             .snapshotExpired,
@@ -51,8 +60,8 @@ extension Problem {
 
 /// The response to a named request, or to a question about one.
 func response(
-    of identity: TransactionIdentity, _ outcome: RawOutcome, _ requestID: Bytes,
-    otherwise respond: (RawOutcome) -> Response
+    of identity: TransactionIdentity, _ outcome: RawOutcome, _ answer: RawAnswer,
+    _ requestID: Bytes, otherwise respond: (RawOutcome) -> Response
 ) -> Response {
     switch outcome {
     case .transacted(let known) where known.isReplayed:
@@ -66,8 +75,9 @@ func response(
                 ? "The outcome is still unknown: \(reason). Ask again."
                 : "The request may or may not have taken effect: \(reason). Send it again with the "
                     + "same Idempotency-Key, and it takes effect once; or ask with "
-                    + "GET /v1/txns/{txn_id}.")
-        problem.transactionID = String(decoding: identity.id, as: UTF8.self)
+                    + "POST /v1/txns/{txn_id}.")
+        let question = identity.question(receivedAt: answer.receivedAt)
+        problem.transactionID = String(decoding: question.id, as: UTF8.self)
         problem.mayRepeat = true
         return Response(problem, requestID: requestID)
     case .refused(.answerTooLarge):
@@ -87,32 +97,73 @@ func outcomeResponse(
 ) -> Response {
     .json(pretty: request.answer.isPretty, requestID: requestID) { json in
         json.beginObject()
-        if case .transaction(let question)? = request.commands.first,
-            let identity = question.identity
-        {
-            json.member("txn_id", identity.id)
-        }
+        let identity = request.transaction?.identity
+        if let identity { json.member("txn_id", identity.id) }
         json.member("state", outcome.isCommitted ? "committed" : "not_committed")
         if outcome.isCommitted { json.member("version", String(outcome.version.rawValue)) }
+        if !outcome.isCommitted, identity?.subject == nil {
+            json.member(
+                "hint",
+                "This id has no time. If the request is older than 24 hours, it may have committed."
+            )
+        }
         json.endObject()
     }
 }
 
 extension Problem {
-    static func failed(_ failure: TransactionOutcome.Failure?) -> Problem {
+    /// Returns nil without a failure, and for a question whose answer is `not_committed`.
+    init?(_ failure: TransactionOutcome.Failure?, of transaction: Transaction?) {
+        let isQuestion = transaction?.isQuestion == true
         switch failure {
-        case .notIncremented(let number): .notIncremented(number)
+        case nil: return nil
+        case .notIncremented where isQuestion, .cancelled where isQuestion: return nil
+        case .notIncremented(let number, let key):
+            self = .notIncremented(number)
+            self.key = key?.bytes
+            guard let key, let pointer = transaction?.pointer(toIncrementOf: key) else { return }
+            errors = [FieldError(pointer: pointer, detail: detail)]
+            detail = "\(pointer): \(detail)"
         case .nameReused:
-            Problem(
+            self.init(
                 .idempotencyKeyReused,
-                "Another request was sent with this Idempotency-Key in the last 24 hours. Nothing "
-                    + "was written. Send the same request again, or use a new key for this one.")
-        case .cancelled, nil:
-            Problem(
+                "Another request was sent with this Idempotency-Key in the last 24 hours, and may "
+                    + "have taken effect. This one wrote nothing. To repeat that request, send it "
+                    + "byte for byte: spaces and the order of members and operations count. Use a "
+                    + "new key only if this request should take effect in addition.")
+        case .cancelled:
+            self.init(
                 .transactionAborted,
-                "GET /v1/txns/{txn_id} has reported this request as not committed, so it must not "
+                "/v1/txns/{txn_id} has reported this request as not committed, so it must not "
                     + "take effect any more. Nothing was written. Send it with a new "
                     + "Idempotency-Key.")
+        case .forgotten:
+            self.init(
+                .outcomeExpired,
+                "The outcome is no longer known, because outcomes are kept for 24 hours. The "
+                    + "request may have committed, and a repetition would take effect again. Read "
+                    + "the keys that it writes before you send it again.")
         }
+    }
+
+    /// The problem with its keys in the encoding that the request has asked for.
+    func encoded(as answer: RawAnswer) -> Problem {
+        var problem = self
+        problem.forcesBase64 = answer.forcesBase64
+        return problem
+    }
+}
+
+extension Transaction {
+    /// The place in the body of `/v1/txn`; nil unless there are several operations, of which
+    /// exactly one increments the key.
+    fileprivate func pointer(toIncrementOf key: Key) -> String? {
+        var pointers: [String] = []
+        for (list, branch) in [(FieldName.then, then), (.otherwise, otherwise)] {
+            for case (let index, .increment(key, _, _)) in branch.enumerated() {
+                pointers.append("/\(list.text)/\(index)")
+            }
+        }
+        return pointers.count == 1 && then.count + otherwise.count > 1 ? pointers[0] : nil
     }
 }

@@ -54,7 +54,7 @@ enum VersionedOperation: String, CaseIterable {
         _ fields: Fields, inTransaction: Bool
     ) throws(Problem) -> (VersionedOperation, Transaction.Operation) {
         let word = try fields.text(.operation) { String(decoding: $0.prefix(64), as: UTF8.self) }
-        let known = allCases.map(\.rawValue).joined(separator: ", ")
+        var known: String { allCases.map(\.rawValue).joined(separator: ", ") }
         guard let word else {
             throw fields.mistake(.invalidArgument, .operation, "Required: one of \(known).")
         }
@@ -66,6 +66,12 @@ enum VersionedOperation: String, CaseIterable {
                 .invalidArgument, .operation,
                 "No operation is called so. "
                     + (nearest.map { "Did you mean \($0)?" } ?? "Known: \(known)."))
+        }
+        guard !fields.names.contains(.cursor) else {
+            throw fields.mistake(
+                .unknownField, .cursor,
+                "A cursor continues its own snapshot, and an operation reads the newest state. "
+                    + "Send it to GET /v1/scan?cursor=, or begin this scan at a key with start.")
         }
         let isConditional = !fields.names.isDisjoint(with: operation.conditionNames)
         guard !inTransaction || !isConditional else {
@@ -138,7 +144,7 @@ extension Fields {
                 .invalidArgument, .ifAbsent, "Give if_version or if_absent, not both.")
         }
         if version.elementsEqual("*".utf8) { return [.init(key, .present)] }
-        return [.init(key, .anyVersion(of: [try timestamp(version, .ifVersion)]))]
+        return [.init(key, .version(try timestamp(version, .ifVersion)))]
     }
 
     /// `at`, or another field that names a version.
@@ -148,15 +154,20 @@ extension Fields {
     }
 
     private func timestamp(_ text: Bytes, _ name: FieldName) throws(Problem) -> Timestamp {
-        guard let number = UInt64(decimal: text) else {
-            throw mistake(
-                .invalidArgument, name,
-                "Must be a version as this service gives it: a decimal number, as a string."
-                    + (EntityTagList(text[...])?.alteredVersions.isEmpty == false
-                        ? " A proxy that compresses answers has probably added the rest: "
-                            + "leave it out." : ""))
-        }
-        return Timestamp(rawValue: number)
+        if let number = UInt64(decimal: text) { return Timestamp(rawValue: number) }
+        let isCondition = name == .ifVersion || name == .version && place != .body
+        let advice =
+            if !isCondition {
+                " GET /v1/version?time=2026-12-24T18:00:00Z converts a time into a version, and "
+                    + "GET /v1/version?age_seconds=300 an age."
+            } else if EntityTagList(text[...])?.alteredVersions.isEmpty == false {
+                " A proxy that compresses answers has probably added the rest: leave it out."
+            } else {
+                ""
+            }
+        throw mistake(
+            .invalidArgument, name,
+            "Must be a version as this service gives it: a decimal number, as a string." + advice)
     }
 
     /// An element of `ops` of a commit, whose response has no results.
@@ -181,22 +192,37 @@ extension Fields {
     /// An element of `compare`.
     func comparison() throws(Problem) -> Transaction.Comparison {
         let key = try key()
-        let exists = try flag(.exists)
-        let version = try timestamp(.version)
-        let value = try optionalValue(.value)
-        switch (exists, version, value) {
-        case (let exists?, nil, nil): return .init(key, exists ? .present : .absent)
-        case (nil, let version?, nil): return .init(key, .anyVersion(of: [version]))
-        case (nil, nil, let value?): return .init(key, .value(value))
-        default:
+        var found: [Transaction.Comparison.Expectation] = []
+        if let exists = try flag(.exists) { found.append(exists ? .present : .absent) }
+        if let version = try timestamp(.version) { found.append(.version(version)) }
+        if let value = try optionalValue(.value) { found.append(.value(value)) }
+        if let value = try optionalValue(.notEqual) { found.append(.otherValue(than: value)) }
+        for (name, order) in Self.orders {
+            if let bound = try signedInteger(name) { found.append(.number(order, bound)) }
+        }
+        guard found.count == 1 else {
             throw mistake(
                 .invalidArgument, .exists,
-                "Give one of exists, version, and value (or value_base64).")
+                "Give one of exists, version, value, not_equal, less, at_most, greater and "
+                    + "at_least. Two conditions on one key are two elements of compare.")
         }
+        return .init(key, found[0])
     }
 
+    private static let orders: [(FieldName, Transaction.Comparison.Order)] = [
+        (.less, .less), (.atMost, .atMost), (.greater, .greater), (.atLeast, .atLeast),
+    ]
+
     static let comparisonNames = FieldNames(
-        .key, .keyBase64, .exists, .version, .value, .valueBase64)
+        .key, .keyBase64, .exists, .version, .value, .valueBase64, .notEqual, .notEqualBase64,
+        .less, .atMost, .greater, .atLeast)
+}
+
+extension Transaction.Comparison.Expectation {
+    /// No value has version 0. As in etcd and Consul, it stands for a missing key.
+    fileprivate static func version(_ version: Timestamp) -> Self {
+        version == .zero ? .absent : .anyVersion(of: [version])
+    }
 }
 
 extension Preconditions {

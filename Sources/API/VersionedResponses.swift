@@ -32,7 +32,7 @@ func respond(
 ) -> Response {
     if answer == .batch { return batchResponse(request, outcomes, requestID: requestID) }
     if let identity = request.transaction?.identity {
-        return response(of: identity, outcomes[0], requestID) { outcome in
+        return response(of: identity, outcomes[0], request.answer, requestID) { outcome in
             respond(with: answer, to: request, outcome, requestID: requestID)
         }
     }
@@ -45,13 +45,15 @@ private func respond(
     let outcome: TransactionOutcome
     switch decided.result(of: request.transaction) {
     case .success(let found): outcome = found
-    case .failure(let problem): return Response(problem, requestID: requestID)
+    case .failure(let problem):
+        return Response(problem.encoded(as: request.answer), requestID: requestID)
     }
     if answer == .outcome {
         return outcomeResponse(outcome, request, requestID: requestID)
     }
     if !outcome.conflicts.isEmpty {
-        return Response(.conflicting(outcome.conflicts), requestID: requestID)
+        let problem = Problem.conflicting(outcome.conflicts)
+        return Response(problem.encoded(as: request.answer), requestID: requestID)
     }
     if let mismatch = outcome.mismatch, answer != .transaction {
         return Response(
@@ -183,7 +185,7 @@ private func batchResponse(
                 failed += 1
                 json.member("ok", false)
                 json.name("error")
-                problem.write(to: &json, requestID: nil)
+                problem.encoded(as: request.answer).write(to: &json, requestID: nil)
             }
             json.endObject()
         }
@@ -214,14 +216,14 @@ extension Transaction.Snapshot {
 
 extension Transaction {
     /// The parameter or field that named a version which does not exist yet.
-    fileprivate var pointerToSnapshot: String {
+    var pointerToSnapshot: String {
         let name: FieldName = snapshot.isTime ? .time : isUndo ? .version : .at
         return (isUndo ? Place.body : .query).pointer(to: name.text)
     }
 }
 
 extension RawRequest {
-    fileprivate var transaction: Transaction? { commands.first?.transaction }
+    var transaction: Transaction? { commands.first?.transaction }
 }
 
 extension RawCommand {
@@ -233,10 +235,8 @@ extension RawCommand {
 extension RawOutcome {
     fileprivate func result(of transaction: Transaction?) -> Result<TransactionOutcome, Problem> {
         switch self {
-        case .transacted(let outcome)
-        where transaction?.isQuestion != true && outcome.failure != nil:
-            .failure(.failed(outcome.failure))
-        case .transacted(let outcome): .success(outcome)
+        case .transacted(let outcome):
+            Problem(outcome.failure, of: transaction).map { .failure($0) } ?? .success(outcome)
         case .refused(.versionUnknown(let now)) where transaction?.snapshot.isTime == true:
             .failure(
                 .mistake(
@@ -250,9 +250,17 @@ extension RawOutcome {
                     .invalidArgument,
                     at: transaction?.readSet != nil
                         ? "/read_version" : transaction?.pointerToSnapshot ?? FieldName.at.text,
-                    "This version does not exist yet: the newest is \(last)."))
+                    "This version does not exist yet: the newest is \(last). If the number is a "
+                        + "Unix time, GET /v1/version?time= converts a time into a version."))
         case .refused(.versionExpired(let oldest)) where transaction?.readSet != nil:
             .failure(.readExpired(oldest: oldest))
+        case .refused(.versionExpired(let oldest))
+        where transaction?.isUndo == true || transaction?.then.isEmpty == true:
+            .failure(
+                .historyDeleted(
+                    before: oldest,
+                    "Nothing was changed. Name a later state. To keep more history from now on, "
+                        + "raise history_seconds with PATCH /v1/settings."))
         case .refused(.outcomeUnknown(let reason)): .failure(.unrecordedOutcome(reason))
         case .refused(let refusal): .failure(Problem(refusal))
         case .notIncremented(let number): .failure(.notIncremented(number))

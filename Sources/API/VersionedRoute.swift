@@ -22,7 +22,9 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     var methods: [Method] {
         switch self {
         case .value, .entry: [.get, .head, .put, .delete]
-        case .scan, .count, .version, .outcome, .locks, .storedVersions: [.get, .head]
+        case .scan, .count, .version, .locks, .storedVersions: [.get, .head]
+        // The question may cancel the request, so it needs an unsafe method (RFC 9110 §9.2.1).
+        case .outcome: [.get, .head, .post]
         case .batch, .transaction, .commit, .deleteRange, .touch, .increment, .undo: [.post]
         case .settings: [.get, .head, .patch]
         }

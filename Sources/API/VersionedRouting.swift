@@ -203,10 +203,10 @@ extension Router {
             try Self.forEachOperation(of: body, .otherwise, fields, inTransaction: true) {
                 (operation, _) in transaction.otherwise.append(operation)
             }
-            guard !transaction.then.isEmpty || !transaction.otherwise.isEmpty else {
+            guard transaction != Transaction(then: []) else {
                 throw fields.mistake(
                     .invalidArgument, .then,
-                    "Required: an array of operations, in then or otherwise.")
+                    "Required: at least one element in compare, then or otherwise.")
             }
             transaction.requireTimestamp()
             return RawRequest(
@@ -267,7 +267,8 @@ extension Router {
         var element = Fields(.body)
         try forEachElement(of: body, name, fields) { (value, index) throws(Problem) in
             try element.read(
-                value, at: .element(name, index), allowed: VersionedOperation.allNames)
+                value, at: .element(name, index), allowed: VersionedOperation.allNames,
+                unnamed: FieldNames(.cursor))
             let operation = try VersionedOperation.read(element, inTransaction: inTransaction).1
             try take(operation, element)
         }
@@ -333,7 +334,9 @@ extension Fields {
         } catch {
             throw mistake(
                 .invalidArgument, .time,
-                "Must be a time with its zone, such as 2026-12-24T18:00:00Z.")
+                "Must be a time with its zone, such as 2026-12-24T18:00:00Z."
+                    + (UInt64(decimal: text) == nil
+                        ? "" : " A number has no unit; date -u -d @SECONDS +%FT%TZ converts one."))
         }
     }
 }

@@ -8,6 +8,14 @@ struct VersionedWriter {
     let answer: RawAnswer
     /// The version of the transaction.
     let version: Timestamp
+    /// The expiries of the values that the operations so far have written. The results of later
+    /// reads lack them, because a time to live counts from the commit.
+    private var ownExpiries: [Key: WallTime] = [:]
+
+    init(answer: RawAnswer, version: Timestamp) {
+        self.answer = answer
+        self.version = version
+    }
 
     mutating func write(
         _ outcome: TransactionOutcome, _ kind: VersionedAnswer, _ transaction: Transaction?,
@@ -22,6 +30,7 @@ struct VersionedWriter {
             for (operation, result) in zip(branch ?? [], outcome.results) {
                 json.beginObject()
                 writeResult(result, of: operation, to: &json)
+                noteExpiry(of: operation, result)
                 json.endObject()
             }
             json.endArray()
@@ -35,6 +44,19 @@ struct VersionedWriter {
             if kind == .entry || kind == .settings || kind == .inspection { return }
         }
         json.member("version", String(version.rawValue))
+    }
+
+    private mutating func noteExpiry(
+        of operation: Transaction.Operation, _ result: OperationResult
+    ) {
+        switch (operation, result) {
+        case (.put(let key, _, let seconds, _), _):
+            ownExpiries[key] = seconds.map { version.wall.adding(seconds: $0) }
+        case (.increment(let key, _, _), .incremented(_, let expiry)),
+            (.touch(let key, _), .touched(let expiry)):
+            ownExpiries[key] = expiry.time(from: version.wall)
+        default: break
+        }
     }
 
     /// An element of `results`.
@@ -102,7 +124,9 @@ struct VersionedWriter {
         json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
         json.twin("value", "value_base64", value.value, alwaysBase64: answer.forcesBase64)
         json.member("version", String(value.version.rawValue))
-        if let expiresAt = value.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+        if let expiresAt = value.expiresAt ?? ownExpiries[key] {
+            json.member("expires_at", expiresAt.rfc3339)
+        }
     }
 
     // Hot path: a thousand times per page.
@@ -115,7 +139,9 @@ struct VersionedWriter {
             json.twin("value", "value_base64", entry.value, alwaysBase64: answer.forcesBase64)
         }
         json.member("version", String(entry.version.rawValue))
-        if let expiresAt = entry.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+        let isOwn = entry.version == version && !ownExpiries.isEmpty
+        let expiresAt = isOwn ? ownExpiries[Key(Bytes(entry.key))] : entry.expiresAt
+        if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         json.endObject()
     }
 

@@ -8,6 +8,7 @@ extension ResponseHeaderName {
     package var wire: StaticString {
         switch self {
         case .acceptEncoding: "accept-encoding"
+        case .acceptPatch: "accept-patch"
         case .acceptRanges: "accept-ranges"
         case .accessControlAllowHeaders: "access-control-allow-headers"
         case .accessControlAllowMethods: "access-control-allow-methods"

@@ -188,8 +188,9 @@ package struct Gateway {
         case .failure(let problem):
             let response = Response(problem, requestID: routed.requestID)
             answer(context, response, at: now, into: &effects)
-        case .success(.raw(let raw)):
-            if let problem = problemOfOutsider {
+        case .success(.raw(var raw)):
+            raw.date(now.wall, among: levels)
+            if let problem = problemOfOutsider ?? raw.misreadVersion(at: now.wall) {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }

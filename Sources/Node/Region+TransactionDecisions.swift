@@ -130,11 +130,12 @@ extension Region {
             shard.writes[write]?.outcome = .transacted(outcome)
             answerUnchanged(write, at: now, on: &shard)
         // Without an identity the two are answered at once, else when they are recorded.
-        case .notIncremented(let number) where task.command.identity == nil:
-            shard.writes[write]?.outcome = .notIncremented(number)
+        case .notIncremented(let number, let key) where task.command.identity == nil:
+            let outcome = TransactionOutcome(failure: .notIncremented(number, key: key))
+            shard.writes[write]?.outcome = .transacted(outcome)
             answerUnchanged(write, at: now, on: &shard)
-        case .notIncremented(let number):
-            let decision = TransactionDecision(failure: .notIncremented(number))
+        case .notIncremented(let number, let key):
+            let decision = TransactionDecision(failure: .notIncremented(number, key: key))
             commit(decision, of: write, task, at: now, on: &shard)
         case .conflicting(let conflicts):
             shard.counters.conflicts += 1
@@ -202,6 +203,9 @@ extension Region {
         decision.writes.store(at: version, in: group.records, into: &nextBatch)
         if let identity, recordsOutcome(of: identity) {
             nextBatch.put(.raw, OutcomeSpace.key(identity, at: version), record)
+            if case .transaction(let named) = task.command, let alias = named.alias {
+                nextBatch.put(.raw, OutcomeSpace.key(alias, at: version), RecordedOutcome.taken)
+            }
             garbage.noteOutcome(at: now.instant)
         }
         if !isRecorded(version) { raiseBound(for: version) }

@@ -42,8 +42,10 @@ extension Region {
         guard !versionedRanges.holdsBack(footprint.keys, footprint.ranges, write) else { return }
         // A versioned key uses another slot than the raw key with the same bytes. The outcome
         // record is latched too, so that a duplicate request waits for the first.
-        let record = transaction.identity.map { [OutcomeSpace.prefix(of: $0)] } ?? []
-        guard !waitsForLock(write, footprint, name: record.first, on: &shard) else { return }
+        let record = transaction.names
+        guard !waitsForLock(write, footprint, name: record.first, on: &shard),
+            record.count < 2 || !waitsForLock(write, .init(), name: record.last, on: &shard)
+        else { return }
         let slots = Set((footprint.keys + record).map { shard.latches.slot(of: $0) ^ 1 }).sorted()
         let mode: Latches.Mode = transaction.isBlind ? .shared : .exclusive
         shard.writes[write]?.hold = TransactionHold(

@@ -27,6 +27,10 @@ enum TransactionRecord {
                 if let fingerprint = identity.fingerprint {
                     bytes.appendField(3, tag: fingerprint)
                 }
+                if let subject = identity.subject {
+                    bytes.appendField(4, tag: subject.fingerprint)
+                    bytes.appendField(5, varint: subject.receivedAt.milliseconds)
+                }
             }
         }
     }
@@ -46,6 +50,12 @@ enum TransactionRecord {
             case .noVersion(of: let versions):
                 bytes.appendField(2, varint: 4)
                 bytes.appendField(4, packed: versions.map(\.rawValue))
+            case .otherValue(than: let value):
+                bytes.appendField(2, varint: 5)
+                bytes.appendField(3, bytes: value)
+            case .number(let order, let bound):
+                bytes.appendField(2, varint: order.rawValue)
+                bytes.appendField(5, zigzag: bound)
             }
         }
     }
@@ -154,14 +164,19 @@ enum TransactionRecord {
     ) throws(DecodeError) -> TransactionIdentity {
         var reader = reader
         var identity = TransactionIdentity(anchor: .least, name: [])
+        var asked: Fingerprint?
+        var receivedAt = WallTime(milliseconds: 0)
         while let field = try reader.next() {
             switch field.number {
             case 1: identity.anchor = Key(try reader.copied(field))
             case 2: identity.name = try reader.copied(field)
             case 3: identity.fingerprint = try reader.tag(field)
+            case 4: asked = try reader.tag(field)
+            case 5: receivedAt.milliseconds = try reader.varint(field)
             default: try reader.skip(field)
             }
         }
+        identity.subject = asked.map { .init(fingerprint: $0, receivedAt: receivedAt) }
         return identity
     }
 
@@ -174,14 +189,19 @@ enum TransactionRecord {
         var kind: UInt64 = 0
         var value: Bytes = []
         var numbers: [UInt64] = []
+        var bound: Int64 = 0
         while let field = try reader.next() {
             switch field.number {
             case 1: key = try reader.copied(field)
             case 2: kind = try reader.varint(field)
             case 3: value = try reader.copied(field)
             case 4: try reader.numbers(field, into: &numbers)
+            case 5: bound = try reader.zigzag(field)
             default: try reader.skip(field)
             }
+        }
+        if let order = Transaction.Comparison.Order(rawValue: kind) {
+            return .init(Key(key), .number(order, bound))
         }
         let versions = numbers.map { Timestamp(rawValue: $0) }
         switch kind {
@@ -190,6 +210,7 @@ enum TransactionRecord {
         case 2: return .init(Key(key), .value(value))
         case 3: return .init(Key(key), .anyVersion(of: versions))
         case 4: return .init(Key(key), .noVersion(of: versions))
+        case 5: return .init(Key(key), .otherValue(than: value))
         default: throw DecodeError(expected: "a comparison of a known kind", offset: start)
         }
     }

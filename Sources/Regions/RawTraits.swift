@@ -57,7 +57,8 @@ extension RawCommand {
             RawTraits(
                 kind: .deletion, level: .regions, isWrite: step.action != .readMarks,
                 freesSpace: true)
-        case .step: RawTraits(kind: .step, level: .commits, isWrite: true, needsCurrentValue: true)
+        case .step(let step):
+            RawTraits(kind: .step, level: step.level, isWrite: true, needsCurrentValue: true)
         }
     }
 
@@ -109,6 +110,19 @@ extension Transaction {
     /// A program of a lower level would skip the fields that it does not know, and commit without
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
-        readSet == nil && identity == nil ? .versions : .commits
+        if identity?.subject != nil { return .comparisons }
+        for comparison in comparisons {
+            switch comparison.expectation {
+            case .otherValue, .number: return .comparisons
+            case .present, .absent, .value, .anyVersion, .noVersion: break
+            }
+        }
+        return readSet == nil && identity == nil ? .versions : .commits
+    }
+}
+
+extension CommitStep {
+    fileprivate var level: ProgramLevel {
+        if case .prewrite(let part) = self { max(part.work.level, .commits) } else { .commits }
     }
 }

@@ -62,7 +62,7 @@ extension RawRead {
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
-        case .notIncremented(let number): return .notIncremented(number)
+        case .notIncremented(let number, _): return .notIncremented(number)
         case .garbage, .expiries, .conflicting, .recorded, .stepped: return .ruled(ruling)
         }
     }
@@ -75,13 +75,14 @@ extension RawRead {
         records: RegionRecords = .first, _ isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
         if let identity = transaction.identity {
-            switch try RecordedOutcome.find(identity, view, tier: tier) {
-            case .found(let outcome): return .recorded(outcome)
-            case .notCached: return .notCached
-            case .missing where identity.fingerprint == nil:
-                return .decided(TransactionDecision(failure: .cancelled))
-            case .missing: break
+            for place in transaction.placesOfRecords {
+                switch try RecordedOutcome.find(place, view, tier: tier) {
+                case .found(let outcome): return .recorded(outcome)
+                case .notCached: return .notCached
+                case .missing: break
+                }
             }
+            if transaction.isQuestion { return answer(toUnrecorded: identity, at: wall) }
         }
         let ruling = try decide(
             transaction, view, at: .newest, wall: wall, tier: tier, records, isWanted)
@@ -90,6 +91,19 @@ extension RawRead {
         let found = try view.get(.raw, records.safePoint, tier: tier)
         guard let safePoint = try SafePoint.read(found) else { return .notCached }
         return readSet.version >= safePoint ? ruling : .versionExpired(oldest: safePoint)
+    }
+
+    /// Cancels a request that has no record, unless the record may have been deleted. A region's
+    /// time may lag, so the cancellation is decided again if its version is past the horizon.
+    private static func answer(
+        toUnrecorded question: TransactionIdentity, at wall: WallTime
+    ) -> TransactionRuling {
+        var decision = TransactionDecision(failure: .cancelled)
+        decision.validUntil = question.subject?.horizon
+        if let horizon = decision.validUntil, wall >= horizon {
+            return .recorded(TransactionOutcome(failure: .forgotten))
+        }
+        return .decided(decision)
     }
 
     /// What the rules say of a step of two-phase commit.
@@ -116,7 +130,9 @@ extension RawRead {
             // The leader has found that the lock is overdue or gone.
             return .stepped(try FinishRule.status(of: id, in: view))
         case .check(let id): return .stepped(try FinishRule.check(id, in: view))
-        case .finish(let id, let verdict, let outcome):
+        case .finish(let id, let verdict, let record):
+            // A secondary part locks a name only as an alias.
+            let outcome = id.part == 0 ? record : RecordedOutcome.taken
             return .stepped(
                 try FinishRule.decide(id, verdict, outcome: outcome, in: view, records: records))
         case .timestamp, .grant, .heartbeat:
@@ -142,6 +158,19 @@ extension RawRead {
 }
 
 extension Transaction {
+    /// The identities under which an earlier request with this name may have a record.
+    fileprivate var placesOfRecords: [TransactionIdentity] {
+        guard var identity else { return [] }
+        var places = [identity]
+        if let alias { places.append(alias) }
+        // Programs below level 5 record a request of empty ranges at the least possible key.
+        if !isQuestion, footprint == Footprint(), identity.anchor != .least {
+            identity.anchor = .least
+            places.append(identity)
+        }
+        return places
+    }
+
     /// The state that its decision reads. Latches prevent changes to its keys and ranges meanwhile,
     /// so only ranges need a consistent view.
     package func view(of engine: any KeyValueEngine) -> any EngineView {

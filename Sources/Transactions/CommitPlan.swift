@@ -40,6 +40,7 @@ package struct CommitPlan: Sendable {
 
     private let transaction: Transaction
     private let parts: [[Item]]
+    private let alias: TransactionIdentity?
     /// The least key of each part. The keys of the parts ascend; the name comes before all keys.
     package let anchors: [Key]
     /// The size of all keys and values.
@@ -64,6 +65,7 @@ package struct CommitPlan: Sendable {
         let parts = regions.flatMap { Self.cut($0, limits) }
         guard parts.count > 1 else { return nil }
         self.transaction = transaction
+        alias = transaction.alias
         byteCount = items.reduce(0) { $0 + $1.range.start.bytes.count + $1.valueBytes }
         allowsAsyncCommit =
             regions.count > 1 && transaction.identity == nil
@@ -87,7 +89,9 @@ package struct CommitPlan: Sendable {
                 Transaction.ReadSet(
                     version: all.version, keys: indices(.readKeys, part).map { all.keys[$0] },
                     ranges: items(.readRanges, part).map(\.range))
-            })
+            },
+            // The part after the name begins at the least key.
+            identity: part == 1 ? alias : nil)
     }
 
     /// The first comparison of the transaction that does not hold.

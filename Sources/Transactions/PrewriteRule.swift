@@ -66,7 +66,8 @@ package struct Prewrite: Hashable, Sendable {
             part.validUntil = [part.validUntil, decision.validUntil].compactMap(\.self).min()
             writes = decision.writes
         case .conflicting(let conflicts): part.outcome.conflicts = conflicts
-        case .notIncremented(let number): part.outcome.failure = .notIncremented(number)
+        case .notIncremented(let number, let key):
+            part.outcome.failure = .notIncremented(number, key: key)
         case .rangeTooLarge: part.excess = .range
         case .answerTooLarge: part.excess = .answer
         case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .stepped:

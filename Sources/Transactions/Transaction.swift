@@ -14,6 +14,17 @@ package struct Transaction: Hashable, Sendable {
             case anyVersion(of: [Timestamp])
             /// Another version, or no value at all.
             case noVersion(of: [Timestamp])
+            /// Another value, or no value at all.
+            case otherValue(than: Bytes)
+            /// A decimal number that has this order to the bound. A missing key counts as 0, as for
+            /// an increment. A value that is no number has no order, so the comparison fails.
+            case number(Order, Int64)
+        }
+
+        /// Frozen: the raw values are kinds of comparisons between stores (`peers.proto`).
+        package enum Order: UInt64, CaseIterable, Hashable, Sendable {
+            case less = 6
+            case atMost, greater, atLeast
         }
 
         package var key: Key

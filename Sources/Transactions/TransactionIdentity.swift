@@ -10,12 +10,36 @@
 /// `c`; (3) a record that belonged to the first written key would be looked for at `c`, and the
 /// request would take effect twice.
 ///
+/// If that is not the least key of the request, a second record at the least key, the alias, marks
+/// the name as taken. History that this prevents: (1) a transfer names `bob` and `ada`, and its
+/// response is lost; (2) the client builds it again from a hash table, now with `ada` first; (3)
+/// `ada` has no record, and the transfer takes effect twice. The outcome itself stays at the first
+/// key, where programs below level 5 write and expect it.
+///
 /// Failed conditions and conflicts are recorded like successes. History: (1) a request gets 412,
 /// and its client chooses another way; (2) a delayed copy of the request arrives, and now the
 /// condition holds: an operation that was reported as failed takes effect.
 package import Base
 
 package struct TransactionIdentity: Hashable, Sendable {
+    /// The request that a question concerns.
+    package struct Subject: Hashable, Sendable {
+        package var fingerprint: Fingerprint
+        package var receivedAt: WallTime
+
+        package init(fingerprint: Fingerprint, receivedAt: WallTime) {
+            self.fingerprint = fingerprint
+            self.receivedAt = receivedAt
+        }
+
+        /// Until this time a missing record proves that the request has not committed. History
+        /// that the limit prevents: (1) a payment commits, (2) a day later its record is deleted,
+        /// (3) a question finds no record and reports "not committed", (4) the client pays again.
+        package var horizon: WallTime {
+            receivedAt.adding(seconds: Limits.outcomeKeptSeconds - Limits.outcomeClockSeconds)
+        }
+    }
+
     /// The region of this key has the record.
     package var anchor: Key
     /// The client's `Idempotency-Key`.
@@ -26,8 +50,13 @@ package struct TransactionIdentity: Hashable, Sendable {
     /// asks for the outcome, hears that nothing was committed, and begins anew; (3) the delayed
     /// request arrives and takes effect too.
     package var fingerprint: Fingerprint?
+    /// Set for a question, unless its id is of the earlier form, which has only anchor and name.
+    package var subject: Subject?
 
-    package init(anchor: Key, name: Bytes, fingerprint: Fingerprint? = nil) {
+    package init(
+        anchor: Key, name: Bytes, fingerprint: Fingerprint? = nil, subject: Subject? = nil
+    ) {
+        self.subject = subject
         self.anchor = anchor
         self.name = name
         self.fingerprint = fingerprint
@@ -45,7 +74,22 @@ extension Transaction {
             return Key(Bytes(repeating: 0xFF, count: Limits.keyBytes))
         }
         let footprint = footprint
-        return footprint.keys.first ?? footprint.ranges.first?.start ?? .least
+        // The footprint lacks empty ranges, which belong to the region of their start.
+        return footprint.keys.first ?? footprint.ranges.first?.start ?? extent?.start ?? .least
+    }
+
+    /// The identity at the least key; nil unless that differs from the anchor.
+    package var alias: TransactionIdentity? {
+        guard var identity, let least = extent?.start, least != identity.anchor else { return nil }
+        identity.anchor = least
+        return identity
+    }
+
+    /// The prefixes of the request's records, which it holds until its outcome is recorded.
+    package var names: [Key] {
+        guard let identity else { return [] }
+        return [OutcomeSpace.prefix(of: identity)]
+            + (alias.map { [OutcomeSpace.prefix(of: $0)] } ?? [])
     }
 }
 

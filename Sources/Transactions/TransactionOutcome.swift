@@ -141,12 +141,14 @@ package struct TransactionOutcome: Hashable, Sendable {
     /// Why nothing was carried out, beside comparisons that do not hold and conflicts.
     package enum Failure: Hashable, Sendable {
         /// The number that an increment found, and whose sum exceeds 64 bits; nil if the value is
-        /// no number.
-        case notIncremented(Int64?)
+        /// no number. Programs below level 5 do not report the key.
+        case notIncremented(Int64?, key: Key? = nil)
         /// A question about the outcome came before the request.
         case cancelled
         /// The `Idempotency-Key` belongs to another request.
         case nameReused
+        /// A question came so late that the record of its request may have been deleted.
+        case forgotten
     }
 
     /// Everything that the transaction read is still valid at this version, and what it wrote has
@@ -176,6 +178,11 @@ package struct TransactionOutcome: Hashable, Sendable {
     package init(conflicts: [Conflict]) {
         self.init(version: .zero, results: [])
         self.conflicts = conflicts
+    }
+
+    package init(failure: Failure) {
+        self.init(version: .zero, results: [])
+        self.failure = failure
     }
 
     package var byteCount: Int { results.reduce(0) { $0 + $1.byteCount } }

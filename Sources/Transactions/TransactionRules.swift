@@ -61,7 +61,7 @@ package enum TransactionRuling: Hashable, Sendable {
     case answerTooLarge
     /// The number that an increment found, and whose sum exceeds 64 bits; nil if the value is no
     /// number. Nothing of the transaction is carried out.
-    case notIncremented(Int64?)
+    case notIncremented(Int64?, key: Key)
     /// The state to restore is below the safe point.
     case versionExpired(oldest: Timestamp)
     /// Others have changed what an optimistic transaction has read or writes.
@@ -266,13 +266,13 @@ private struct Evaluation {
         var expiry = timeToLive.map { PendingWrites.Expiry.after($0) } ?? .never
         if let current = try value(of: key) {
             guard let found = Int64(canonical: current.value) else {
-                throw .ruling(.notIncremented(nil))
+                throw .ruling(.notIncremented(nil, key: key))
             }
             number = found
             expiry = writes.expiry(of: key) ?? current.expiresAt.map { .at($0) } ?? .never
         }
         let (sum, overflows) = number.addingReportingOverflow(delta)
-        guard !overflows else { throw .ruling(.notIncremented(number)) }
+        guard !overflows else { throw .ruling(.notIncremented(number, key: key)) }
         writes.write(key, .put(Bytes("\(sum)".utf8), expiry))
         return .incremented(sum, expiry)
     }
@@ -378,6 +378,8 @@ extension Transaction.Comparison.Expectation {
         case .anyVersion(of: let versions): current.map { versions.contains($0.version) } ?? false
         case .noVersion(of: let versions):
             current.map { !versions.contains($0.version) } ?? true
+        case .otherValue(than: let other): current?.value != other
+        case .number(let order, let bound): order.holds(for: current, bound: bound)
         }
     }
 }

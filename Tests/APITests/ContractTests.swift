@@ -111,6 +111,7 @@ import Testing
             #expect(Bytes(text.dropLast()).withUnsafeBytes { FieldName($0) }?.text != name.text)
         }
         #expect(Set(FieldName.allCases.map(\.text)).count == FieldName.allCases.count)
+        #expect(FieldName.allCases.count <= UInt64.bitWidth, "a set of names has a bit for each")
     }
 
     @Test func limitsInTheDocumentAreTheLimits() throws {
@@ -132,7 +133,7 @@ import Testing
         let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
         for route in Route.allCases where route.versioned != nil {
             for method in route.methods where method != .head {
-                let isExpected = method != .get && route != .batch
+                let isExpected = method != .get && route != .batch && route != .outcome
                 let operation = paths[route.template]?[method.name.lowercased()]
                 let parameters = try #require(operation?["parameters"] as? [[String: String]])
                 let reference = ["$ref": "#/components/parameters/IdempotencyKey"]

@@ -29,6 +29,9 @@ struct RawNode {
         switch routed.result {
         case .failure(let problem): return Response(problem, requestID: id)
         case .success(.raw(let raw)):
+            if let problem = raw.misreadVersion(at: wall) {
+                return Response(problem, requestID: id)
+            }
             return respond(to: raw, with: try raw.commands.map(run), requestID: id)
         case .success(.limits(let pretty)): return .limits(pretty: pretty, requestID: id)
         case .success(.root(let pretty)):
@@ -126,10 +129,8 @@ struct RawNode {
         switch ruling {
         case .decided(let decision): return try commit(decision, transaction, snapshot)
         case .recorded(let outcome): return .transacted(outcome)
-        case .notIncremented(let number) where transaction.identity == nil:
-            return .notIncremented(number)
-        case .notIncremented(let number):
-            let decision = TransactionDecision(failure: .notIncremented(number))
+        case .notIncremented(let number, let key):
+            let decision = TransactionDecision(failure: .notIncremented(number, key: key))
             return try commit(decision, transaction, snapshot)
         case .conflicting(let conflicts):
             return try commit(TransactionDecision(conflicts: conflicts), transaction, snapshot)

@@ -110,6 +110,11 @@ def transfers():
     same(missed.results[0].entry.value, "70")
     same(accounts(), {"account/ada": "70", "account/bob": "130"})
     same(kv.get_entry(key="account/bob", at=before).value, "100")
+    checked = transactions.run_txn(models.Txn(compare=[
+        models.KvComparison(key="account/ada", **condition) for condition in [
+            {"not_equal": "100"}, {"at_least": 70}, {"at_most": 70},
+            {"less": 71}, {"greater": 70}]]))
+    same((checked.succeeded, checked.failed_compare), (False, 4))
 
 
 def settings():
@@ -166,7 +171,7 @@ def repetition():
     # As a response with outcome_unknown would name them: one that was carried out, and one that
     # never arrived.
     same(transactions.get_txn("B2JhbGFuY2UJcGF5bWVudC0xJAshSZa2cSU").state, "committed")
-    same(transactions.get_txn("BGxhdGUEbGF0ZaoYKxw6L_M8").state, "not_committed")
+    same(transactions.resolve_txn("BGxhdGUEbGF0ZaoYKxw6L_M8").state, "not_committed")
     fails(409, "txn_aborted", kv.put_entry, models.KvWrite(key="late", value="1"),
           idempotency_key="late")
 

@@ -1,7 +1,8 @@
 # The fields of each operation, as openapi.yaml has them, for schemathesis_hooks.py.
 import re
 
-TWINS = ["key", "value", "prefix", "start", "end", "delimiter", "previous_value"]
+TWINS = ["key", "value", "prefix", "start", "end", "delimiter", "previous_value", "not_equal"]
+CONDITIONS = ("value", "not_equal", "less", "at_most", "greater", "at_least", "version", "exists")
 BOUNDS = ("prefix", "start", "end")
 KEY_BYTES, VALUE_BYTES = 4096, 4 << 20
 # Fewer than the 10,000 that are allowed, because each operation may need its own disk sync.

@@ -1,7 +1,7 @@
 # Random requests, changed so that openapi.yaml's prose allows them as well.
 import base64
 
-from operation_fields import BOUNDS, OPS, OWN_TAG, RAW, RULE, TWINS, is_version
+from operation_fields import BOUNDS, CONDITIONS, OPS, OWN_TAG, RAW, RULE, TWINS, is_version
 
 
 def repaired(space, op, raw, conditions=()):
@@ -60,24 +60,20 @@ def repaired_undo(raw):
         fields = repaired(RAW, "delete_range", fields)
     fields.pop("time", None)
     fields["version"] = "0"
-    if not is_version(str(raw.get("until", ""))):
-        fields.pop("until", None)
-    else:
-        fields["until"] = raw["until"]
+    if "until" in raw:
+        fields["until"] = "0"
     return fields
 
 
 def repaired_comparison(raw):
     fields = {"key": "k"} | raw if "key_base64" not in raw else dict(raw)
     repair_twins(fields)
-    if "value" in fields or "value_base64" in fields:
-        without(fields, "exists", "version")
-    elif "version" in fields:
-        fields.pop("exists", None)
-        if not is_version(fields["version"]):
-            fields["version"] = "0"
-    else:
-        fields.setdefault("exists", False)
+    given = [name for name in CONDITIONS if name in fields or f"{name}_base64" in fields]
+    without(fields, *given[1:])
+    if not given:
+        fields["exists"] = False
+    if not is_version(fields.get("version", "0")):
+        fields["version"] = "0"
     return fields
 
 

@@ -14,8 +14,8 @@ import schemathesis
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from operation_fields import (  # noqa: E402
-    ADDRESS, BODIES, BOUNDS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE, TAGS,
-    TWINS, VALUES, VALUE_BYTES, is_version)
+    ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE,
+    TAGS, TWINS, VALUES, VALUE_BYTES, is_version)
 from repairs import repaired, repaired_undo, repaired_lists  # noqa: E402
 
 
@@ -131,7 +131,7 @@ def judge_undo(raw):
         raise Wrong("a version or a time")
     if "time" in fields or fields.get("version") != "0":
         raise Wrong("a version is one that an answer told, and a time is over")
-    if not is_version(fields.get("until", "0")):
+    if fields.get("until", "0") != "0":
         raise Wrong("a version is one that an answer told")
 
 
@@ -139,18 +139,18 @@ def judge_comparison(raw):
     fields = decoded(raw)
     if not 0 < len(fields.get("key", b"")) <= KEY_BYTES:
         raise Wrong("a key is needed, not empty, and limited in bytes")
-    if len(fields.keys() & {"exists", "version", "value"}) != 1:
+    if len(fields.keys() & {*CONDITIONS}) != 1:
         raise Wrong("a comparison is with one thing")
     if not is_version(fields.get("version", "0")):
         raise Wrong("a version is one that an answer told")
-    if len(fields.get("value", b"")) > VALUE_BYTES:
+    if len(fields.get("value", fields.get("not_equal", b""))) > VALUE_BYTES:
         raise Wrong("values are limited in bytes")
 
 
 def judge_lists(space, names, body):
     ops = [op for name in names for op in body.get(name, [])]
-    if not ops:
-        raise Wrong("at least one operation")
+    if not ops and not body.get("compare"):
+        raise Wrong("at least one operation or comparison")
     if any(op["op"] not in space for op in ops):
         raise Wrong("an op goes with its space")
     for op in ops:
@@ -161,7 +161,7 @@ def judge_lists(space, names, body):
         judge({"get": {"key"}}, "get", read)
     for read in body.get("read_ranges", []):
         judge_range("scan", decoded(read))
-    if not is_version(str(body.get("read_version", "0"))):
+    if str(body.get("read_version", "0")) != "0":
         raise Wrong("a version is one that an answer told")
 
 

@@ -45,16 +45,20 @@ final class ClusterGateway {
 
     func dropHeld() { queued = [] }
 
-    func ask(_ method: Method, _ target: String, _ body: String? = nil) throws {
+    /// - Parameter name: the `Idempotency-Key`.
+    func ask(_ method: Method, _ target: String, _ body: String? = nil, name: String? = nil) throws
+    {
         host.now = cluster.now
-        host.ask(method, target, body)
+        host.ask(method, target, body, name: name)
         try settle()
     }
 
     @discardableResult
-    func run(_ method: Method, _ target: String, _ body: String? = nil) throws -> Response {
+    func run(
+        _ method: Method, _ target: String, _ body: String? = nil, name: String? = nil
+    ) throws -> Response {
         let index = responses.count
-        try ask(method, target, body)
+        try ask(method, target, body, name: name)
         try pass { responses.count > index }
         return try #require(responses.dropFirst(index).first)
     }

@@ -26,11 +26,14 @@ struct LoneGateway: ~Copyable {
             turnWeightLimit: turnWeightLimit, generator: &generator)
     }
 
-    mutating func ask(_ method: Method, _ target: String, _ body: String? = nil) {
+    mutating func ask(
+        _ method: Method, _ target: String, _ body: String? = nil, name: String? = nil
+    ) {
         stream += 1
         let exchange = ExchangeID(slot: 0, generation: 0, stream: stream)
         var headers = RequestHeaders()
         if method == .post { headers.append(.contentType, Bytes("application/json".utf8)) }
+        if let name { headers.append(.idempotencyKey, Bytes(name.utf8)) }
         let request = Request(
             method: method, target: Bytes(target.utf8), headers: headers,
             body: body.map { Bytes($0.utf8) })

@@ -4,6 +4,7 @@ import Base
 import Node
 import Regions
 import Testing
+import Transactions
 
 @Suite struct GatewayLevelTests {
     private let other = StoreID(2)
@@ -72,6 +73,43 @@ import Testing
         #expect(answer.split(separator: "store_outdated\",\"detail").count == 3, "\(answer)")
         let isIdle = host.isIdle
         #expect(isIdle)
+    }
+
+    @Test(arguments: [#""not_equal":"x""#, #""at_least":30"#])
+    func aNewComparisonIsNotSentToAnEarlierProgram(_ condition: String) {
+        var host = LoneGateway()
+        host.leads(.store(other))
+        host.step(.levels(levels(.regions)))
+        host.ask(.post, "/v1/txn", #"{"compare":[{"key":"n",\#(condition)}]}"#)
+        deliver(&host)
+        #expect(host.targets.isEmpty)
+        #expect(host.statuses == [503])
+    }
+
+    @Test func aPrewriteHasTheLevelOfItsComparisons() {
+        let key = Key(utf8: "n")
+        let id = LockID(start: .zero, part: 0, anchor: key)
+        let levels = [.present, .number(.less, 1)].map {
+            (expectation: Transaction.Comparison.Expectation) in
+            let work = Transaction(comparisons: [.init(key, expectation)], then: [])
+            let prewrite = Prewrite(id: id, primary: id, work: work, canWait: true)
+            return RawCommand.step(.prewrite(prewrite)).level
+        }
+        #expect(levels == [.commits, .comparisons])
+    }
+
+    /// The client may ask any node, and an earlier program refuses an id with a time.
+    @Test func anIDHasTheEarlierFormWhileAnEarlierProgramIsConnected() {
+        var host = LoneGateway()
+        host.leads(.store(other))
+        for level in [ProgramLevel.regions, .current] {
+            host.step(.levels(levels(level)))
+            host.ask(.put, "/v1/kv/late", "1", name: "late")
+            host.answer(.refused(.outcomeUnknown("a test")), from: other)
+            let answer = text(host)
+            #expect(answer.contains(#""txn_id":"BGxhdGUEbGF0Z"#), "\(answer)")
+            #expect(answer.contains(#""BGxhdGUEbGF0ZaoYKxw6L_M8""#) == (level == .regions))
+        }
     }
 
     /// The host refuses it if the connection that it finds is of an earlier level.

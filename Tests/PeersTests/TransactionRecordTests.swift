@@ -38,7 +38,19 @@ import Transactions
                     anchor: key, name: [97], fingerprint: Fingerprint(high: 0, low: 7))),
             Transaction(then: [], identity: .init(anchor: .least, name: [97])),
             Transaction(
+                then: [],
+                identity: .init(
+                    anchor: key, name: [97],
+                    subject: .init(
+                        fingerprint: Fingerprint(high: 0, low: 7),
+                        receivedAt: WallTime(milliseconds: 9)))),
+            Transaction(
+                comparisons: Transaction.Comparison.Order.allCases.map {
+                    .init(key, .number($0, .min))
+                }, then: []),
+            Transaction(
                 comparisons: [
+                    .init(key, .otherValue(than: [1])), .init(key, .number(.less, 0)),
                     .init(key, .present), .init(key, .absent), .init(key, .value([])),
                     .init(key, .anyVersion(of: versions)), .init(key, .noVersion(of: [])),
                 ],
@@ -90,6 +102,7 @@ import Transactions
 
     private static let failures: [TransactionOutcome.Failure] = [
         .notIncremented(nil), .notIncremented(0), .notIncremented(.min), .cancelled, .nameReused,
+        .notIncremented(nil, key: key), .notIncremented(.max, key: key), .forgotten,
     ]
 
     @Test(arguments: failures) func eachFailureComesBack(_ failure: TransactionOutcome.Failure)

@@ -27,8 +27,10 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let commits = ProgramLevel(3)
     /// Added splits, and the requests across regions with their async commit.
     package static let regions = ProgramLevel(4)
+    /// Added comparisons other than equality, and transaction ids with the time of their request.
+    package static let comparisons = ProgramLevel(5)
     /// The level of this program: the highest of those above.
-    package static let current = regions
+    package static let current = comparisons
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }
@@ -59,6 +61,11 @@ package struct ClusterLevel: Hashable, Sendable {
     package subscript(store: StoreID) -> ProgramLevel? {
         get { announced[store] }
         set { announced[store] = newValue }
+    }
+
+    /// Whether a connected store has announced a lower level.
+    package func hasStore(below level: ProgramLevel) -> Bool {
+        announced.values.contains { $0 < level }
     }
 
     /// What keeps a leader from the first use of a record that only programs of this level can

@@ -23,6 +23,11 @@ package enum RecordedOutcome {
         return RawRecord.encode(bytes, expiresAt: nil)
     }
 
+    /// The record of an alias. It has no fingerprint and no results, so that a resolver can write
+    /// it. A repeated request never reads it, because it finds its outcome first.
+    package static let taken = encode(
+        TransactionOutcome(failure: .nameReused), of: TransactionIdentity(anchor: .least, name: []))
+
     /// What a request finds that has this identity.
     ///
     /// A record counts until a round has deleted it, however old it seems. History that this
@@ -36,9 +41,10 @@ package enum RecordedOutcome {
         let prefix = OutcomeSpace.prefix(of: identity)
         var result = Result<Lookup, DecodeError>.success(.missing)
         let range = KeyRange(start: prefix, end: prefix.prefixSuccessor)
-        let ending = try view.scan(.raw, range, reverse: false, tier: tier) { _, record in
-            result = Result { () throws(DecodeError) in
-                .found(try answer(to: identity, from: Bytes(record)))
+        let ending = try view.scan(.raw, range, reverse: false, tier: tier) { key, record in
+            result = Result { () throws(DecodeError) -> Lookup in
+                let written = try OutcomeSpace.version(of: key).wall
+                return .found(try answer(to: identity, from: Bytes(record), writtenAt: written))
             }
             return .stop
         }
@@ -51,7 +57,7 @@ package enum RecordedOutcome {
     }
 
     private static func answer(
-        to identity: TransactionIdentity, from record: Bytes
+        to identity: TransactionIdentity, from record: Bytes, writtenAt: WallTime
     ) throws(DecodeError) -> TransactionOutcome {
         let plain = try RawRecord.value(of: record, at: WallTime(milliseconds: 0))
         var reader = WireReader(plain?.value ?? [])
@@ -67,14 +73,17 @@ package enum RecordedOutcome {
             }
         }
         try version.finish(reader)
-        guard let asked = identity.fingerprint else { return outcome }
-        // After a question without a record the request is refused, whatever it says.
-        if let fingerprint, fingerprint != asked {
-            outcome = TransactionOutcome(version: .zero, results: [])
-            outcome.failure = .nameReused
-        } else {
-            outcome.isReplayed = outcome.failure != .cancelled
+        let asked = identity.fingerprint ?? identity.subject?.fingerprint
+        // A cancellation and an alias have no fingerprint. They refuse every request of the name.
+        let isOther = fingerprint != nil && asked != nil && fingerprint != asked
+        if let horizon = identity.subject?.horizon, writtenAt >= horizon,
+            isOther || !outcome.isCommitted
+        {
+            // The name was used again, perhaps after the request's own record had been deleted.
+            return TransactionOutcome(failure: .forgotten)
         }
+        if isOther { return TransactionOutcome(failure: .nameReused) }
+        outcome.isReplayed = identity.fingerprint != nil && fingerprint != nil
         return outcome
     }
 }

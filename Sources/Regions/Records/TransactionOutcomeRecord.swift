@@ -33,12 +33,13 @@ package enum TransactionOutcomeRecord {
             bytes.appendField(6, bool: outcome.isReplayed)
             switch outcome.failure {
             case nil: break
-            case .notIncremented(nil): bytes.appendField(7, varint: 1)
-            case .notIncremented(let number?):
-                bytes.appendField(7, varint: 2)
-                bytes.appendField(8, zigzag: number)
+            case .notIncremented(let number, let key):
+                bytes.appendField(7, varint: number == nil ? 1 : 2)
+                if let number { bytes.appendField(8, zigzag: number) }
+                bytes.appendField(9, optionalBytes: key?.bytes)
             case .cancelled: bytes.appendField(7, varint: 3)
             case .nameReused: bytes.appendField(7, varint: 4)
+            case .forgotten: bytes.appendField(7, varint: 5)
             }
         }
     }
@@ -132,6 +133,7 @@ package enum TransactionOutcomeRecord {
         var index: Int?
         var actual: Timestamp?
         var failure: UInt64 = 0
+        var key: Key?
         var number: Int64 = 0
         let start = reader.offset
         while let field = try reader.next() {
@@ -144,16 +146,18 @@ package enum TransactionOutcomeRecord {
             case 6: outcome.isReplayed = try reader.bool(field)
             case 7: failure = try reader.varint(field)
             case 8: number = try reader.zigzag(field)
+            case 9: key = Key(try reader.copied(field))
             default: try reader.skip(field)
             }
         }
         outcome.mismatch = index.map { .init(index: $0, actual: actual) }
         switch failure {
         case 0: break
-        case 1: outcome.failure = .notIncremented(nil)
-        case 2: outcome.failure = .notIncremented(number)
+        case 1: outcome.failure = .notIncremented(nil, key: key)
+        case 2: outcome.failure = .notIncremented(number, key: key)
         case 3: outcome.failure = .cancelled
         case 4: outcome.failure = .nameReused
+        case 5: outcome.failure = .forgotten
         default: throw DecodeError(expected: "a failure of a known kind", offset: start)
         }
         return outcome
