@@ -9,7 +9,7 @@ SHELL := /bin/sh
 # Tests that run at the same time would disturb each other's timeouts.
 .NOTPARALLEL:
 .PHONY: help run build install deb test test-swift test-engines tidy lint fix sim soak mutants \
-    bench fuzz openapi man docker ci setup setup-test
+    bench fuzz openapi man docker ci setup setup-test test-three-nodes endurance
 
 SWIFT_VERSION := 6.3
 # The commit, for /v1/status. A tarball that is unpacked inside another repository has no commit,
@@ -106,12 +106,21 @@ deb: $(PROGRAM) ## make a Debian package
 	    ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
 	.ci/deb $(VERSION) .build/deb $(DEB)
 
-test: test-swift ## run all tests, and list the failures again at the end
+test: test-swift test-three-nodes ## run all tests, and list the failures again at the end
 
 test-engines: ## run the long suites with other engines as clients
 
 test-swift: setup-test
 	@.ci/with-summary sh -c '$(SWIFT_TEST) && $(CHECK_EXCHANGES)'
+
+# These need a machine that does nothing else, so they are no part of the parallel Swift tests.
+test-three-nodes: setup-test build
+	.venv/bin/pytest --quiet -p no:cacheprovider Tests/Endurance
+	.venv/bin/python Tests/Endurance/readme.py
+
+endurance: $(if $(MARTLET_BINARY),,build) ## load three nodes for MINUTES=60 at RATE=1000 requests/s
+	@command -v python3 >/dev/null || .ci/packages python3
+	python3 Tests/Endurance/endurance.py
 
 lint: setup-test ## run the linters of all languages, without a build
 	swift format lint --strict --parallel --recursive Package.swift Sources Tests

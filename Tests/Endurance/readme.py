@@ -1,0 +1,56 @@
+"""Runs the README's examples on three nodes whose regions separate the keys of these examples.
+
+Each command goes to the next node. Tests/ProcessTests/ReadmeTests.swift does the same on one node.
+"""
+
+import itertools
+import re
+import subprocess
+import sys
+import tempfile
+
+from cluster import ROOT, Failure, require, three_nodes
+
+
+def steps():
+    """The commands of the console blocks, each with the output that the README shows."""
+    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
+        for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
+            command, _, output = step.partition("\n")
+            yield command, output.rstrip("\n")
+
+
+def follow(nodes, folder):
+    assignments, count = [], 0
+    for (command, expected), node in zip(steps(), itertools.cycle(nodes)):
+        if re.fullmatch(r"\w+=\S*", command):
+            assignments.append(command)
+            continue
+        script = "\n".join([f"export MARTLET_URL={node.url}", *assignments, command])
+        script = script.replace("http://127.0.0.1:7171", node.url)
+        output = subprocess.run(
+            ["bash", "-c", script], cwd=folder, capture_output=True, encoding="utf-8", timeout=120
+        ).stdout.rstrip("\n")
+        # In the README, an ellipsis stands for any text.
+        pattern = ".*".join(map(re.escape, expected.split("…")))
+        require(
+            re.fullmatch(pattern, output, re.DOTALL),
+            f"$ {command}\n{output}\nbut the README says\n{expected}",
+        )
+        count += 1
+    require(count >= 15, "the README is not read as it is written")
+    return count
+
+
+def main():
+    splits = ["b", "img/v", "session/", "users/"], ["account/", "account/b"]
+    with three_nodes(*splits) as nodes, tempfile.TemporaryDirectory() as folder:
+        print(f"README: {follow(nodes, folder)} commands work on three nodes with regions")
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except Failure as failure:
+        sys.exit(f"error: {failure}")
