@@ -1,7 +1,6 @@
 """The criterion of the endurance test, on series of an hour whose answer is known."""
 
 import pytest
-
 from flatness import has_grown
 
 SECONDS = range(0, 3600, 10)
