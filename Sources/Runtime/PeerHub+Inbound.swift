@@ -226,15 +226,18 @@ extension PeerHub {
 
     /// Logs a warning if the wall clocks differ. Only the first leader after a start uses its own
     /// clock, and only for expiry; later leaders continue the recorded time.
+    ///
+    /// A delayed greeting looks like a clock that is behind, so only one that is ahead counts. Both
+    /// stores greet each other, and the one whose clock is behind logs the warning.
     private func compareWallClocks(_ hello: PeerHello) {
         let (own, theirs) = (Clocks.wall().milliseconds, hello.wall.milliseconds)
-        let difference = max(own, theirs) - min(own, theirs)
-        guard difference > Limits.wallClocksApart.wholeNanoseconds / 1_000_000 else { return }
+        let ahead = theirs - min(own, theirs)
+        guard ahead > Limits.wallClocksApart.wholeNanoseconds / 1_000_000 else { return }
         logger.warning(
             "the clocks of two stores differ; keys may expire wrongly once all nodes restart",
             metadata: [
                 "event": "wall_clocks_differ", "store": "\(hello.store)",
-                "ahead_ms": "\(Int64(clamping: theirs) - Int64(clamping: own))",
+                "ahead_ms": "\(ahead)",
                 "try": "timedatectl   # on both machines: is the clock synchronised?",
             ])
     }

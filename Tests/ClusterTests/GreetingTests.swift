@@ -163,15 +163,15 @@ import Testing
 
     /// Sends the greeting of a store whose clock shows 1970.
     private func greet(
-        _ nodes: ThreeNodes, version: UInt64 = 1
+        _ nodes: ThreeNodes, version: UInt64 = 1, store: UInt32 = 7, milliseconds: UInt64 = 0
     ) async throws -> ClientResponse {
         let list = try await nodes.send(ClientRequest("GET", "/v1/stores"), at: 1)
         let cluster = try #require(
             list.text.firstMatch(of: /"cluster_id":"([0-9a-f]+)"/)?.1)
         var hello = PeerHello(
-            cluster: String(cluster), store: StoreID(7), addressee: StoreID(1), incarnation: 9,
-            address: "http://127.0.0.1:9", wall: WallTime(milliseconds: 0), lane: .urgent,
-            level: .current)
+            cluster: String(cluster), store: StoreID(store), addressee: StoreID(1), incarnation: 9,
+            address: "http://127.0.0.1:9", wall: WallTime(milliseconds: milliseconds),
+            lane: .urgent, level: .current)
         hello.version = version
         let client = HTTPClient(
             try Origin.parse(nodes.url(1)).origin, options: ClientOptions(version: .http2))
@@ -180,13 +180,16 @@ import Testing
             ClientRequest("POST", "/v1/peers/stream", body: .record(hello.encoded)))
     }
 
-    // Different clocks make keys expire early or late, and only this warning shows it.
+    // Different clocks make keys expire early or late, and only this warning shows it. A greeting
+    // with an earlier time may just have been delayed.
     @Test func wallClocksThatDiffer() async throws {
         try await withNodes(1) { nodes in
             #expect(try await greet(nodes).status == 200)
+            #expect(try await greet(nodes, store: 8, milliseconds: 1 << 43).status == 200)
             try await nodes.wait("it to say so") {
                 said("\"event\":\"wall_clocks_differ\"", by: nodes.programs[1])
             }
+            #expect(!said("\"ahead_ms\":\"-", by: nodes.programs[1]))
         }
     }
 
