@@ -11,7 +11,8 @@
 ///
 /// A value that has expired since then counts as deleted. History: (1) a client reads its lock,
 /// which ends at 1000, at version 998; (2) another client finds at 1001 that the lock has ended;
-/// (3) the first one renews it at 1002, and both hold it.
+/// (3) the first one renews it at 1002, and both hold it. The expiry record that the leader writes
+/// a moment later changes nothing, so the value below it decides.
 package import Base
 internal import Storage
 
@@ -52,7 +53,9 @@ struct ConflictSearch {
     private(set) var validUntil: WallTime?
 
     /// Visits between two looks at whether the answer is still wanted.
-    private static let visitsPerLook = 256
+    private static let visitsPerLook = 16
+    /// Old versions of one key that a walk steps over before it seeks. A seek costs about as much.
+    private static let versionsSteppedOver = 32
 
     init(_ reader: VersionReader, since: Timestamp) {
         self.reader = reader
@@ -66,7 +69,7 @@ struct ConflictSearch {
             let ending = try walk(VersionedSpace.versions(of: key), isOneKey: true)
             guard ending == .complete else { return ending }
         }
-        for range in footprint.ranges where !isFull {
+        for range in Self.merged(footprint.ranges) where !isFull {
             let ending = try walk(VersionedSpace.range(range), isOneKey: false)
             guard ending == .complete else { return ending }
         }
@@ -75,15 +78,41 @@ struct ConflictSearch {
 
     private var isFull: Bool { conflicts.count >= Limits.conflictsNamed }
 
-    /// The newest version of each key decides: it comes first.
+    /// Sorted and disjoint, so that each key is read once however many ranges contain it.
+    private static func merged(_ ranges: [KeyRange]) -> [KeyRange] {
+        var merged: [KeyRange] = []
+        for range in ranges.sorted(by: { $0.start < $1.start }) {
+            guard let last = merged.last, last.end.map({ range.start <= $0 }) ?? true else {
+                merged.append(range)
+                continue
+            }
+            merged[merged.count - 1].end = last.end.flatMap { end in range.end.map { max(end, $0) }
+            }
+        }
+        return merged
+    }
+
     private mutating func walk(
         _ stored: KeyRange, isOneKey: Bool
     ) throws(StorageError) -> VersionReader.Ending {
-        guard reader.isWanted() else { return .unwanted }
+        var rest: KeyRange? = stored
+        while let range = rest.take(), !range.isEmpty {
+            guard reader.isWanted() else { return .unwanted }
+            let ending = try walk(range, isOneKey: isOneKey, rest: &rest)
+            guard ending == .complete else { return ending }
+        }
+        return .complete
+    }
+
+    /// The newest version of each key decides: it comes first.
+    /// - Parameter rest: is set if the walk ends early, at a key with many versions.
+    private mutating func walk(
+        _ stored: KeyRange, isOneKey: Bool, rest: inout KeyRange?
+    ) throws(StorageError) -> VersionReader.Ending {
         let reader = reader
         var prefix: Bytes = []
-        var visits = 0
-        var isUnwanted = false
+        var (visits, steppedOver) = (0, 0)
+        var (isUnwanted, isBelowExpiry) = (false, false)
         var damage: DecodeError?
         let outcome = try reader.view.scan(
             .raw, stored, reverse: false, tier: reader.tier
@@ -95,10 +124,21 @@ struct ConflictSearch {
             }
             do throws(DecodeError) {
                 let parts = try VersionedSpace.parts(of: key)
-                let isSameKey = prefix.withUnsafeBytes { compareBytes($0, parts.prefix) == 0 }
-                guard !isSameKey else { return .more }
-                prefix = Bytes(parts.prefix)
-                try judge(parts, record)
+                if prefix.withUnsafeBytes({ compareBytes($0, parts.prefix) != 0 }) {
+                    (prefix, steppedOver, isBelowExpiry) = (Bytes(parts.prefix), 0, false)
+                } else if !isBelowExpiry {
+                    steppedOver += 1
+                    guard steppedOver > Self.versionsSteppedOver else { return .more }
+                    rest = Key(prefix).prefixSuccessor.map { KeyRange(start: $0, end: stored.end) }
+                    return .stop
+                }
+                let content = try VersionRecord.decode(record)
+                if content.isExpiry, parts.version > since {
+                    isBelowExpiry = true
+                    return .more
+                }
+                try judge(parts, content, hasExpired: isBelowExpiry)
+                isBelowExpiry = false
                 return isOneKey || isFull ? .stop : .more
             } catch {
                 damage = error
@@ -110,15 +150,16 @@ struct ConflictSearch {
         return outcome == .notCached ? .notCached : .complete
     }
 
+    /// - Parameter hasExpired: whether an expiry record follows the version. The time of the reader
+    ///   may be earlier than that record.
     private mutating func judge(
-        _ parts: VersionedSpace.Parts, _ record: UnsafeRawBufferPointer
+        _ parts: VersionedSpace.Parts, _ content: VersionRecord.Content, hasExpired: Bool
     ) throws(DecodeError) {
-        let content = try VersionRecord.decode(record)
         let change: Conflict.Change
         if parts.version > since {
             change = content.valueCount == nil ? .delete : .put
         } else if content.isVisible(at: since.wall), let end = content.expiresAt {
-            guard end <= reader.wall else {
+            guard hasExpired || end <= reader.wall else {
                 validUntil = min(validUntil ?? end, end)
                 return
             }

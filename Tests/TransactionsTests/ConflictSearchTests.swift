@@ -2,6 +2,7 @@
 // level `snapshot` allows, and what a read set prevents.
 import Base
 import Storage
+import Synchronization
 import Testing
 import Transactions
 
@@ -26,7 +27,41 @@ private struct Store {
         }
     }
 
+    /// Writes what the leader writes a moment after a value has expired.
+    mutating func recordExpiry(of key: String) throws {
+        version.rawValue += 1
+        var batch = WriteBatch()
+        batch.put(.raw, VersionedSpace.key(Key(utf8: key), at: version), VersionRecord.expiry)
+        try engine.write(batch, sync: false)
+    }
+
     mutating func pass(seconds: UInt64) { version = Timestamp(wall.adding(seconds: seconds)) }
+}
+
+/// Counts the records that scans visit.
+private final class CountingView: EngineView {
+    private let base: any EngineView
+    let visits = Mutex(0)
+
+    init(_ base: any EngineView) { self.base = base }
+
+    func get(_ family: ColumnFamily, _ key: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        try base.get(family, key, tier: tier)
+    }
+
+    func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        try base.newest(of: group, tier: tier)
+    }
+
+    func scan(
+        _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        try base.scan(family, range, reverse: reverse, tier: tier) { key, record in
+            visits.withLock { $0 += 1 }
+            return visit(key, record)
+        }
+    }
 }
 
 private func put(_ key: String, _ value: String = "1", _ timeToLive: UInt64? = nil)
@@ -100,6 +135,42 @@ private func delete(_ key: String) -> Transaction.Operation {
         #expect(try Self.keys(store.commit(renewal)) == ["lock expire"])
         let next = Transaction(then: [put("lock", "you")], readSet: ReadSet(version: store.version))
         #expect(try store.commit(next) == [])
+    }
+
+    /// `gone` expires before the read, `held` after it, and `brief` is written after it.
+    @Test(arguments: [false, true])
+    func anExpiryRecordChangesNoConflict(isRange: Bool) throws {
+        let names = ["brief", "gone", "held"]
+        var store = Store()
+        _ = try store.commit(Transaction(then: [put("gone", "1", 1), put("held", "1", 3)]))
+        store.pass(seconds: 2)
+        let readSet = ReadSet(
+            version: store.version, keys: isRange ? [] : names.map { Key(utf8: $0) },
+            ranges: isRange ? [.all] : [])
+        _ = try store.commit(Transaction(then: [put("brief", "1", 1)]))
+        store.pass(seconds: 2)
+        let late = Transaction(then: [put("z")], readSet: readSet)
+        let before = try store.commit(late)
+        #expect(Self.keys(before) == ["brief put", "held expire"])
+        for name in names { try store.recordExpiry(of: name) }
+        #expect(try store.commit(late) == before)
+    }
+
+    @Test func oldVersionsAndOverlappingRangesAreNotReadAgainAndAgain() throws {
+        var store = Store()
+        for _ in 0..<500 { _ = try store.commit(Transaction(then: [put("hot")])) }
+        let ranges = (0..<100).map {
+            KeyRange(start: Key(utf8: "a\($0)"), end: Key(utf8: "x\($0)"))
+        }
+        let readSet = ReadSet(version: store.version, ranges: ranges)
+        _ = try store.commit(Transaction(then: [put("hotter"), put("x98"), put("x99")]))
+        let view = CountingView(store.engine.view())
+        let ruling = try Transaction(then: [put("z")], readSet: readSet)
+            .decide(with: VersionReader(view, at: .newest, wall: store.wall, tier: .disk))
+        let changed = ["hotter", "x98"].map { Conflict(Key(utf8: $0), .put, at: store.version) }
+        #expect(ruling == .conflicting(changed))
+        let visits = view.visits.withLock { $0 }
+        #expect(visits < 50)
     }
 
     /// Each key is judged by its newest version, however many there are.
