@@ -22,6 +22,15 @@ extension Mutation {
             .holdsAreForgotten, .cleanupStartsAtOnce, .safePointIsNotRecorded,
             .cleanupPassesSafePoint, .cleanupNeedsSpace, .commitPassesSafePoint:
             true
+        default: needsLongCleanup
+        }
+    }
+
+    private var needsLongCleanup: Bool {
+        switch self {
+        case .holdsAreExtended, .firstCleanupIsLate, .cleanupForgetsPosition,
+            .outcomesAgeByOwnClock, .outcomeRoundsStartAnew, .expiryRecordIsConflict:
+            true
         default: false
         }
     }
@@ -38,7 +47,7 @@ extension Mutation {
             .regionsIssueTimestamps, .lateWaitersShareGrant, .latestReadPassesWrite,
             .splitsDivideLocks, .childForgetsSafePoint:
             true
-        default: needsTwoPhases
+        default: needsTwoPhases || needsLongCleanup
         }
     }
 
@@ -73,7 +82,8 @@ extension Mutation {
             .followersIgnoreIntent, .writesPassIntent, .intentIsForgotten, .decidedDeleteExpires,
             .splitIgnoresIntent, .bordersAreNotMarked, .regionsIssueTimestamps,
             .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
-            .childForgetsSafePoint, .failedPrepareIsIgnored, .intentsAreNotResolved:
+            .childForgetsSafePoint, .failedPrepareIsIgnored, .intentsAreNotResolved,
+            .outcomesAgeByOwnClock:
             true
         default: isOfAsyncCommit
         }

@@ -111,6 +111,18 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case cleanupPassesSafePoint
     /// A full disk stops the cleanup.
     case cleanupNeedsSpace
+    /// Each read prolongs the oldest hold, so steady reads stop the cleanup.
+    case holdsAreExtended
+    /// The first round of a new cluster comes after ten minutes, whatever the history is.
+    case firstCleanupIsLate
+    /// A new leader begins the passes of the cleanup at the first key again.
+    case cleanupForgetsPosition
+    /// A region compares the versions of outcomes with its own clock.
+    case outcomesAgeByOwnClock
+    /// Each leader waits for a whole pause before its first pass over outcomes.
+    case outcomeRoundsStartAnew
+    /// The expiry record of a value that had expired at the read version is a conflict.
+    case expiryRecordIsConflict
     /// Another region than region 1 counts its own timestamps.
     case regionsIssueTimestamps
     /// A request uses timestamps that were asked for before it arrived.

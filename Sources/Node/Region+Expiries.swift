@@ -20,6 +20,7 @@ struct ExpiryRounds: Sendable {
         case writing(through: WallTime, hasMore: Bool)
     }
 
+    private let pause: Duration
     var phase = Phase.idle
     /// When the next value expires, as far as this leader knows; zero until it has looked.
     private(set) var dueAt = WallTime(milliseconds: 0)
@@ -30,6 +31,8 @@ struct ExpiryRounds: Sendable {
     private(set) var start = WallTime(milliseconds: 0)
     /// The first expiry that two-phase commits have written since the last search began.
     private var lateStart = Self.never
+
+    init(pause: Duration = Limits.expiryRoundPause) { self.pause = pause }
 
     /// A part may be committed long after its timestamp, when searches have passed its expiries.
     mutating func noteLate(_ expiry: WallTime, at now: Now) {
@@ -53,7 +56,7 @@ struct ExpiryRounds: Sendable {
         }
         let left = dueAt.milliseconds - min(dueAt.milliseconds, now.wall.milliseconds)
         let wait = Duration.milliseconds(Int64(clamping: left / 10 * 9))
-        searchAt = now.instant + max(wait, Limits.expiryRoundPause)
+        searchAt = now.instant + max(wait, pause)
     }
 
     /// Starts a search. It finds existing values; `note` reports those that are written later.
@@ -62,7 +65,7 @@ struct ExpiryRounds: Sendable {
         start = min(start, lateStart)
         lateStart = Self.never
         dueAt = Self.never
-        retryAt = now.instant + Limits.expiryRoundPause
+        retryAt = now.instant + pause
     }
 
     mutating func written() {
@@ -112,9 +115,10 @@ extension Region {
     }
 
     mutating func searchExpiries(at now: Now, on shard: inout ShardState) {
-        readElsewhere(
-            .expiries(from: expiries.start, through: commitTime(at: now)), .expire(slot), at: now,
-            on: &shard)
+        let search = RawRead.expiries(
+            from: expiries.start, through: commitTime(at: now),
+            limit: settings.cleanup.expiriesPerEntry)
+        readElsewhere(search, .expire(slot), at: now, on: &shard)
     }
 
     /// The search has ended.

@@ -78,6 +78,12 @@ extension Region {
         return reads
     }
 
+    /// The check of the reads can tell an expiry record from a client's delete.
+    func view(of transaction: Transaction, _ engine: any KeyValueEngine) -> any EngineView {
+        let view = transaction.view(of: engine)
+        return settings.mutations.has(.expiryRecordIsConflict) ? ExpiriesAsDeletions(view) : view
+    }
+
     /// The outcome of a named request is recorded, and so is the answer that it has not committed.
     func recordsOutcome(of identity: TransactionIdentity) -> Bool {
         !settings.mutations.has(
@@ -87,32 +93,58 @@ extension Region {
     // MARK: Cleanup
 
     /// Versions that clients read are kept.
-    mutating func oldestHeld(at now: Now) -> Timestamp {
-        let held = garbage.holds.held.oldest(at: now.instant) ?? .newest
+    func oldestHeld(at now: Now) -> Timestamp {
+        let held = garbage.holds.oldest(at: now.instant) ?? .newest
         return settings.mutations.has(.holdsAreForgotten) ? .newest : held
+    }
+
+    /// A read prolongs no hold of an older version.
+    func versionHeld(byUseOf version: Timestamp, at now: Now) -> Timestamp {
+        settings.mutations.has(.holdsAreExtended) ? min(version, oldestHeld(at: now)) : version
     }
 
     /// A new leader keeps the versions that its predecessors may have promised to keep.
     var inheritsHolds: Bool { !settings.mutations.has(.cleanupStartsAtOnce) }
 
-    /// Region 1 begins early, so that a leader with a short term also advances the safe point.
+    /// The first round is early, so that a leader with a short term also advances the cleanup, and
+    /// a new cluster refuses versions from before its history.
     func firstRound(at now: Now) -> Instant {
         if settings.mutations.has(.cleanupStartsAtOnce) { return now.instant }
-        guard isOracle else { return now.instant + settings.garbageRoundPause }
-        let hasPredecessor = time.record.bound.milliseconds > 0
-        return now.instant
-            + (hasPredecessor ? settings.garbageRoundPause / 4 : settings.historyKept)
+        let isLate = settings.mutations.has(.firstCleanupIsLate) && !mayHaveVersions
+        return now.instant + (isLate ? Limits.historyKept : settings.cleanup.firstPause)
+    }
+
+    /// A new leader continues the passes of its predecessor.
+    func inherited(_ progress: CleanupProgress) -> CleanupProgress {
+        guard settings.mutations.has(.cleanupForgetsPosition) else { return progress }
+        var progress = progress
+        (progress.versions.next, progress.outcomes.next) = (nil, nil)
+        return progress
+    }
+
+    /// The pause between two passes over outcomes does not begin again with each leader.
+    func mayPassOverOutcomes(at now: Now) -> Bool {
+        !settings.mutations.has(.outcomeRoundsStartAnew)
+            || now.instant.since(garbage.rounds.ledAt) >= settings.cleanup.outcomePause
+    }
+
+    /// A version is compared only with a time of region 1.
+    func timeOfRound(_ grant: TimestampGrant, at now: Now) -> WallTime {
+        settings.mutations.has(.outcomesAgeByOwnClock) ? now.wall : grant.first.wall
     }
 
     /// The log contains the safe point before anything below it is removed.
     mutating func recordSafePoint() {
         guard !settings.mutations.has(.safePointIsNotRecorded) else { return time.recordExpired() }
-        nextBatch.put(.raw, group.records.safePoint, SafePoint.encode(garbage.safePoint))
+        let start = sharesVersionedKeys ? (keysAfterSplit ?? keys).versioned.start : nil
+        let record = SafePoint.encode(garbage.safePoint, ofKeysFrom: start)
+        nextBatch.put(.raw, group.records.safePoint, record)
     }
 
     /// Only versions that no read at the safe point or above can see are removed.
     var removedBelow: Timestamp {
-        settings.mutations.has(.cleanupPassesSafePoint) ? timestamps.last : garbage.safePoint
+        settings.mutations.has(.cleanupPassesSafePoint)
+            ? timestamps.last : garbage.rounds.recordedSafePoint
     }
 
     /// The cleanup frees space, so that a full disk does not stop it.
@@ -129,6 +161,32 @@ extension Transaction {
             case .expire(let entry): entry.key
             case .get, .scan, .count, .deleteRange, .undo, .configure, .inspect: nil
             }
+        }
+    }
+}
+
+/// The known bug `expiryRecordIsConflict`.
+private final class ExpiriesAsDeletions: EngineView {
+    private let base: any EngineView
+
+    init(_ base: any EngineView) { self.base = base }
+
+    func get(_ family: ColumnFamily, _ key: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        try base.get(family, key, tier: tier)
+    }
+
+    func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
+        try base.newest(of: group, tier: tier)
+    }
+
+    func scan(
+        _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        try base.scan(family, range, reverse: reverse, tier: tier) { key, record in
+            guard key.first == VersionedSpace.prefix, record.elementsEqual(VersionRecord.expiry)
+            else { return visit(key, record) }
+            return VersionRecord.deletion.withUnsafeBytes { visit(key, $0) }
         }
     }
 }

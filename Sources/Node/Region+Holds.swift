@@ -11,63 +11,91 @@ internal import Storage
 internal import Transactions
 
 struct RecordedHolds: Sendable {
-    var held = SnapshotHolds()
+    private let holdTime: Duration
+    private var held: SnapshotHolds
     /// The last record that was proposed, or that this leader has found in its data.
-    var record = HoldRecord(floor: .zero)
+    private var record: HoldRecord
     /// The entry that lowers the floor, until it is applied, and the floor without this entry.
-    var lowering: (entry: UInt64, before: Timestamp)?
+    private var lowering: (entry: UInt64, before: Timestamp)?
+
+    init(_ record: HoldRecord = HoldRecord(floor: .zero), settings: CleanupSettings) {
+        holdTime = settings.holdTime
+        held = SnapshotHolds(countMax: settings.holdsMax)
+        self.record = record
+    }
+
+    /// Assumes every hold that the predecessors may have promised.
+    mutating func inherit(at now: Instant) { held.inherit(record, for: holdTime, at: now) }
+
+    func oldest(at now: Instant) -> Timestamp? { held.oldest(at: now) }
+
+    /// Whether the record has holds whose remaining time shrinks.
+    var isCountingDown: Bool { !record.older.isEmpty }
+
+    /// The entry without which the next leader would not keep every held version.
+    var awaitedEntry: UInt64? { lowering?.entry }
+
+    /// - Returns: the record that this entry has to contain, if the last one is not enough.
+    mutating func use(_ version: Timestamp, entry: UInt64, at now: Instant) -> HoldRecord? {
+        held.use(version, for: holdTime, at: now)
+        guard version < record.floor else { return nil }
+        if lowering?.entry != entry { lowering = (entry, record.floor) }
+        return renewRecord(from: version, at: now)
+    }
+
+    /// - Returns: the record for the next entry; nil if it has not changed.
+    mutating func raiseFloor(to limit: Timestamp, at now: Instant) -> HoldRecord? {
+        renewRecord(from: max(limit, record.floor), at: now)
+    }
+
+    private mutating func renewRecord(from floor: Timestamp, at now: Instant) -> HoldRecord? {
+        let renewed = held.record(from: floor, at: now)
+        defer { record = renewed }
+        return renewed == record ? nil : renewed
+    }
+
+    mutating func applied() { lowering = nil }
+
+    /// The awaited entry was refused.
+    mutating func refused() { record.floor = lowering?.before ?? record.floor }
 }
 
 extension Region {
-    /// How long a snapshot that is read page by page stays readable after each page: a client that
-    /// pauses for longer than history is kept can continue.
-    var snapshotHeld: Duration { settings.historyKept * 2 }
-
     /// Whether the next leader would keep every version that this one holds.
-    var areHoldsRecorded: Bool { garbage.holds.lowering.map { isApplied($0.entry) } ?? true }
+    var areHoldsRecorded: Bool { garbage.holds.awaitedEntry.map { isApplied($0) } ?? true }
 
     mutating func hold(_ version: Timestamp, at now: Now) {
         guard isOracle else { return holdAtOracle(version) }
-        let age = now.wall.milliseconds - min(now.wall.milliseconds, version.wall.milliseconds)
-        guard knowsTime, version >= garbage.safePoint, age < Limits.snapshotHeldMilliseconds
+        guard knowsTime, version >= garbage.safePoint,
+            now.wall.elapsed(since: version.wall) < settings.cleanup.holdAgeMax
         else { return }
-        garbage.holds.held.use(version, until: now.instant + snapshotHeld)
-        let floor = garbage.holds.record.floor
-        guard version < floor else { return }
-        if garbage.holds.lowering?.entry != entriesProposed + 1 {
-            garbage.holds.lowering = (entriesProposed + 1, floor)
-        }
-        recordHolds(from: version, at: now)
+        let held = versionHeld(byUseOf: version, at: now)
+        propose(garbage.holds.use(held, entry: entriesProposed + 1, at: now.instant))
     }
 
     /// Called in each round, so that the next leader waits only for the rest of each hold.
     mutating func raiseHoldFloor(to limit: Timestamp, at now: Now) {
-        recordHolds(from: max(limit, garbage.holds.record.floor), at: now)
+        propose(garbage.holds.raiseFloor(to: limit, at: now.instant))
     }
 
-    private mutating func recordHolds(from floor: Timestamp, at now: Now) {
-        let record = garbage.holds.held.record(from: floor, at: now.instant)
-        guard record != garbage.holds.record else { return }
-        garbage.holds.record = record
-        nextBatch.put(.raw, HoldRecord.key, record.encoded)
+    private mutating func propose(_ record: HoldRecord?) {
+        if let record { nextBatch.put(.raw, HoldRecord.key, record.encoded) }
     }
 
-    /// Called when this replica begins to serve, after it has loaded the time.
     mutating func loadHolds(at now: Now, on shard: inout ShardState) throws(StorageError) {
-        garbage.holds = RecordedHolds()
+        garbage.holds = RecordedHolds(settings: settings.cleanup)
         guard isOracle, mayHaveVersions else { return }
         guard let record = try HoldRecord(shard.readRecord(.raw, HoldRecord.key)) else {
             throw .failed("the record of held versions was not read from the disk")
         }
-        garbage.holds.record = record
-        guard inheritsHolds else { return }
-        garbage.holds.held = SnapshotHolds(inheriting: record, for: snapshotHeld, at: now.instant)
+        garbage.holds = RecordedHolds(record, settings: settings.cleanup)
+        if inheritsHolds { garbage.holds.inherit(at: now.instant) }
     }
 
     /// The log has refused that entry. If it had a hold, the reads that wait for it are refused.
     mutating func forgetHolds(of entry: UInt64, on shard: inout ShardState) {
-        guard let lowering = garbage.holds.lowering, lowering.entry == entry else { return }
-        garbage.holds.record.floor = lowering.before
+        guard garbage.holds.awaitedEntry == entry else { return }
+        garbage.holds.refused()
         refuseSnapshots(.noLeader, on: &shard)
     }
 }

@@ -67,8 +67,7 @@ extension Region {
         let first = timestamps.next(at: wall)
         for _ in 1..<request.count { _ = timestamps.next(at: wall) }
         for version in request.holds where version < first { hold(version, at: now) }
-        // The safe point has to move on while other regions write.
-        garbage.note(first.wall)
+        garbage.rounds.noteGrant(first.wall)
         let grant = TimestampGrant(first: first, safePoint: garbage.safePoint)
         shard.writes[write]?.outcome = .stepped(.granted(grant))
         if lag > Limits.grantedTimeLag / 2, proposals.isEmpty { time.raiseBound(to: now.wall) }
@@ -204,7 +203,7 @@ extension Region {
                 refuseReads(handle, .overloaded(resource: .readerQueue), on: &shard)
             }
         case .expiries: searchExpiries(at: now, on: &shard)
-        case .cleanup: beginRound(upTo: grant.safePoint)
+        case .cleanup: beginRound(with: grant, at: now, on: &shard)
         case .hold: break
         }
     }

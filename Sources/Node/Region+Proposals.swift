@@ -191,7 +191,7 @@ extension Region {
         if refusal == nil, let (allocation, receiver) = proposal.grant {
             send(allocation, to: receiver, at: now, on: &shard)
         }
-        if refusal != nil { garbage.refused(proposal.number) }
+        if refusal != nil { garbage.refused(proposal.number, at: now.instant) }
         if refusal != nil { forgetHolds(of: proposal.number, on: &shard) }
         expiries.settled(proposal.number, isApplied: refusal == nil)
         goOnWithSnapshots(at: now, on: &shard)

@@ -52,14 +52,8 @@ extension Region {
             // delaying the new leader.
             let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
             proposedRegistry = nil
-            if !keys.versioned.isEmpty {
-                garbage.safePoint = try safePointRecorded(in: shard.engine)
-            }
-            if isOracle {
-                garbage.follow(try settingsRecorded(in: shard.engine))
-            }
             time = RecordedTime(record ?? TimeRecord())
-            try loadHolds(at: now, on: &shard)
+            try loadCleanup(at: now, on: &shard)
             try loadLocks(at: now, on: &shard)
             try loadDeletions(at: now, on: &shard)
             knowsTime = true

@@ -60,10 +60,10 @@ extension Region {
             return
         }
         do throws(StorageError) {
-            let view =
-                transaction.isBlind ? NothingToRead.view : transaction.view(of: shard.engine)
+            let state =
+                transaction.isBlind ? NothingToRead.view : view(of: transaction, shard.engine)
             let ruling = try RawRead.ruling(
-                of: transaction, view, wall: wall, tier: .cached, records: group.records)
+                of: transaction, state, wall: wall, tier: .cached, records: group.records)
             if case .notCached = ruling {
                 shard.counters.readsCold += 1
                 readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)

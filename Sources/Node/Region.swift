@@ -82,7 +82,7 @@ struct Region {
     var timeWaiters: [TimeWaiter] = []
     var timestamps = TimestampOracle(after: WallTime(milliseconds: 0))
     var oracle = OracleClient()
-    var garbage = GarbageRounds()
+    var garbage = Cleanup()
     var expiries = ExpiryRounds()
 
     // MARK: Reads that wait
@@ -183,7 +183,6 @@ struct Region {
 
     /// Proposes the writes of this turn, and requests a read index for its reads.
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
-        planGarbage(at: now)
         askOracle(on: &shard)
         if !waitsForMore { proposeNext(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)

@@ -8,10 +8,16 @@ package struct ShardSettings: Sendable {
     package var entriesScannedInline: Int
     package var ownClockFor: Duration
     package var timeRecordedEvery: Duration
-    /// How long old versions remain readable, unless the cluster has a setting.
-    package var historyKept = Limits.historyKept
-    /// How often old versions are collected.
-    package var garbageRoundPause = Limits.garbageRoundPause
+    package var cleanup = CleanupSettings()
+    /// A change of these two periods also resets the others in `cleanup`.
+    package var historyKept: Duration {
+        get { cleanup.historyKept }
+        set { cleanup = CleanupSettings(historyKept: newValue, roundPause: cleanup.roundPause) }
+    }
+    package var garbageRoundPause: Duration {
+        get { cleanup.roundPause }
+        set { cleanup = CleanupSettings(historyKept: cleanup.historyKept, roundPause: newValue) }
+    }
     /// How long a replica leads before it may be moved for balance; nil disables balancing.
     package var leaderTenure: Duration? = Limits.leaderTenure
     /// The simulator shortens it, so that a run resolves many locks.

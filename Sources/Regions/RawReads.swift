@@ -19,10 +19,10 @@ package enum RawRead: Hashable, Sendable {
     indirect case decide(Transaction, WallTime)
     /// The same for a step of two-phase commit. It always may read from the disk.
     indirect case step(CommitStep, WallTime)
-    /// Finds versions that no read at or above the safe point can see.
-    indirect case garbage(Timestamp, from: Key?, keys: KeyRange)
-    /// Versioned values that expire between the two times.
-    case expiries(from: WallTime, through: WallTime)
+    /// Finds versions that no read at or above the safe point can see, or old outcomes.
+    indirect case garbage(Timestamp, from: GarbageSearch.Cursor, GarbageSearch.Scope)
+    /// At most `limit` versioned values that expire between the two times.
+    indirect case expiries(from: WallTime, through: WallTime, limit: Int)
 
     /// The number of entries between two checks of `isWanted`, which take some tens of
     /// microseconds.
@@ -76,14 +76,13 @@ package enum RawRead: Hashable, Sendable {
             return .ruled(
                 try RawRead.ruling(
                     of: step, engine.view(), wall: wall, records: time.group.records, isWanted))
-        case .garbage(let safePoint, let start, let keys):
-            var search = GarbageSearch(safePoint: safePoint)
-            (search.keys, search.records) = (keys, time.group.records)
-            let found = try search.step(from: start, over: engine.view(), isWanted: isWanted)
-            return .ruled(.garbage(found))
-        case .expiries(let start, let end):
+        case .garbage(let safePoint, let start, let scope):
+            let search = GarbageSearch(
+                safePoint: safePoint, scope: scope, records: time.group.records)
+            return .ruled(.garbage(try search.run(from: start, over: engine.view(), isWanted)))
+        case .expiries(let start, let end, let limit):
             let found = try ExpiryIndex.due(
-                from: start, through: end, limit: Limits.expiriesPerEntry,
+                from: start, through: end, limit: limit,
                 in: view ?? engine.view(), records: time.group.records)
             return .ruled(.expiries(found))
         case .scan, .count, .countForDelete:

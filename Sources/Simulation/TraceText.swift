@@ -164,7 +164,7 @@ extension RawRead {
         case .decide: "decide a transaction"
         case .step(let step, _): "decide \(RawCommand.step(step).shown)"
         case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
-        case .expiries(_, let end): "look for values that expire until \(end.milliseconds)"
+        case .expiries(_, let end, _): "look for values that expire until \(end.milliseconds)"
         }
     }
 }

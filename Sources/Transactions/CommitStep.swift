@@ -81,7 +81,7 @@ package enum StepOutcome: Hashable, Sendable {
     case recorded(TransactionOutcome)
     /// Another transaction has a lock, for which the prewrite or the latest read does not wait.
     case blocked
-    /// The transaction has no verdict yet.
+    /// The transaction has no verdict yet, or its verdict may have been deleted.
     case undecided
     /// The part has no verdict, and a lock with these fields (`PartLock`).
     case locked(minCommit: Timestamp?, secondaries: [Key])

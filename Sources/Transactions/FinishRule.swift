@@ -14,10 +14,10 @@ package enum FinishRule {
     ) throws(StorageError) -> StepDecision {
         if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
         guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
-            // The prewrite may still arrive, and must find the verdict (docs/bugs.md row 85).
-            var decision = StepDecision(.finished(.rolledBack))
-            decision.batch.put(.raw, id.verdictKey, Verdict.rolledBack.encoded)
-            return decision
+            // History: (1) the response to a commit is lost, (2) its verdict is deleted, (3) the
+            // coordinator asks again, hears of a rollback, and carries the request out once more.
+            let isOld = try isBelowSafePoint(id, in: view, records)
+            return isOld ? StepDecision(.undecided) : rollBackUnlocked(id)
         }
         let lock = try PartLock.stored(record)
         var decision = StepDecision(.finished(verdict))
@@ -39,9 +39,9 @@ package enum FinishRule {
     /// the exception prevents: (1) all parts have a `minCommit`, and the client gets its response,
     /// (2) the coordinator dies, (3) the lock expires and is rolled back (docs/bugs.md row 88).
     package static func status(
-        of id: LockID, in view: any EngineView
+        of id: LockID, in view: any EngineView, records: RegionRecords? = nil
     ) throws(StorageError) -> StepDecision {
-        let found = try check(id, in: view)
+        let found = try check(id, in: view, records: records)
         guard case .locked(minCommit: nil, _) = found.outcome else { return found }
         return try decide(id, .rolledBack, outcome: [], in: view)
     }
@@ -51,13 +51,34 @@ package enum FinishRule {
     /// prewrite is delayed, (2) a resolver misses its lock and rolls the primary back, (3) the
     /// prewrite succeeds, and the coordinator reports a commit.
     package static func check(
-        _ id: LockID, in view: any EngineView
+        _ id: LockID, in view: any EngineView, records: RegionRecords? = nil
     ) throws(StorageError) -> StepDecision {
         guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
-            return try decide(id, .rolledBack, outcome: [], in: view)
+            if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
+            // The verdict of a commit outlives its locks, so a resolver with a lock can conclude
+            // what a coordinator cannot. The safe point refuses the prewrite.
+            if let records, try isBelowSafePoint(id, in: view, records) {
+                return StepDecision(.finished(.rolledBack))
+            }
+            return rollBackUnlocked(id)
         }
         let lock = try PartLock.stored(record)
         return StepDecision(.locked(minCommit: lock.minCommit, secondaries: lock.secondaries))
+    }
+
+    /// The prewrite may still arrive, and must find the verdict (docs/bugs.md row 85).
+    private static func rollBackUnlocked(_ id: LockID) -> StepDecision {
+        var decision = StepDecision(.finished(.rolledBack))
+        decision.batch.put(.raw, id.verdictKey, Verdict.rolledBack.encoded)
+        return decision
+    }
+
+    /// Whether the verdict of the part may have been deleted (`OutcomeSearch`).
+    private static func isBelowSafePoint(
+        _ id: LockID, in view: any EngineView, _ records: RegionRecords
+    ) throws(StorageError) -> Bool {
+        let safePoint = try SafePoint.read(view.get(.raw, records.safePoint, tier: .disk))
+        return id.start < safePoint ?? .zero
     }
 
     private static func intents(

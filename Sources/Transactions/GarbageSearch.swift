@@ -9,50 +9,74 @@ package import Storage
 package struct GarbageSearch {
     /// Reads below it are refused.
     package let safePoint: Timestamp
-    /// Bytes of stored keys that one step may find: what their deletes add to a log entry.
-    package let byteLimit: Int
-    /// Versions that one step may look at, so that a step over data without garbage ends too.
-    package let visitLimit: Int
-    /// The keys of the region.
-    package var keys = KeyRange.all
-    package var records = RegionRecords.first
+    package let scope: Scope
+    package let records: RegionRecords
+
+    /// What one step looks at.
+    package struct Scope: Hashable, Sendable {
+        /// The keys of the region.
+        package var keys = KeyRange.all
+        /// Bytes of stored keys that one step may find: what their deletes add to a log entry.
+        package var byteLimit = Limits.garbageBytesPerEntry
+        /// Records that one step may look at, so that a step over data without garbage ends too.
+        package var visitLimit = Limits.garbageVisitsPerStep
+        /// The step looks at outcomes and verdicts of this age, and not at versions.
+        package var outcomes: OutcomeSearch.Ages?
+
+        package init() {}
+    }
+
+    /// Where a step begins. It remains valid for every later safe point and leader.
+    package struct Cursor: Hashable, Sendable {
+        /// A stored key.
+        package var key: Key
+        /// Within the versions of a key: the one that hides all from `key` on. Those between the
+        /// two are deleted. A step that began at the newest version again would pass over all these
+        /// deletions, which makes the cleanup of a counter quadratic.
+        package var hiddenBy: Timestamp?
+
+        package static let start = Cursor(.least)
+
+        package init(_ key: Key, hiddenBy: Timestamp? = nil) {
+            self.key = key
+            self.hiddenBy = hiddenBy
+        }
+    }
 
     package struct Finding: Hashable, Sendable {
         /// Stored keys, to be deleted together, with the entries of their expiries.
         package var keys: [Key] = []
         /// Number of versions among them.
         package var versionCount = 0
-        /// Where the next step begins; nil at the end of the space.
-        package var next: Key?
+        /// Where the next step begins once they are deleted; nil at the end of the space.
+        package var next: Cursor?
         package var visits = 0
         /// When the newest version was written that was seen, or when the last one expires: nothing
         /// of it can become garbage later than that.
         package var latest = WallTime(milliseconds: 0)
-        /// Recorded outcomes were seen.
+        /// Recorded outcomes or verdicts were seen.
         package var hasOutcomes = false
 
         package init() {}
     }
 
-    package init(
-        safePoint: Timestamp, byteLimit: Int = Limits.garbageBytesPerEntry,
-        visitLimit: Int = Limits.garbageVisitsPerStep
-    ) {
+    package init(safePoint: Timestamp, scope: Scope = Scope(), records: RegionRecords = .first) {
         self.safePoint = safePoint
-        self.byteLimit = byteLimit
-        self.visitLimit = visitLimit
+        self.scope = scope
+        self.records = records
     }
 
-    /// - Parameter start: the `next` of the step before; nil for the beginning.
+    /// - Parameter start: the `next` of the step before.
     package func step(
-        from start: Key?, over view: any EngineView, isWanted: () -> Bool = { true }
+        from start: Cursor, over view: any EngineView, isWanted: () -> Bool = { true }
     ) throws(StorageError) -> Finding {
-        if let start, OutcomeSpace.all.contains(start) {
-            return try outcomeStep(from: start, over: view, isWanted: isWanted)
-        }
         var walk = GarbageWalk(self)
-        var range = VersionedSpace.range(keys)
-        if let start { range.start = max(range.start, start) }
+        var range = VersionedSpace.range(scope.keys)
+        // A split may have taken the key of the cursor.
+        if range.contains(start.key) {
+            range.start = start.key
+            if let version = start.hiddenBy { try walk.resume(at: start.key, below: version, view) }
+        }
         let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
             walk.step(key, record, isWanted: isWanted)
         }
@@ -60,94 +84,69 @@ package struct GarbageSearch {
         if outcome == .complete { walk.finish() }
         return walk.finding
     }
-
-    /// Finds recorded outcomes that are older than the safe point.
-    private func outcomeStep(
-        from start: Key, over view: any EngineView, isWanted: () -> Bool
-    ) throws(StorageError) -> Finding {
-        var finding = Finding()
-        var byteCount = 0
-        var damage: DecodeError?
-        let range = VersionedSpace.range(keys, under: OutcomeSpace.prefix).intersection(
-            KeyRange(start: start))
-        // A lock in any region needs the verdict of its primary, however old that is.
-        let starts = try PartLock.all(in: view, tier: .disk)?.map(\.id.start) ?? []
-        let limit = min(safePoint, starts.min() ?? .newest)
-        _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, _ in
-            let isFull = byteCount >= byteLimit || finding.visits >= visitLimit
-            if isFull || finding.visits.isMultiple(of: 1_024) && !isWanted() {
-                finding.next = Key(Bytes(key))
-                return .stop
-            }
-            finding.visits += 1
-            finding.hasOutcomes = true
-            do throws(DecodeError) {
-                guard try OutcomeSpace.version(of: key) < limit else { return .more }
-            } catch {
-                damage = error
-                return .stop
-            }
-            finding.keys.append(Key(Bytes(key)))
-            byteCount += key.count
-            return .more
-        }
-        if let damage { throw .corrupt("a recorded outcome: \(damage)") }
-        return finding
-    }
 }
 
 private struct GarbageWalk {
+    /// Visits between two looks at whether the result is still wanted.
+    private static let visitsPerLook = 16
+
     private let search: GarbageSearch
     private(set) var finding = GarbageSearch.Finding()
     private(set) var error: DecodeError?
 
     private var bytes = 0
+    private var isUnwanted = false
     /// What the versions of the present key share.
     private var prefix: Bytes = []
-    /// The newest version of the present key that is not above the safe point was seen.
-    private var hasVisible = false
+    /// The newest version of the present key that is not above the safe point, once it was seen.
+    private var visible: Timestamp?
     /// That version, if it is a deletion or has expired: it goes after all older ones.
     private var hidden: (key: Key, expiresAt: WallTime?)?
 
     init(_ search: GarbageSearch) { self.search = search }
+
+    /// Continues within the versions of a key. Another leader may have deleted `version` meanwhile.
+    mutating func resume(
+        at stored: Key, below version: Timestamp, _ view: any EngineView
+    ) throws(StorageError) {
+        prefix = Bytes(stored.bytes.dropLast(VersionGroup.orderCount))
+        visible = version
+        let key = VersionedSpace.key(prefix, at: version)
+        guard case .found(let record) = try view.get(.raw, key, tier: .disk) else { return }
+        let content = record.withUnsafeBytes { record in
+            Result { () throws(DecodeError) in try VersionRecord.decode(record) }
+        }
+        switch content {
+        case .success(let content): noteVisible(version, content)
+        case .failure(let error): throw .corrupt("a version: \(error)")
+        }
+    }
 
     mutating func step(
         _ stored: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer, isWanted: () -> Bool
     ) -> ScanStep {
         do throws(DecodeError) {
             let parts = try VersionedSpace.parts(of: stored)
-            let isSameKey = prefix.withUnsafeBytes { compareBytes($0, parts.prefix) == 0 }
-            if !isSameKey {
+            if prefix.withUnsafeBytes({ compareBytes($0, parts.prefix) != 0 }) {
                 finish()
                 prefix = Bytes(parts.prefix)
-                hasVisible = false
-                if isFull || finding.visits.isMultiple(of: 1_024) && !isWanted() {
-                    finding.next = Key(Bytes(stored))
-                    return .stop
-                }
-            } else if bytes > search.byteLimit {
-                // A key with very many versions: the next step begins with its newest one again.
-                hidden = nil
-                finding.next = Key(prefix)
-                return .stop
+                visible = nil
+                if isFull { return stop(at: Key(prefix)) }
+            } else if isFull, visible != nil {
+                return stop(at: Key(Bytes(stored)))
+            } else if isFull, parts.version > search.safePoint {
+                return stop(at: VersionedSpace.key(prefix, at: search.safePoint))
             }
             finding.visits += 1
+            if finding.visits.isMultiple(of: Self.visitsPerLook), !isWanted() { isUnwanted = true }
             let content = try VersionRecord.decode(record)
             guard !content.isIntent else { return .more }
             finding.latest = max(
                 finding.latest, parts.version.wall, content.expiresAt ?? finding.latest)
-            guard parts.version <= search.safePoint else {
-                guard finding.visits > search.visitLimit else { return .more }
-                finding.next = VersionedSpace.key(prefix, at: search.safePoint)
-                return .stop
-            }
-            if hasVisible {
+            if visible != nil {
                 add(Key(Bytes(stored)), content.expiresAt)
-            } else {
-                hasVisible = true
-                if !content.isVisible(at: search.safePoint.wall) {
-                    hidden = (Key(Bytes(stored)), content.expiresAt)
-                }
+            } else if parts.version <= search.safePoint {
+                noteVisible(parts.version, content)
             }
             return .more
         } catch {
@@ -162,7 +161,20 @@ private struct GarbageWalk {
         hidden = nil
     }
 
-    private var isFull: Bool { bytes >= search.byteLimit || finding.visits >= search.visitLimit }
+    private mutating func noteVisible(_ version: Timestamp, _ content: VersionRecord.Content) {
+        visible = version
+        guard !content.isVisible(at: search.safePoint.wall) else { return }
+        hidden = (VersionedSpace.key(prefix, at: version), content.expiresAt)
+    }
+
+    private mutating func stop(at key: Key) -> ScanStep {
+        finding.next = GarbageSearch.Cursor(key, hiddenBy: visible)
+        return .stop
+    }
+
+    private var isFull: Bool {
+        isUnwanted || bytes >= search.scope.byteLimit || finding.visits >= search.scope.visitLimit
+    }
 
     private mutating func add(_ key: Key, _ expiresAt: WallTime?) {
         finding.versionCount += 1

@@ -4,8 +4,8 @@
 ///     o | the same, for the verdict
 ///
 /// No `Idempotency-Key` begins with 0x00, so verdicts share the space of recorded outcomes and are
-/// deleted with them after a day. They are no versions: a rollback cannot collide with a commit of
-/// the same timestamp (docs/bugs.md row 84). Keys and contents are frozen.
+/// deleted with them (`OutcomeSearch`). They are no versions: a rollback cannot collide with a
+/// commit of the same timestamp (docs/bugs.md row 84). Keys and contents are frozen.
 package import Base
 package import Storage
 

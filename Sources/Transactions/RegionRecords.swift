@@ -12,6 +12,11 @@ package struct RegionRecords: Hashable, Sendable {
 
     package var safePoint: Key { prefix.map { Key($0 + "safe-point".utf8) } ?? SafePoint.key }
 
+    /// The record of the `CleanupProgress`.
+    package var cleanup: Key {
+        prefix.map { Key($0 + "cleanup".utf8) } ?? SystemSpace.key("cleanup")
+    }
+
     /// The prefix of the `ExpiryIndex`.
     var expiries: Bytes { (prefix ?? []) + "u".utf8 }
 

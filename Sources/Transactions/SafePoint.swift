@@ -12,10 +12,21 @@ package enum SafePoint {
     /// Where the record stands in the raw family. Frozen.
     package static let key = SystemSpace.key("safe-point")
 
-    package static func encode(_ version: Timestamp) -> Bytes {
+    /// - Parameter start: the first key of a region that has no locks below `version`. Earlier
+    ///   programs ignore it, and write none.
+    package static func encode(_ version: Timestamp, ofKeysFrom start: Key? = nil) -> Bytes {
         var bytes = Bytes()
         bytes.appendUInt64(version.rawValue)
+        if let start { bytes.appendPrefixed(start.bytes) }
         return SystemSpace.record(bytes)
+    }
+
+    /// nil unless the record was written for a region that begins at this key.
+    package static func read(
+        _ found: Lookup, ofKeysFrom start: Key
+    ) throws(StorageError) -> Timestamp? {
+        guard let version = try read(found) else { return nil }
+        return found == .found(encode(version, ofKeysFrom: start)) ? version : nil
     }
 
     /// nil if memory does not have the record; zero if there is none.

@@ -1,60 +1,64 @@
-/// The versions that clients read page by page, which keep their history from being collected.
+/// The versions that clients read, which keep their history from being collected.
 ///
-/// Each use of a version holds it for twice as long as history is kept, and for a day at most. The
-/// leader keeps the holds in memory, and a `HoldRecord` in the log passes them to the next leader.
+/// Each use of a version holds it for a while, and all newer versions with it. So a newer version
+/// needs its own hold only if that ends later, and the holds are sorted by version and by end. The
+/// leader keeps them in memory, and a `HoldRecord` in the log passes them to the next leader.
 package import Base
 package import Storage
 
 package struct SnapshotHolds: Sendable {
-    /// Held versions that are remembered one by one.
-    private static let countMax = 4_096
-
-    private var until: [Timestamp: Instant] = [:]
-    /// Stands for all others: the oldest of them, until the last of them is over.
-    private var others: (oldest: Timestamp, until: Instant)?
-
-    package init() {}
-
-    /// The holds with which a new leader begins.
-    /// - Parameter duration: how long one use holds a version.
-    package init(inheriting record: HoldRecord, for duration: Duration, at now: Instant) {
-        use(record.floor, until: now + duration)
-        for hold in record.older { use(hold.version, until: now + hold.remaining) }
+    private struct Hold: Sendable {
+        var version: Timestamp
+        var end: Instant
     }
 
-    package mutating func use(_ version: Timestamp, until end: Instant) {
-        if until[version] != nil || until.count < Self.countMax {
-            until[version] = max(until[version] ?? end, end)
-        } else if let known = others {
-            others = (min(known.oldest, version), max(known.until, end))
-        } else {
-            others = (version, end)
+    private var holds: [Hold] = []
+    private let countMax: Int
+
+    package init(countMax: Int = HoldRecord.countMax) {
+        invariant(2...HoldRecord.countMax ~= countMax, "a record has room for all holds")
+        self.countMax = countMax
+    }
+
+    /// Adopts the holds with which a new leader begins.
+    /// - Parameter duration: how long one use holds a version.
+    package mutating func inherit(_ record: HoldRecord, for duration: Duration, at now: Instant) {
+        for hold in record.older { use(hold.version, for: hold.remaining, at: now) }
+        use(record.floor, for: duration, at: now)
+    }
+
+    package mutating func use(_ version: Timestamp, for duration: Duration, at now: Instant) {
+        let end = now + duration
+        guard !holds.contains(where: { $0.version <= version && $0.end >= end }) else { return }
+        holds.removeAll { $0.end <= now || $0.version >= version && $0.end <= end }
+        let place = holds.firstIndex { $0.version > version } ?? holds.count
+        holds.insert(Hold(version: version, end: end), at: place)
+        if holds.count > countMax { mergeNeighbours() }
+    }
+
+    /// Lets one hold end with the next one, where that prolongs the least: with 64 holds, by a
+    /// thirtieth of their duration at most.
+    ///
+    /// A hold stands for all uses that end after its predecessor, so earlier merges count too. The
+    /// first hold has no predecessor, and never changes. History that this prevents: (1) clients
+    /// read at ever newer versions, (2) each one prolongs the same hold, (3) that hold never ends.
+    private mutating func mergeNeighbours() {
+        func span(_ place: Int) -> UInt64 {
+            holds[place + 1].end.nanoseconds - holds[place - 1].end.nanoseconds
         }
+        guard let place = (1..<holds.count - 1).min(by: { span($0) < span($1) }) else { return }
+        let merged = holds.remove(at: place + 1)
+        holds[place].end = merged.end
     }
 
     /// The oldest version that is held; nil if none is.
-    package mutating func oldest(at now: Instant) -> Timestamp? {
-        until = until.filter { $0.value > now }
-        if let known = others, known.until <= now { others = nil }
-        return [until.keys.min(), others?.oldest].compactMap(\.self).min()
-    }
+    package func oldest(at now: Instant) -> Timestamp? { holds.first { $0.end > now }?.version }
 
     /// A record that covers all current holds, and all later uses of `floor` and newer versions.
     package func record(from floor: Timestamp, at now: Instant) -> HoldRecord {
-        var all = until
-        if let others { all[others.oldest] = max(all[others.oldest] ?? now, others.until) }
         var record = HoldRecord(floor: floor)
-        var covered = now
-        // A hold also keeps all newer versions, so these count only if they are held for longer.
-        for (version, end) in all.sorted(by: { $0.key < $1.key })
-        where version < floor && end > covered {
-            covered = end
-            if record.older.count < HoldRecord.countMax {
-                record.older.append(HoldRecord.Hold(version: version, remaining: end.since(now)))
-            } else {
-                record.older[HoldRecord.countMax - 1].remaining = end.since(now)
-            }
-        }
+        record.older = holds.filter { $0.version < floor && $0.end > now }
+            .map { HoldRecord.Hold(version: $0.version, remaining: $0.end.since(now)) }
         return record
     }
 }
@@ -72,7 +76,7 @@ package struct HoldRecord: Hashable, Sendable {
 
     /// The key in the raw family. Frozen.
     package static let key = SystemSpace.key("holds")
-    /// The last of this many holds also stands for all further ones. A record has about 1 KiB then.
+    /// The most holds of a leader. A record has about 1 KiB then.
     package static let countMax = 64
 
     /// The leader may hold this version and newer ones at any moment, without another record.

@@ -13,7 +13,7 @@ extension RegionCluster {
 
     fileprivate static func withShortHistory() throws -> RegionCluster {
         try RegionCluster(3) { settings in
-            (settings.historyKept, settings.garbageRoundPause) = (.seconds(4), .seconds(1))
+            settings.cleanup = CleanupSettings(historyKept: .seconds(4), roundPause: .seconds(1))
         }
     }
 

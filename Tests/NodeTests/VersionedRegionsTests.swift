@@ -9,9 +9,12 @@ import Transactions
 
 extension ClusterGateway {
     /// Store 2 leads the keys below `m`, and store 1 the others and the timestamps.
-    static func divided() throws -> ClusterGateway {
+    static func divided(_ configure: (inout CleanupSettings) -> Void = { _ in }) throws
+        -> ClusterGateway
+    {
         let cluster = try RegionCluster(3) { settings in
-            (settings.historyKept, settings.garbageRoundPause) = (.seconds(4), .seconds(1))
+            settings.cleanup = CleanupSettings(historyKept: .seconds(4), roundPause: .seconds(1))
+            configure(&settings.cleanup)
         }
         let gateway = try ClusterGateway(cluster)
         try gateway.split("m", leader: 2)
@@ -19,9 +22,15 @@ extension ClusterGateway {
     }
 
     /// Splits at a versioned key, and gives the lower half to that store.
-    fileprivate func split(_ text: String, leader: UInt32 = 1) throws {
+    func split(_ text: String, leader: UInt32 = 1) throws {
         let border = KeySpace.versioned.border(at: Key(utf8: text))
         try change(.split(border: border)) { $0.contains(border) }
+        try transfer(below: text, to: leader)
+    }
+
+    /// Gives the region that ends at a versioned key to that store.
+    func transfer(below text: String, to leader: UInt32) throws {
+        let border = KeySpace.versioned.border(at: Key(utf8: text))
         try change(.transfer(to: StoreID(leader))) { $0.end == border }
     }
 

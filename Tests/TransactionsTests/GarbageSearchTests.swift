@@ -15,6 +15,80 @@ import Transactions
         return try keys.map { try reader.get($0) }
     }
 
+    private static func delete(_ keys: [Key], in engine: MemoryEngine) throws {
+        var batch = WriteBatch()
+        for key in keys { batch.delete(.raw, key) }
+        try engine.write(batch, sync: false)
+    }
+
+    /// Returns where each step began.
+    @discardableResult
+    private static func pass(_ search: GarbageSearch, over engine: MemoryEngine) throws -> [Key] {
+        var starts: [Key] = []
+        var next: GarbageSearch.Cursor? = .start
+        while let start = next, starts.count < 1_000 {
+            starts.append(start.key)
+            let finding = try search.step(from: start, over: engine.view())
+            try delete(finding.keys, in: engine)
+            next = finding.next
+        }
+        return starts
+    }
+
+    /// One key with a hundred values and then a deletion.
+    private static func deletedCounter() throws -> MemoryEngine {
+        let engine = MemoryEngine()
+        var batch = WriteBatch()
+        for number in 1...101 as ClosedRange<UInt64> {
+            var writes = PendingWrites()
+            writes.write(keys[0], number == 101 ? .delete : .put([1], .never))
+            writes.store(at: Timestamp(rawValue: number), into: &batch)
+        }
+        try engine.write(batch, sync: false)
+        return engine
+    }
+
+    /// An engine steps over every deleted record, so no step may begin before an earlier one.
+    @Test func thePassOverAHotKeyNeverGoesBack() throws {
+        let engine = try Self.deletedCounter()
+        var scope = GarbageSearch.Scope()
+        scope.byteLimit = 100
+        let search = GarbageSearch(safePoint: Timestamp(rawValue: 200), scope: scope)
+        let starts = try Self.pass(search, over: engine)
+        #expect(starts.count > 10 && starts == Set(starts).sorted())
+        #expect(try search.step(from: .start, over: engine.view()).visits == 0)
+    }
+
+    @Test func aCursorInsideAKeyThatASplitHasTakenDeletesNothingOfIt() throws {
+        let engine = try Self.deletedCounter()
+        var scope = GarbageSearch.Scope()
+        scope.byteLimit = 100
+        let safePoint = Timestamp(rawValue: 200)
+        let first = try GarbageSearch(safePoint: safePoint, scope: scope)
+            .step(from: .start, over: engine.view())
+        scope.keys = KeyRange(start: Self.keys[2])
+        let second = try GarbageSearch(safePoint: safePoint, scope: scope)
+            .step(from: try #require(first.next), over: engine.view())
+        #expect(first.next?.hiddenBy != nil && second.keys.isEmpty && second.next == nil)
+    }
+
+    @Test func theProgressHasFrozenBytes() throws {
+        var progress = CleanupProgress()
+        progress.versions.beganAt.milliseconds = 1
+        progress.versions.horizon.milliseconds = 2
+        progress.versions.next = GarbageSearch.Cursor(
+            Key([9, 9]), hiddenBy: Timestamp(rawValue: 3))
+        progress.outcomes.next = .start
+        func words(_ numbers: Bytes) -> Bytes {
+            numbers.flatMap { Bytes(repeating: 0, count: 7) + [$0] }
+        }
+        let parts: [Bytes] = [words([1, 2, 3]), [2, 9, 9], words([0, 0, 0]), [1, 0], [0]]
+        #expect(progress.encoded == Bytes(parts.joined()))
+        #expect(RegionRecords.first.cleanup == Key(utf8: "scleanup"))
+        #expect(try CleanupProgress(.found(progress.encoded)) == progress)
+        #expect(try CleanupProgress(.found(CleanupProgress().encoded)) == CleanupProgress(.missing))
+    }
+
     @Test(arguments: 0..<60 as Range<UInt64>)
     func readsFromTheSafePointOnFindTheSame(seed: UInt64) throws {
         var generator = SeededGenerator(seed: seed)
@@ -38,24 +112,29 @@ import Transactions
         let before = try kept.map { try Self.state(engine, at: $0) }
 
         // Small steps, each of which may be the last one before a crash.
-        let search = GarbageSearch(
-            safePoint: versions[place], byteLimit: Int.random(in: 1...200, using: &generator),
-            visitLimit: Int.random(in: 1...20, using: &generator))
-        var next: Key?
+        var scope = GarbageSearch.Scope()
+        scope.byteLimit = Int.random(in: 1...200, using: &generator)
+        scope.visitLimit = Int.random(in: 1...20, using: &generator)
+        var next: GarbageSearch.Cursor? = .start
         var steps = 0
-        repeat {
-            let finding = try search.step(from: next, over: engine.view())
-            var batch = WriteBatch()
-            for key in finding.keys { batch.delete(.raw, key) }
-            try engine.write(batch, sync: false)
+        while let start = next, steps < 1_000 {
+            // The safe point rises during the pass.
+            let safePoint = versions[min(place, place / 2 + steps)]
+            let finding = try GarbageSearch(safePoint: safePoint, scope: scope)
+                .step(from: start, over: engine.view())
+            try Self.delete(finding.keys, in: engine)
             #expect(try kept.map { try Self.state(engine, at: $0) } == before)
             next = finding.next
             steps += 1
-        } while next != nil && steps < 1_000
+        }
         #expect(next == nil)
 
-        // Nothing is left that no read can see.
-        #expect(try search.step(from: nil, over: engine.view()).keys.isEmpty)
+        // After one whole pass nothing is left that no read can see.
+        let search = GarbageSearch(safePoint: versions[place], scope: scope)
+        try Self.pass(search, over: engine)
+        #expect(try kept.map { try Self.state(engine, at: $0) } == before)
+        let whole = GarbageSearch(safePoint: versions[place])
+        #expect(try whole.step(from: .start, over: engine.view()).keys.isEmpty)
         var left = 0
         _ = try engine.view().scan(
             .raw, VersionedSpace.range(.all), reverse: false, tier: .disk

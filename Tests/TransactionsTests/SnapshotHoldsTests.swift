@@ -11,7 +11,7 @@ import Transactions
         var holds = SnapshotHolds()
         // The first hold has ended, the second covers the third, and the floor covers the last.
         for (version, end) in [(1, 10), (2, 15), (3, 14), (9, 30)] {
-            holds.use(Self.version(version), until: .origin + .nanoseconds(end))
+            holds.use(Self.version(version), for: .nanoseconds(end), at: .origin)
         }
         let record = holds.record(from: Self.version(9), at: .origin + .nanoseconds(10))
         let zeros = Bytes(repeating: 0, count: 7)
@@ -22,19 +22,33 @@ import Transactions
         #expect(throws: StorageError.self) { try HoldRecord(.found(record.encoded + [0])) }
     }
 
-    @Test(arguments: [1, 64, 65, 5_000])
-    func aSuccessorKeepsEveryHoldAndEndsAllOfThem(count: Int) {
-        var holds = SnapshotHolds()
-        for number in 1...count {
-            holds.use(Self.version(number), until: .origin + .seconds(number))
+    /// Each second a client reads at a new version, which is the number of that second.
+    /// - Parameter term: seconds after which the holds pass to another leader.
+    @Test(arguments: [2, 8, 64], [1, 7, Int.max])
+    func everyHoldLastsForItsTimeAndLittleLonger(countMax: Int, term: Int) throws {
+        let (seconds, late) = (300, 2 * 300 / (countMax - 1) + 1)
+        var holds = SnapshotHolds(countMax: countMax)
+        for second in 1...1_500 {
+            let now = Instant.origin + .seconds(second)
+            holds.use(Self.version(second), for: .seconds(seconds), at: now)
+            if second.isMultiple(of: term) {
+                let record = holds.record(from: Self.version(second + 1), at: now)
+                try #require(record.older.count <= countMax)
+                holds = SnapshotHolds(countMax: countMax)
+                holds.inherit(record, for: .seconds(seconds), at: now)
+            }
+            let age = second - Int(try #require(holds.oldest(at: now)).rawValue)
+            try #require(min(second, seconds) - 1 <= age && age <= seconds + late)
         }
-        let record = holds.record(from: .newest, at: .origin)
-        #expect(record.older.count == min(count, HoldRecord.countMax))
-        var inherited = SnapshotHolds(inheriting: record, for: .zero, at: .origin)
-        for second in 0..<count {
-            let oldest = inherited.oldest(at: .origin + .seconds(second))
-            #expect(oldest == Self.version(min(second + 1, HoldRecord.countMax)))
+        #expect(holds.oldest(at: .origin + .seconds(1_500 + seconds)) == nil)
+    }
+
+    @Test func aReaderThatReturnsKeepsItsVersion() {
+        var holds = SnapshotHolds(countMax: 4)
+        for second in 1...100 {
+            let now = Instant.origin + .seconds(second)
+            holds.use(Self.version(second % 9 == 0 ? 1 : second), for: .seconds(10), at: now)
+            #expect(holds.oldest(at: now) == Self.version(1))
         }
-        #expect(inherited.oldest(at: .origin + .seconds(count)) == nil)
     }
 }

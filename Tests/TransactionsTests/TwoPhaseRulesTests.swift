@@ -58,7 +58,7 @@ import Transactions
 
     @Test func theCleanupIgnoresIntents() throws {
         try prewrite()
-        let found = try GarbageSearch(safePoint: id.start).step(from: nil, over: engine.view())
+        let found = try GarbageSearch(safePoint: id.start).step(from: .start, over: engine.view())
         #expect(found.keys.isEmpty && found.latest.milliseconds == 0)
     }
 

@@ -1,0 +1,187 @@
+/// A leader's two passes over the records of its region: one over versions, one over outcomes and
+/// verdicts. They take turns, one step at a time: a search, then a log entry with its deletions.
+///
+/// That entry also contains the position (`CleanupProgress`), so a pass survives its leader. All
+/// times are those of region 1, which issues the versions. History that this prevents: (1) the
+/// clock of this region is two days ahead, (2) the outcome of a payment seems to be old at once,
+/// (3) its repetition takes effect again.
+package import Base
+package import Transactions
+
+package struct GarbagePasses: Sendable {
+    /// A step for a reader thread.
+    package struct Search: Hashable, Sendable {
+        package var start: GarbageSearch.Cursor
+        package var scope: GarbageSearch.Scope
+    }
+
+    private enum Phase: Sendable {
+        case idle
+        case searching(Search)
+        /// The progress counts once that entry is applied.
+        case writing(entry: UInt64, CleanupProgress)
+        /// A search of an earlier leadership has not returned yet.
+        case abandoned
+    }
+
+    private let settings: CleanupSettings
+    private var progress: CleanupProgress
+    private var phase = Phase.idle
+    private var isTurnOfOutcomes = false
+    /// When a failed step is repeated.
+    private var retryAt: Instant?
+    /// The time of the last round.
+    private var time = WallTime(milliseconds: 0)
+    /// The safe point when the last pass over versions began; nil if another leader has begun it.
+    private var passedUpTo: Timestamp?
+    /// After this time nothing was written and nothing expires, as far as this leader has seen.
+    private var latest = WallTime(milliseconds: 0)
+    private var mayHaveOutcomes = true
+
+    /// - Parameter earlier: the passes of this replica's last leadership.
+    package init(
+        _ progress: CleanupProgress, settings: CleanupSettings, after earlier: GarbagePasses? = nil
+    ) {
+        self.progress = progress
+        self.settings = settings
+        switch earlier?.phase {
+        case .searching, .abandoned: phase = .abandoned
+        case .idle, .writing, nil: break
+        }
+    }
+
+    // MARK: What is left to do
+
+    /// A commit leaves garbage once it is history itself, or once its value expires.
+    package mutating func note(_ time: WallTime) { latest = max(latest, time) }
+
+    package mutating func noteOutcome() { mayHaveOutcomes = true }
+
+    /// Whether no version can become garbage without another write.
+    package var areVersionsSettled: Bool {
+        progress.versions.next == nil && passedUpTo.map { latest < $0.wall } ?? false
+    }
+
+    /// Time from the last round until the next pass over outcomes; nil if there are none.
+    package var outcomesDueIn: Duration? {
+        guard mayHaveOutcomes || progress.outcomes.next != nil else { return nil }
+        return max(.zero, settings.outcomePause - time.elapsed(since: progress.outcomes.beganAt))
+    }
+
+    /// For how long the running passes have not completed their work.
+    /// - Parameter wanted: the time up to which versions should be removed by now.
+    package func lag(behind wanted: WallTime) -> Duration {
+        let (versions, outcomes) = (progress.versions, progress.outcomes)
+        return max(
+            versions.next == nil ? .zero : wanted.elapsed(since: versions.horizon),
+            outcomes.next == nil ? .zero : time.elapsed(since: outcomes.beganAt))
+    }
+
+    /// When `nextSearch` has to be called, apart from the ends of searches and entries.
+    package var deadline: Instant {
+        if case .idle = phase { retryAt ?? .distantFuture } else { .distantFuture }
+    }
+
+    // MARK: Steps
+
+    /// Whether a round may begin passes now. An entry in flight would overwrite their start.
+    package var isBetweenSteps: Bool { if case .idle = phase { true } else { false } }
+
+    /// Begins the passes that are due in a round.
+    /// - Parameter safePoint: the one that the region's data contains.
+    package mutating func beginDue(at time: WallTime, safePoint: Timestamp, outcomes: Bool = true) {
+        invariant(isBetweenSteps, "passes begin between two steps")
+        self.time = time
+        // Half of the pause, because rounds follow another clock.
+        let hasRested = time.elapsed(since: progress.versions.beganAt) >= settings.roundPause / 2
+        let isUseful = passedUpTo.map { safePoint > $0 } ?? true
+        if progress.versions.next == nil, hasRested, isUseful, !areVersionsSettled {
+            passedUpTo = safePoint
+            progress.versions.beganAt = time
+            progress.versions.horizon = safePoint.wall
+            progress.versions.next = .start
+        }
+        if outcomes, progress.outcomes.next == nil, outcomesDueIn == .zero {
+            mayHaveOutcomes = false
+            progress.outcomes.horizon = progress.outcomes.beganAt
+            progress.outcomes.beganAt = time
+            progress.outcomes.next = .start
+        }
+    }
+
+    /// The next step, if one is due. Its result goes to `take` or `fail`.
+    /// - Parameter keys: the versioned keys of the region.
+    package mutating func nextSearch(of keys: KeyRange, at now: Instant) -> Search? {
+        guard case .idle = phase, retryAt ?? now <= now else { return nil }
+        retryAt = nil
+        let isOfOutcomes =
+            progress.outcomes.next != nil && (isTurnOfOutcomes || progress.versions.next == nil)
+        let pass = isOfOutcomes ? progress.outcomes : progress.versions
+        guard let start = pass.next else { return nil }
+        isTurnOfOutcomes = !isOfOutcomes
+        var scope = GarbageSearch.Scope()
+        scope.keys = keys
+        scope.visitLimit = settings.visitsPerStep
+        let age = time.elapsed(since: pass.beganAt).wholeNanoseconds
+        let rounds = Int(clamping: age / max(1, settings.roundPause.wholeNanoseconds))
+        scope.byteLimit = settings.bytesPerEntry * (1 + min(rounds, Limits.garbageEntryGrowth - 1))
+        if isOfOutcomes { scope.outcomes = ages(after: pass.horizon) }
+        let search = Search(start: start, scope: scope)
+        phase = .searching(search)
+        return search
+    }
+
+    /// A pass counts from the one before it, so a jump of the time takes effect one pause later.
+    /// History: (1) the response to a payment is lost, (2) all nodes restart, and the new leader's
+    /// clock is years ahead, (3) the outcome is deleted at once, (4) the payment is repeated.
+    private func ages(after previous: WallTime) -> OutcomeSearch.Ages {
+        let rest = max(.zero, settings.outcomeKept - settings.outcomePause)
+        return OutcomeSearch.Ages(outcomes: previous.subtracting(rest), primaries: previous)
+    }
+
+    /// Whether a finding may be deleted. After a split the child may have a lower safe point, and
+    /// only its log may change its keys.
+    package func isSearching(_ keys: KeyRange) -> Bool {
+        if case .searching(let search) = phase { search.scope.keys == keys } else { false }
+    }
+
+    /// - Parameter entry: the log entry that will contain the deletions.
+    /// - Returns: the record for that entry; nil if the step needs no entry.
+    package mutating func take(
+        _ finding: GarbageSearch.Finding, entry: UInt64
+    ) -> CleanupProgress? {
+        guard case .searching(let search) = phase else { return nil }
+        note(finding.latest)
+        if finding.hasOutcomes { noteOutcome() }
+        var next = progress
+        if search.scope.outcomes == nil {
+            next.versions.next = finding.next
+        } else {
+            next.outcomes.next = finding.next
+        }
+        let isWholePass = search.start == .start && finding.next == nil
+        guard isWholePass, finding.keys.isEmpty, !finding.hasOutcomes else {
+            phase = .writing(entry: entry, next)
+            return next
+        }
+        (phase, progress) = (.idle, next)
+        return nil
+    }
+
+    /// The search has failed, or its finding cannot be used. The pass keeps its position.
+    package mutating func fail(at now: Instant) {
+        phase = .idle
+        retryAt = now + settings.firstPause
+    }
+
+    /// The entry for which the passes wait.
+    package var awaitedEntry: UInt64? {
+        if case .writing(let entry, _) = phase { entry } else { nil }
+    }
+
+    /// The awaited entry is applied.
+    package mutating func applied() {
+        guard case .writing(_, let next) = phase else { return }
+        (phase, progress) = (.idle, next)
+    }
+}

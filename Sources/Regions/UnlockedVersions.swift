@@ -1,0 +1,65 @@
+/// Proves from the data of one store that no region has locks of old transactions.
+///
+/// A region's safe point stays below its locks, and every lock exists before its transaction gets
+/// a version. So a safe point above that version shows that the region has finished its part. That
+/// remains true however far this store lags in the region, unlike the absence of a lock.
+package import Base
+package import Storage
+package import Transactions
+
+extension GarbageSearch {
+    /// One step over the versions or the outcomes of the scope.
+    func run(
+        from start: Cursor, over view: any EngineView, _ isWanted: () -> Bool
+    ) throws(StorageError) -> Finding {
+        guard let ages = scope.outcomes else {
+            return try step(from: start, over: view, isWanted: isWanted)
+        }
+        let search = OutcomeSearch(safePoint: safePoint, ages: ages, scope: scope)
+        return try search.step(from: start, over: view, isWanted: isWanted) {
+            () throws(StorageError) in try UnlockedVersions.limit(besides: scope.keys, in: view)
+        }
+    }
+}
+
+package enum UnlockedVersions {
+    /// No lock is left of a transaction with a lower version, outside of the region that asks.
+    /// - Returns: zero if the store lacks a region, or the proof of one.
+    package static func limit(
+        besides own: KeyRange, in view: any EngineView
+    ) throws(StorageError) -> Timestamp {
+        guard own != .all else { return .newest }
+        var proofs = [(keys: own, version: Timestamp.newest)]
+        for region in try descriptors(in: view) {
+            let keys = region.versionedRange
+            guard !keys.isEmpty, keys != own else { continue }
+            let found = try view.get(.raw, region.route.region.records.safePoint, tier: .disk)
+            // A snapshot replaces the data first, and then the descriptor.
+            guard let version = try SafePoint.read(found, ofKeysFrom: keys.start) else {
+                return .zero
+            }
+            proofs.append((keys, version))
+        }
+        var next: Key? = .least
+        for proof in proofs.sorted(by: { $0.keys.start < $1.keys.start }) {
+            guard proof.keys.start == next else { return .zero }
+            next = proof.keys.end
+        }
+        return next == nil ? proofs.map(\.version).min() ?? .zero : .zero
+    }
+
+    private static func descriptors(
+        in view: any EngineView
+    ) throws(StorageError) -> [RegionDescriptor] {
+        var records: [Bytes] = []
+        _ = try view.scan(.meta, RegionDescriptor.keys, reverse: false, tier: .disk) { _, record in
+            records.append(Bytes(record))
+            return .more
+        }
+        do throws(DecodeError) {
+            return try records.map(RegionDescriptor.init(decoding:))
+        } catch {
+            throw .corrupt("the descriptor of a region: \(error)")
+        }
+    }
+}

@@ -1,0 +1,67 @@
+/// How far the cleanup of a region has come, so that the next leader continues there.
+///
+/// The record is in the same log entry as the deletions that it reports. A program that does not
+/// know it leaves it alone, and an outdated record only makes the next pass incomplete. History
+/// that it prevents: (1) a pass over the region takes ten minutes, (2) the leader changes every
+/// five, (3) the second half of the keys is never cleaned.
+package import Base
+package import Storage
+
+package struct CleanupProgress: Hashable, Sendable {
+    /// The running or the last pass over one kind of records.
+    package struct Pass: Hashable, Sendable {
+        /// When it began, by the time of region 1.
+        package var beganAt = WallTime(milliseconds: 0)
+        /// For versions, the time of the safe point at its beginning. For outcomes, when the pass
+        /// before it began.
+        package var horizon = WallTime(milliseconds: 0)
+        /// nil once it has ended.
+        package var next: GarbageSearch.Cursor?
+
+        package init() {}
+    }
+
+    package var versions = Pass()
+    package var outcomes = Pass()
+
+    package init() {}
+
+    /// For each pass its two times and `hiddenBy` or zero in eight bytes each, then the key of the
+    /// cursor with its length: empty without a cursor, and 0x00 at the start. Frozen.
+    package var encoded: Bytes {
+        var bytes = Bytes()
+        for pass in [versions, outcomes] {
+            bytes.appendUInt64(pass.beganAt.milliseconds)
+            bytes.appendUInt64(pass.horizon.milliseconds)
+            bytes.appendUInt64(pass.next?.hiddenBy?.rawValue ?? 0)
+            bytes.appendPrefixed(pass.next.map { $0 == .start ? [0] : $0.key.bytes } ?? [])
+        }
+        return SystemSpace.record(bytes)
+    }
+
+    /// - Parameter found: the record under `RegionRecords.cleanup`, read from the disk.
+    package init(_ found: consuming Lookup) throws(StorageError) {
+        guard case .found(let record) = consume found else { return }
+        do throws(DecodeError) {
+            var cursor = ByteCursor(try SystemSpace.content(of: record))
+            versions = try Self.readPass(&cursor)
+            outcomes = try Self.readPass(&cursor)
+        } catch {
+            throw .corrupt("the progress of the cleanup: \(error)")
+        }
+    }
+
+    private static func readPass(_ cursor: inout ByteCursor) throws(DecodeError) -> Pass {
+        var pass = Pass()
+        pass.beganAt.milliseconds = try cursor.readUInt64()
+        pass.horizon.milliseconds = try cursor.readUInt64()
+        let version = Timestamp(rawValue: try cursor.readUInt64())
+        let key = try cursor.readPrefixed()
+        if key == [0] {
+            pass.next = .start
+        } else if !key.isEmpty {
+            pass.next = GarbageSearch.Cursor(Key(key), hiddenBy: version == .zero ? nil : version)
+        }
+        return pass
+    }
+}
