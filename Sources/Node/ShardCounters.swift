@@ -20,7 +20,8 @@ package struct ShardCounters: Sendable {
     }
 
     private var counts = [UInt64](
-        repeating: 0, count: Operation.allCases.count * Result.allCases.count)
+        repeating: 0,
+        count: KeySpace.allCases.count * Operation.allCases.count * Result.allCases.count)
     /// Reads that memory could not answer.
     package var readsCold: UInt64 = 0
     /// Read requests by method: lease, read index, stale, and refused as too stale.
@@ -68,22 +69,28 @@ package struct ShardCounters: Sendable {
 
     package init() {}
 
-    package subscript(_ operation: Operation, _ result: Result) -> UInt64 {
-        counts[Self.index(operation, result)]
+    package subscript(_ operation: Operation, _ result: Result, in space: KeySpace = .raw) -> UInt64
+    {
+        counts[Self.index(space, operation, result)]
     }
 
     package mutating func count(_ command: RawCommand, _ outcome: RawOutcome) {
-        if case .transaction(let transaction) = command, transaction.isExpiry { return }
+        var space = KeySpace.raw
+        if case .transaction(let transaction) = command {
+            // A read that is blocked counts when it is repeated.
+            if transaction.isExpiry || outcome.isBlocked { return }
+            space = .versioned
+        }
         // The gateway counts a two-phase transaction once.
         if case .step = command { return }
         // A range delete counts once in each region, and a repeated read counts when it is served.
         if case .deletion(let step) = command, step.action != .apply { return }
         if outcome.isClosed { return }
-        counts[Self.index(command.operation, outcome.result)] += 1
+        counts[Self.index(space, command.operation, outcome.result)] += 1
     }
 
-    private static func index(_ operation: Operation, _ result: Result) -> Int {
-        operation.index * 4 + result.index
+    private static func index(_ space: KeySpace, _ operation: Operation, _ result: Result) -> Int {
+        (operation.index * 4 + result.index) * 2 + (space == .raw ? 0 : 1)
     }
 }
 
@@ -127,17 +134,46 @@ extension RawCommand {
         case .deleteRange, .deletion: .deleteRange
         case .touch: .touch
         case .increment: .increment
-        case .transaction, .step: .transaction
+        case .transaction(let transaction): transaction.operation
+        case .step: .transaction
         }
     }
 }
 
+extension Transaction {
+    /// A transaction with one operation counts as that, like a request for a raw key.
+    fileprivate var operation: ShardCounters.Operation {
+        guard then.count == 1, readSet == nil else { return .transaction }
+        return switch then[0] {
+        case .get: .get
+        case .put: .put
+        case .delete: .delete
+        case .scan: .scan
+        case .count: .count
+        case .deleteRange: .deleteRange
+        case .touch: .touch
+        case .increment: .increment
+        case .undo, .configure, .expire, .inspect: .transaction
+        }
+    }
+}
+
+extension TransactionOutcome {
+    fileprivate var result: ShardCounters.Result {
+        if mismatch != nil || failure != nil || !conflicts.isEmpty { return .mismatch }
+        if results.count == 1, case .missing = results[0] { return .missing }
+        return .ok
+    }
+}
+
 extension RawOutcome {
+    fileprivate var isBlocked: Bool { if case .stepped(.blocked) = self { true } else { false } }
+
     fileprivate var result: ShardCounters.Result {
         switch self {
-        case .transacted(let outcome) where !outcome.conflicts.isEmpty: .mismatch
+        case .transacted(let outcome): outcome.result
         case .found, .written, .deleted, .swapped, .page, .counted, .measured,
-            .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped, .deletion:
+            .rangeDeleted, .touched, .incremented, .ruled, .stepped, .deletion:
             .ok
         case .missing, .expiryUnrecorded: .missing
         case .conditionFailed, .notSwapped, .notIncremented: .mismatch

@@ -6,12 +6,17 @@ internal import Storage
 package import Telemetry
 
 extension Shard {
+    /// By how much the cleanup is behind, in the slowest region that this shard leads.
+    package var cleanupLag: Duration { table.regions.lazy.map(\.cleanupLag).max() ?? .zero }
+
     package func measure(into scrape: inout Scrape) {
         for operation in ShardCounters.Operation.allCases {
             for result in ShardCounters.Result.allCases {
-                scrape.add(
-                    .operationsDone, state.counters[operation, result],
-                    ["raw", operation.rawValue, result.rawValue])
+                for space in KeySpace.allCases {
+                    scrape.add(
+                        .operationsDone, state.counters[operation, result, in: space],
+                        [space.rawValue, operation.rawValue, result.rawValue])
+                }
             }
         }
         measureReplica(into: &scrape)
@@ -22,6 +27,7 @@ extension Shard {
         scrape.add(.lockWaits, state.counters.lockWaits)
         scrape.add(.locks, UInt64(table.regions.reduce(0) { $0 + $1.locks.count }))
         scrape.add(.versionsCollected, state.counters.versionsCollected)
+        scrape.add(.cleanupLag, UInt64(cleanupLag.components.seconds), ["\(state.address.core)"])
         scrape.add(.versionsExpired, state.counters.versionsExpired)
         scrape.add(.transactionConflicts, state.counters.conflicts)
         scrape.add(.transactionReplays, state.counters.replays)

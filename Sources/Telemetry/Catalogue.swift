@@ -278,6 +278,9 @@ extension Metric {
     package static let versionsCollected = Metric(
         "martlet_store_versions_collected_total", .counter,
         help: "Old versions that this store deleted as leader.")
+    package static let cleanupLag = Metric(
+        "martlet_store_cleanup_lag_seconds", .gauge, unit: .seconds, labels: ["core"],
+        help: "How far the cleanup is behind, in the slowest region that this core leads.")
     package static let versionsExpired = Metric(
         "martlet_store_versions_expired_total", .counter,
         help: "Expired versioned values that this store recorded as leader.")
@@ -326,7 +329,7 @@ extension Metric {
         writeFailures, readErrors, overloaded, failedSpaceLooks,
         syncDuration, syncedEntries, unsyncedBytes, diskCapacity, diskAvailable, diskFull,
         diskSlow, coldReads, readsWaiting, latchWaits, writesWaiting,
-        versionsCollected, versionsExpired, transactionConflicts, transactionReplays,
+        versionsCollected, cleanupLag, versionsExpired, transactionConflicts, transactionReplays,
         twoPhaseCommits, asyncCommits, transactionRestarts, locks, lockWaits, locksResolved,
     ]
 

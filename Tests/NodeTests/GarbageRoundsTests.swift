@@ -132,6 +132,30 @@ import Transactions
         #expect(try Self.storedVersions(host) == 1)
     }
 
+    /// An undo to the version 1 would delete everything.
+    @Test func aNewClusterRefusesVersionsFromBeforeItsHistory() throws {
+        var host = ShardHost()
+        let first = try Self.version(host.run(Self.put("1")))
+        Self.pass(.seconds(1), &host)
+        #expect(Self.isExpired(host.run(Self.get(at: Timestamp(rawValue: 1)))))
+        _ = host.run(Self.put("2"))
+        _ = host.run(.transaction(Transaction(then: [.configure(.init(historySeconds: 60))])))
+        for _ in 0..<2 { Self.pass(.seconds(60), &host) }
+        #expect(Self.isExpired(host.run(Self.get(at: first))))
+        #expect(try Self.storedVersions(host) == 1)
+    }
+
+    @Test func theLagShowsAReaderThatKeepsItsVersion() throws {
+        var host = ShardHost()
+        let first = try Self.version(host.run(Self.put("1")))
+        for minute in 1...70 {
+            if minute <= 40 { #expect(!Self.isExpired(host.run(Self.get(at: first)))) }
+            _ = host.run(Self.put("2"))
+            Self.pass(.seconds(60), &host)
+            #expect(host.shard.cleanupLag == .seconds(minute < 59 ? max(0, minute - 10) * 60 : 0))
+        }
+    }
+
     @Test func aTimeNamesTheLastVersionOfItsMillisecond() throws {
         func version(_ snapshot: Transaction.Snapshot) -> RawCommand {
             .transaction(Transaction(then: [], snapshot: snapshot))

@@ -263,3 +263,20 @@ tests:
               summary: "clients keep asking for versions that are already deleted"
               runbook: "Raise history_seconds with PATCH /v1/settings, or let the clients read newer versions."
       - {eval_time: 2h, alertname: MartletSnapshotsExpire, exp_alerts: []}
+
+  # Readers keep versions for 20 minutes. Then the cleanup stops for an hour, during which the
+  # leader changes.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_store_cleanup_lag_seconds{job="martlet",instance="a",core="0"}', values: "1200x59 7200x19 0x70"}
+      - {series: 'martlet_store_cleanup_lag_seconds{job="martlet",instance="b",core="0"}', values: "0x81 7200x38 0x30"}
+    alert_rule_test:
+      - {eval_time: 85m, alertname: MartletCleanupBehind, exp_alerts: []}
+      - eval_time: 95m
+        alertname: MartletCleanupBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the cleanup of old versions is 2h 0m 0s behind: the data grows"
+              runbook: "Look for a scan or export that runs for hours, for old locks (martlet txn list), for frequent leader changes, and for a slow disk."
+      - {eval_time: 130m, alertname: MartletCleanupBehind, exp_alerts: []}

@@ -170,6 +170,15 @@ groups:
           summary: "clients keep asking for versions that are already deleted"
           runbook: "Raise history_seconds with PATCH /v1/settings, or let the clients read newer versions."
 
+      # The leaders report the lag, so the window bridges elections.
+      - alert: MartletCleanupBehind
+        expr: max by (job) (max_over_time(martlet_store_cleanup_lag_seconds[5m])) > 3600
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "the cleanup of old versions is {{ $value | humanizeDuration }} behind: the data grows"
+          runbook: "Look for a scan or export that runs for hours, for old locks (martlet txn list), for frequent leader changes, and for a slow disk."
+
       - alert: MartletFileDescriptorsLow
         expr: process_open_fds{job="martlet"} / process_max_fds{job="martlet"} > 0.8
         for: 10m
