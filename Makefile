@@ -117,6 +117,7 @@ test-swift: setup-test
 test-three-nodes: setup-test build
 	.venv/bin/pytest --quiet -p no:cacheprovider Tests/Endurance
 	.venv/bin/python Tests/Endurance/readme.py
+	.venv/bin/python Tests/Endurance/limits.py
 
 endurance: $(if $(MARTLET_BINARY),,build) ## load three nodes for MINUTES=60 at RATE=1000 requests/s
 	@command -v python3 >/dev/null || .ci/packages python3
@@ -132,8 +133,9 @@ tidy: lint ## check the style and the project rules
 fix: setup ## correct the style with swift-format
 	swift format format --in-place --parallel --recursive Package.swift Sources Tests
 
-fuzz: setup-test ## run the fuzz tests FUZZ_ROUNDS times as long as in `make test`
+fuzz: setup-test build ## run the fuzz tests FUZZ_ROUNDS times as long as in `make test`
 	FUZZ_ROUNDS=$${FUZZ_ROUNDS:-100} $(SWIFT_TEST) --filter '[Ff]uzz'
+	.venv/bin/python Tests/Endurance/limits.py --seed $$(date +%s) --seeds $${SEEDS:-10}
 
 # The numbers of seeds take five minutes on two cores. SEED=n replays one seed with its trace.
 SIM := .build/release/martlet-sim
