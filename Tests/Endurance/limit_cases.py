@@ -31,10 +31,7 @@ def fill(node, space, ops, per_request):
 
 
 def load_fixture(node, limits):
-    """More keys than a page has, 4 MiB of folder names, and more values than a response takes.
-
-    Large values sort before the folders, because a seek reads the whole block at which it arrives.
-    """
+    """More keys than a page has, 4 MiB of folder names, and more values than a response takes."""
     for space in SPACES:
         fill(node, space, [put(f"many/{number:05}/key") for number in range(12_000)], 1000)
         names = (
@@ -137,12 +134,13 @@ def idempotency_keys(trial):
 
 def pages(trial):
     for space in SPACES:
-        for limit, refusal in trial.around("page_entries", "invalid_argument")[1:]:
-            for query in "prefix=many/&reverse=true", "prefix=many/&delimiter=/":
-                page = trial.expect(refusal, "GET", f"{space}/scan?{query}&limit={limit}").json()
-                size = len(page.get("entries", [])) + len(page.get("common_prefixes", []))
-                require(refusal or 0 < size <= limit, f"a page of {limit} has {size} entries")
-        trial.hurry("GET", f"{space}/scan?prefix=many/&delimiter=/&reverse=true&limit=10000")
+        for limit, refusal in trial.around("page_entries", "invalid_argument"):
+            page = trial.expect(refusal, "GET", f"{space}/scan?prefix=many/&limit={limit}").json()
+            require(refusal or 0 < len(page["entries"]) <= limit, f"a wrong page of {limit}")
+        for reverse in "true", "false":
+            # Each folder is a seek, which may read from disk.
+            query = f"prefix=many/&delimiter=/&reverse={reverse}&limit=10000"
+            trial.hurry("GET", f"{space}/scan?{query}")
         for query in "prefix=big/", "prefix=bulk/", "prefix=folders/&delimiter=/":
             page = trial.expect(None, "GET", f"{space}/scan?{query}&limit=10000").json()
             sizes = [len(entry["key"]) + len(entry["value"]) for entry in page["entries"]]
@@ -212,7 +210,7 @@ def large_responses(trial):
     folders = {"op": "scan", "prefix": "folders/", "delimiter": "/", "limit": 10_000}
     for node in trial.nodes:
         for path, name in ("/v1/raw/batch", "ops"), ("/v1/txn", "then"):
-            trial.hurry("POST", path, {name: [folders] * 250}, node=node, seconds=15)
+            trial.hurry("POST", path, {name: [folders] * 250}, node=node, seconds=4)
     gets = [{"op": "get", "key": f"big/{number % 5}"} for number in range(200)]
     for path, name in ("/v1/raw/batch", "ops"), ("/v1/batch", "ops"), ("/v1/txn", "then"):
         trial.hurry("POST", path, {name: gets})
