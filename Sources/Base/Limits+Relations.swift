@@ -20,8 +20,6 @@ extension Limits {
         invariant(rangeDeletesPerRun <= readsWaitingPerCoreMin, "a batch does not refuse itself")
         invariant(streamsPerConnection <= readsWaitingPerCoreMin, "nor does a connection")
         invariant(readsWaitingPerCoreMin <= readsWaiting, "a core has no more than the node")
-        let kept = Duration.seconds(Int64(expiredSecondsKept))
-        invariant(requestTimeoutMax < kept, "a read sees what had not expired when it began")
         invariant(entriesPerPageDefault <= entriesPerPage, "the default page is a legal page")
     }
 }

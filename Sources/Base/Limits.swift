@@ -153,10 +153,9 @@ package enum Limits {
     /// that escapes it.
     package static let storedKeyBytes = 8 << 10
 
-    /// Seconds for which compactions keep an expired value. A read uses the time at which it began,
-    /// and a leader without contact since its start uses its own clock. A longer time would fill
-    /// the disk with expired values.
-    package static let expiredSecondsKept: UInt64 = 900
+    /// Seconds for which compactions keep a value after its expiry was recorded. A read without a
+    /// view gets the recorded time and the value in two steps, microseconds apart.
+    package static let expiredSecondsKept: UInt64 = 30
 
     /// Maximum number of old Raft log entries that one write of the logs deletes. The write takes
     /// longer, and so does everything that waits for it.

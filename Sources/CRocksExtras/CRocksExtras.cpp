@@ -1,5 +1,6 @@
 // Functions that Martlet needs and that RocksDB's C interface lacks: a flush of several column
-// families, a compaction of given tables, and some options. They call the C++ interface.
+// families, a compaction of given tables, the sample of a table, and some options. They call the
+// C++ interface of RocksDB 7.8 to 9.10.
 //
 // This requires that the first member of each struct of the C interface is the C++ object or a
 // pointer to it (db/c.cc of RocksDB 7.8.3). `crocks_mismatch` checks this when a database is
@@ -10,26 +11,24 @@
 // A write in between reaches the disk in one family and not in another. DB::Flush and the automatic
 // flushes select the families while no write is in progress. The compaction here never flushes.
 #include "CRocksExtras.h"
+#include "TableSample.h"
 
 #include <rocksdb/c.h>
 #include <rocksdb/db.h>
+#include <rocksdb/flush_block_policy.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_partitioner.h>
-#include <rocksdb/utilities/table_properties_collectors.h>
+#include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
 #include <cstdlib>
 #include <cstring>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace {
-
-/// A table is compacted soon if, among that many neighbouring records, so many are deletions. A few
-/// deletions are not worth the compaction of everything that they overlap.
-constexpr size_t deletion_window = 1000;
-constexpr size_t deletions_in_window = 500;
 
 rocksdb::DB *object_of(rocksdb_t *database) {
     return *reinterpret_cast<rocksdb::DB **>(database);
@@ -83,6 +82,40 @@ public:
     }
 };
 
+/// Starts a new block before a value that is larger than a block. RocksDB would append it to the
+/// small records before it, and each read of those would then read the large value too.
+class LargeValuesApart : public rocksdb::FlushBlockPolicy {
+public:
+    LargeValuesApart(rocksdb::FlushBlockPolicy *by_size, uint64_t block_bytes)
+        : by_size_(by_size), block_bytes_(block_bytes) {}
+
+    bool Update(const rocksdb::Slice &key, const rocksdb::Slice &value) override {
+        // Only the first record of a table finds an empty block, which must not be written.
+        if (std::exchange(is_first_, false)) return false;
+        return value.size() > block_bytes_ || by_size_->Update(key, value);
+    }
+
+private:
+    std::unique_ptr<rocksdb::FlushBlockPolicy> by_size_;
+    uint64_t block_bytes_;
+    bool is_first_ = true;
+};
+
+class LargeValuesApartFactory : public rocksdb::FlushBlockPolicyFactory {
+public:
+    const char *Name() const override { return "martlet.blocks"; }
+
+    rocksdb::FlushBlockPolicy *NewFlushBlockPolicy(
+        const rocksdb::BlockBasedTableOptions &options,
+        const rocksdb::BlockBuilder &block) const override {
+        return new LargeValuesApart(by_size_.NewFlushBlockPolicy(options, block),
+                                    options.block_size);
+    }
+
+private:
+    rocksdb::FlushBlockBySizePolicyFactory by_size_;
+};
+
 } // namespace
 
 char *crocks_mismatch(rocksdb_t *database, const char *path,
@@ -101,10 +134,12 @@ char *crocks_mismatch(rocksdb_t *database, const char *path,
 }
 
 void crocks_flush(rocksdb_t *database, rocksdb_column_family_handle_t *const *families,
-                  size_t family_count, char **error) {
+                  size_t family_count, bool may_stall, char **error) {
     std::vector<rocksdb::ColumnFamilyHandle *> objects;
     for (size_t i = 0; i < family_count; ++i) objects.push_back(object_of(families[i]));
-    rocksdb::Status status = object_of(database)->Flush(rocksdb::FlushOptions(), objects);
+    rocksdb::FlushOptions options;
+    options.allow_write_stall = may_stall;
+    rocksdb::Status status = object_of(database)->Flush(options, objects);
     if (!status.ok()) *error = copy(status.ToString());
 }
 
@@ -114,14 +149,19 @@ bool crocks_set_family_options(rocksdb_options_t *options) {
         object->max_compaction_bytes != rocksdb_options_get_max_compaction_bytes(options)) {
         return false;
     }
-    // By default a compaction adds tables of its upper level without regard to their size, as long
-    // as this adds none of the lower level.
+    auto *table = object->table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+    if (!table) return false;
+    table->flush_block_policy_factory = std::make_shared<LargeValuesApartFactory>();
+    // A compaction adds tables of its upper level as long as this adds none of the lower level.
+#if ROCKSDB_MAJOR < 9
+    // By default it does so without regard to their size.
     object->ignore_max_compaction_bytes_for_input = false;
+#else
+    // It does so up to twice the limit.
+    object->max_compaction_bytes /= 2;
+#endif
     object->sst_partitioner_factory = std::make_shared<CutsOfThread>();
-    // Otherwise a table full of deletions stays, with all that they delete in lower levels, until
-    // new writes make its level too large.
-    object->table_properties_collector_factories.push_back(
-        rocksdb::NewCompactOnDeletionCollectorFactory(deletion_window, deletions_in_window));
+    object->table_properties_collector_factories.push_back(martlet::make_sampler_factory());
     return true;
 }
 
@@ -153,4 +193,35 @@ crocks_outcome crocks_compact(rocksdb_t *database, rocksdb_column_family_handle_
     if (status.IsInvalidArgument()) return CROCKS_GONE;
     *error = copy(status.ToString());
     return CROCKS_FAILED;
+}
+
+crocks_sample_source crocks_sample(rocksdb_t *database, rocksdb_column_family_handle_t *family,
+                                   uint64_t table, crocks_key least, void *context,
+                                   void (*visit)(void *context, crocks_sampled_record record),
+                                   char **error) {
+    rocksdb::Slice key(least.start, least.count);
+    rocksdb::Range range(key, key);
+    rocksdb::TablePropertiesCollection tables;
+    rocksdb::Status status =
+        object_of(database)->GetPropertiesOfTablesInRange(object_of(family), &range, 1, &tables);
+    crocks_sample_source source = CROCKS_NO_TABLE;
+    std::vector<martlet::SampledRecord> sample;
+    for (const auto &[path, properties] : tables) {
+        // "db/000123.sst"
+        if (strtoull(path.c_str() + path.rfind('/') + 1, nullptr, 10) != table) continue;
+        source = martlet::stored_sample(*properties, &sample) ? CROCKS_STORED : CROCKS_READ;
+        if (source == CROCKS_READ) {
+            rocksdb::Options options = object_of(database)->GetOptions(object_of(family));
+            status = martlet::read_sample(options, path, &sample);
+        }
+    }
+    if (!status.ok()) {
+        *error = copy(status.ToString());
+        return CROCKS_NO_TABLE;
+    }
+    for (const martlet::SampledRecord &record : sample) {
+        crocks_key sampled = {record.key.data(), record.key.size()};
+        visit(context, {sampled, record.value_count, record.is_deletion, record.weight});
+    }
+    return source;
 }

@@ -68,7 +68,7 @@ package enum RawRecord {
     }
 
     /// Nil for a record without an expiry, and for one that cannot be decoded.
-    static func expiry(of record: UnsafeRawBufferPointer) -> WallTime? {
+    package static func expiry(of record: UnsafeRawBufferPointer) -> WallTime? {
         guard record.count >= Trailer.expiringCount, record.last == Trailer.expiring else {
             return nil
         }

@@ -7,18 +7,23 @@ extension RocksEngine {
     /// The bytes that a range of the raw family occupies in tables, including overwritten values
     /// that are not compacted yet. Memtables are not counted. May block.
     package func approximateBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
-        guard !range.isEmpty else { return 0 }
-        var size: UInt64 = 0
-        try calling { error in
-            withCChars(range.start.bytes) { start, startCount in
-                // Every stored key begins with a letter, so all are below 0xFF.
-                withCChars(range.end?.bytes ?? [0xFF]) { end, endCount in
-                    rocksdb_approximate_sizes_cf(
-                        database.pointer, database.handle(of: .raw), 1, [start], [startCount],
-                        [end], [endCount], &size, error)
-                }
+        try approximateSize(database.pointer, database.handle(of: .raw), range)
+    }
+}
+
+func approximateSize(
+    _ database: OpaquePointer, _ family: OpaquePointer, _ range: KeyRange
+) throws(StorageError) -> UInt64 {
+    guard !range.isEmpty else { return 0 }
+    var size: UInt64 = 0
+    try calling { error in
+        withCChars(range.start.bytes) { start, startCount in
+            // Every stored key of the data begins with a letter, so all are below 0xFF.
+            withCChars(range.end?.bytes ?? [0xFF]) { end, endCount in
+                rocksdb_approximate_sizes_cf(
+                    database, family, 1, [start], [startCount], [end], [endCount], &size, error)
             }
         }
-        return size
     }
+    return size
 }

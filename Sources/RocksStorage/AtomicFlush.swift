@@ -17,12 +17,13 @@ package import Storage
 
 extension RocksEngine {
     /// Flushes the memtables of all families as of the same moment. Blocks.
-    func flushTogether() throws(StorageError) {
+    /// - Parameter mayStall: does not first wait until a crowded level 0 has been compacted.
+    func flushTogether(mayStall: Bool = false) throws(StorageError) {
         // After a failure the files of the store are not used again.
         guard !database.hasFailed else { throw .failed("the store has failed before") }
         let families: [OpaquePointer?] = database.families
         try calling { error in
-            crocks_flush(database.pointer, families, families.count, error)
+            crocks_flush(database.pointer, families, families.count, mayStall, error)
         }
     }
 

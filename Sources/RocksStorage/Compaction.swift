@@ -1,4 +1,4 @@
-/// Manual compactions, which remove deleted and expired values when the disk is full.
+/// Manual compactions, which remove deleted and expired values.
 ///
 /// They run in steps (`CompactionPlan`). A step starts only if there is enough space, because
 /// RocksDB does not survive a full disk.
@@ -18,23 +18,42 @@ extension RocksEngine {
 
     /// Rewrites the tables that overlap `range`, including the last level, so that deleted and
     /// expired values are removed. Blocks for a long time.
+    /// - Parameter cuts: keys at which a new table starts.
     /// - Returns: false if steps were omitted because of a lack of space, stopped compactions or a
     ///   failure of the store.
     @discardableResult
-    package func compact(_ family: ColumnFamily, _ range: KeyRange) -> Bool {
+    package func compact(_ family: ColumnFamily, _ range: KeyRange, cuts: [Key] = []) -> Bool {
         guard !range.isEmpty else { return true }
         options.failpoints.reached(.compactionBegin)
+        let plan = CompactionPlan(
+            tableFiles(of: family), in: range, overlapBytesMax: overlapBytesMax, cuts: cuts)
+        return run(plan, on: family, .asManyAsPossible)
+    }
+
+    /// A later compaction merges one table with all tables that it overlaps, and has to stay below
+    /// `compactionBytesMax`.
+    var overlapBytesMax: UInt64 { UInt64(options.compactionBytesMax / 2) }
+
+    enum WantedSteps {
+        case asManyAsPossible
+        /// Later steps are useless after one that was left out.
+        case allOrStop
+    }
+
+    /// Carries out a plan, and returns false if it left out a step.
+    /// - Parameter spareBytes: the space that has to stay free during a step.
+    func run(
+        _ plan: some CompactionSteps, on family: ColumnFamily, sparing spareBytes: UInt64 = 0,
+        _ wanted: WantedSteps
+    ) -> Bool {
+        var plan = plan
         var files = tableFiles(of: family)
-        // A later compaction merges one table with all tables that it overlaps, and has to stay
-        // below `compactionBytesMax`.
-        var plan = CompactionPlan(
-            files, in: range, overlapBytesMax: UInt64(options.compactionBytesMax / 2))
         var isComplete = true
         var outdated: CompactionStep?
         while true {
             var next = plan
             guard let step = next.next(files, baseLevel: baseLevel(of: family)) else { break }
-            let outcome = take(step, of: family)
+            let outcome = take(step, of: family, sparing: spareBytes)
             files = tableFiles(of: family)
             if outcome == .outdated, step != outdated {
                 // Plans the step again from the current tables.
@@ -42,6 +61,7 @@ extension RocksEngine {
                 continue
             }
             if outcome != .taken { isComplete = false }
+            if !isComplete, wanted == .allOrStop { break }
             plan = next
         }
         return isComplete
@@ -55,12 +75,18 @@ extension RocksEngine {
         case outdated
     }
 
-    package func take(_ step: CompactionStep, of family: ColumnFamily) -> StepOutcome {
-        while !mayNotCompact, space.hasRoom(for: step.byteCount + step.laterByteCount) {
+    package func take(
+        _ step: CompactionStep, of family: ColumnFamily, sparing spareBytes: UInt64 = 0
+    ) -> StepOutcome {
+        let byteCount = step.byteCount + max(step.laterByteCount, spareBytes)
+        while !mayNotCompact, space.hasRoom(for: byteCount) {
             var error: ErrorText = nil
             let outcome = compact(step, of: family, &error)
-            // RocksDB counts the failure and refuses writes if necessary.
-            if let error { rocksdb_free(error) }
+            // RocksDB refuses writes if necessary, but counts only the failures of its own jobs.
+            if let error {
+                let failure = RocksStatus(consuming: error).error
+                compactionFailures.withLock { $0 = ($0.count + 1, failure) }
+            }
             switch outcome {
             case CROCKS_DONE: return .taken
             case CROCKS_GONE: return .outdated
@@ -90,7 +116,17 @@ extension RocksEngine {
     /// Whether a compaction of the data or of the log may write `byteCount` bytes.
     package func hasRoom(for byteCount: UInt64) -> Bool { space.hasRoom(for: byteCount) }
 
-    private var mayNotCompact: Bool {
+    /// The same for a compaction that can wait, and so leaves space for RocksDB's own.
+    package func hasSpareRoom(for byteCount: UInt64) -> Bool {
+        !mayNotCompact && space.hasRoom(for: byteCount + spaceNeeds().compactionBytes)
+    }
+
+    /// The error of the last step that has failed since the previous call.
+    package func takeCompactionFailure() -> StorageError? {
+        compactionFailures.withLock { $0.unreported.take() }
+    }
+
+    var mayNotCompact: Bool {
         database.hasFailed || compactionsAreStopped.load(ordering: .relaxed)
     }
 

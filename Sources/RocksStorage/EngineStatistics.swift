@@ -5,6 +5,7 @@
 /// with statistics that slow every read down by a few percent.
 private import CRocksDB
 package import Storage
+private import Synchronization
 
 package struct EngineStatistics: Hashable, Sendable {
     package struct Family: Hashable, Sendable {
@@ -77,7 +78,8 @@ extension RocksEngine {
         statistics.runningFlushes = ofAll("rocksdb.num-running-flushes")
         statistics.runningCompactions = ofAll("rocksdb.num-running-compactions")
         statistics.snapshots = ofAll("rocksdb.num-snapshots")
-        statistics.backgroundErrors = ofAll("rocksdb.background-errors")
+        statistics.backgroundErrors =
+            ofAll("rocksdb.background-errors") + compactionFailures.withLock { $0.count }
         statistics.writesAreStopped = ofAll("rocksdb.is-write-stopped") != 0
         statistics.stallMilliseconds =
             text("rocksdb.dbstats", in: database.marks).flatMap(Self.stallMilliseconds) ?? 0

@@ -78,6 +78,14 @@ final class LogDatabase: @unchecked Sendable {
         return value
     }
 
+    /// The bytes in tables that the entries of a group up to `last` occupy. May block.
+    func tableBytes(of group: GroupID, through last: LogIndex) throws(StorageError) -> UInt64 {
+        let range = KeyRange(
+            start: Key(LogKey(group, .entry(0)).bytes),
+            end: Key(LogKey(group, .entry(last + 1)).bytes))
+        return try approximateSize(pointer, handle, range)
+    }
+
     /// Flushes the memtables, so that files of the write-ahead log can be deleted. Blocks.
     func flush() throws(StorageError) {
         guard let options = rocksdb_flushoptions_create() else { fatalError("out of memory") }

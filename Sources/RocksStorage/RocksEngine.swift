@@ -38,6 +38,8 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
     private let writer: Mutex<Writer>
     /// Stops manual compactions before their next step.
     let compactionsAreStopped = Atomic(false)
+    /// The failed steps of manual compactions since the start.
+    let compactionFailures = Mutex<(count: UInt64, unreported: StorageError?)>((0, nil))
 
     /// Opens the database in the folder `path`, or creates it if `creating`. Otherwise a missing
     /// database is an error, because a new empty one would hide the loss.

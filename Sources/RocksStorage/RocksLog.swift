@@ -31,6 +31,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     private static let batchBytesKept = 1 << 20
 
     let database: LogDatabase
+    private let memtableBytes: UInt64
     /// nil if the log is open for reading only.
     private let mark: SyncedMark?
     private let writer: Mutex<Writer>
@@ -47,6 +48,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         path: String, options: RocksLogOptions, creating: Bool, readOnly: Bool = false,
         lease: any Sendable
     ) throws(StorageError) {
+        memtableBytes = UInt64(options.memtableBytes)
         if !readOnly { try SyncedMark.syncFiles(in: path) }
         database = try LogDatabase(
             path: path, options: options, creating: creating, readOnly: readOnly, lease: lease)
@@ -90,8 +92,19 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         }
     }
 
-    /// Frees the space of compacted entries in the write-ahead log and in tables, when the disk is
-    /// full. Blocks; can be called from any thread.
+    /// Whether compacted entries fill at least half of the tables, and more than a memtable.
+    /// `reclaim` then writes less than it frees. Blocks; can be called from any thread.
+    package func isMostlyGarbage() throws(StorageError) -> Bool {
+        let total = spaceNeeds.compactionBytes
+        guard total > memtableBytes else { return false }
+        let bases = writer.withLock { $0.refusal == nil ? $0.extents.mapValues(\.base) : [:] }
+        var garbage: UInt64 = 0
+        for (group, base) in bases { garbage += try database.tableBytes(of: group, through: base) }
+        return garbage > memtableBytes && 2 * garbage >= total
+    }
+
+    /// Frees the space of compacted entries in the write-ahead log and in tables. Blocks; can be
+    /// called from any thread.
     package func reclaim() throws(StorageError) {
         // Each write deletes some entries, but there are no writes while the disk is full.
         var isClean = false

@@ -1,5 +1,6 @@
 /// The options of RocksDB, each with its reason. Other options have the default of RocksDB 7.8, the
 /// version in Debian 12.
+internal import Base
 private import CHugePages
 private import CRocksDB
 private import CRocksExtras
@@ -15,7 +16,7 @@ struct RocksTuning: ~Copyable {
     init(_ options: RocksOptions) {
         // One LRU cache for all families. By default half of it is reserved for index and filter
         // blocks, so that a long scan cannot displace them.
-        cache = rocksdb_cache_create_lru(options.blockCacheBytes)
+        cache = Self.makeCache(byteCount: options.blockCacheBytes)
         database = Self.makeDatabaseOptions(options)
         var families: [ColumnFamily: OpaquePointer] = [:]
         var filters: [OpaquePointer] = []
@@ -42,6 +43,18 @@ struct RocksTuning: ~Copyable {
     func options(of family: ColumnFamily) -> OpaquePointer {
         guard let made = families[family] else { fatalError("options were made for all families") }
         return made
+    }
+
+    /// A block that is larger than a shard of the cache is never cached, and RocksDB's shards can
+    /// be as small as 512 KiB. Here each holds several of the largest values.
+    private static func makeCache(byteCount: Int) -> OpaquePointer {
+        guard let chosen = rocksdb_lru_cache_options_create() else { fatalError("out of memory") }
+        defer { rocksdb_lru_cache_options_destroy(chosen) }
+        rocksdb_lru_cache_options_set_capacity(chosen, byteCount)
+        // RocksDB's default has at most 64 shards too.
+        let shardBits = (0...6).last { byteCount >> $0 >= 4 * Limits.valueBytes } ?? 0
+        rocksdb_lru_cache_options_set_num_shard_bits(chosen, Int32(shardBits))
+        return rocksdb_cache_create_lru_opts(chosen)
     }
 
     private static func makeDatabaseOptions(_ options: RocksOptions) -> OpaquePointer {
@@ -115,9 +128,6 @@ struct RocksTuning: ~Copyable {
         _ family: ColumnFamily, _ options: RocksOptions, cache: OpaquePointer
     ) -> OpaquePointer {
         guard let made = rocksdb_options_create() else { fatalError("out of memory") }
-        guard crocks_set_family_options(made) else {
-            fatalError("RocksDB's options are not where this program expects them")
-        }
         rocksdb_options_set_write_buffer_size(made, options.memtableBytes)
         rocksdb_options_set_max_write_buffer_number(made, Int32(options.memtablesMax))
         if family == .raw {
@@ -166,6 +176,9 @@ struct RocksTuning: ~Copyable {
         rocksdb_block_based_options_set_block_size(table, 16 << 10)
         rocksdb_block_based_options_set_format_version(table, 5)
         rocksdb_options_set_block_based_table_factory(made, table)
+        guard crocks_set_family_options(made) else {
+            fatalError("RocksDB's options are not where this program expects them")
+        }
         return made
     }
 }

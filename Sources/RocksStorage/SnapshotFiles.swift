@@ -22,6 +22,8 @@ package final class SnapshotFiles: @unchecked Sendable {
     private var tableIsOpen = false
     /// The span of the last key, as an index into the region's `dataRanges`.
     private var span = 0
+    /// The size of the completed tables of each span, by that index.
+    private var spanBytes: [Int: UInt64] = [:]
     /// Nil until the snapshot is complete.
     package private(set) var record: SnapshotRecord?
 
@@ -59,16 +61,27 @@ package final class SnapshotFiles: @unchecked Sendable {
             while span + 1 < starts.count,
                 !batch.arena[operation.key].lexicographicallyPrecedes(starts[span + 1])
             {
-                span += 1
                 if tableIsOpen { try closeTable() }
+                span += 1
             }
             if !tableIsOpen { try openTable() }
             try calling { error in
                 batch.arena.withUnsafeBytes { put($0, operation, error) }
             }
-            var byteCount: UInt64 = 0
-            rocksdb_sstfilewriter_file_size(writer, &byteCount)
-            if byteCount >= UInt64(engine.options.tableBytes) { try closeTable() }
+            if tableBytes >= UInt64(engine.options.tableBytes) { try closeTable() }
+        }
+    }
+
+    /// The size of the last table.
+    private var tableBytes: UInt64 {
+        var byteCount: UInt64 = 0
+        rocksdb_sstfilewriter_file_size(writer, &byteCount)
+        return byteCount
+    }
+
+    func spans(of region: RegionDescriptor) -> [IngestedSpan] {
+        region.dataRanges.enumerated().map { index, range in
+            IngestedSpan(range: range, byteCount: spanBytes[index, default: 0])
         }
     }
 
@@ -94,6 +107,7 @@ package final class SnapshotFiles: @unchecked Sendable {
     private func closeTable() throws(StorageError) {
         try calling { rocksdb_sstfilewriter_finish(writer, $0) }
         tableIsOpen = false
+        spanBytes[span, default: 0] += tableBytes
     }
 
     /// Completes the tables. They are on disk when this returns.
@@ -104,6 +118,8 @@ package final class SnapshotFiles: @unchecked Sendable {
             try SystemFiles.sync(folder: SystemFiles.parent(of: folder))
         }
         self.record = record
+        // The installation would do this too, but on the thread that writes for all regions.
+        for span in spans(of: record.region) { engine.cutTables(around: span) }
     }
 
     /// Deletes the tables.

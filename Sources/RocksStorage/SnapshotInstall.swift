@@ -3,11 +3,12 @@
 /// RocksDB ingests tables in one step and deletes data in others, so after a crash the installation
 /// is repeated. (1) A mark with the folder's name is written to disk. (2) The mark is changed to
 /// state that the data is invalid; it is on disk before the first deletion. (3) The old data is
-/// deleted key by key and compacted, because RocksDB would otherwise add the tables to level 0,
-/// above the old data. (4) Links to the tables are ingested; the tables themselves stay. (5) The
-/// metadata is written and the mark is deleted, in one batch that is flushed. (6) The folder is
-/// deleted. A start that finds the mark continues with (2). If the folder is then missing, the data
-/// is still valid unless the mark states otherwise.
+/// deleted key by key and compacted, and tables of other regions are cut around the spans. RocksDB
+/// would otherwise add the tables to level 0, where they stall writes and are rewritten. (4) Links
+/// to the tables are ingested; the tables themselves stay. (5) The metadata is written and the mark
+/// is deleted, in one batch that is flushed. (6) The folder is deleted. A start that finds the mark
+/// continues with (2). If the folder is then missing, the data is still valid unless the mark
+/// states otherwise.
 ///
 /// The writing thread installs one snapshot at a time, so all regions share one mark. The record in
 /// the folder names the region.
@@ -19,6 +20,13 @@ private import Glibc
 internal import Injection
 internal import Regions
 package import Storage
+
+/// A key range of a region, and the size of a snapshot's tables for it.
+struct IngestedSpan {
+    var range: KeyRange
+    /// Nil if it is not known.
+    var byteCount: UInt64?
+}
 
 extension RocksEngine {
     private static let installKey = Bytes("install".utf8)
@@ -34,7 +42,7 @@ extension RocksEngine {
             try set(InstallMark(name: files.name))
             try flushTogether()
             try options.failpoints.check(.snapshotMarked)
-            try replaceSpans(files.name, files.folder, record)
+            try replaceSpans(files.name, files.folder, record, files.spans(of: record.region))
         } catch {
             end(error)
             throw error
@@ -59,29 +67,47 @@ extension RocksEngine {
     }
 
     func replaceSpans(
-        _ name: String, _ folder: String, _ record: SnapshotRecord
+        _ name: String, _ folder: String, _ record: SnapshotRecord, _ spans: [IngestedSpan]
     ) throws(StorageError) {
         // The tables have to exist before any data is deleted.
         let tables = try naming { () throws(SystemFailure) in
             try SystemFiles.names(in: folder).filter { $0.hasSuffix(".sst") }
         }
         try set(InstallMark(name: name, hasBegun: true))
-        try clear(record.region.dataRanges)
+        try clear(spans)
         try options.failpoints.check(.snapshotCleared)
         try takeIn(tables, in: folder)
         try options.failpoints.check(.snapshotTakenIn)
         try settle(record.metadata)
-        try flushTogether()
+        // Tables that went to level 0 nevertheless must not make the writing thread wait here.
+        try flushTogether(mayStall: true)
         try naming { () throws(SystemFailure) in try SystemFiles.removeFolder(folder) }
     }
 
-    private func clear(_ ranges: [KeyRange]) throws(StorageError) {
+    private func clear(_ spans: [IngestedSpan]) throws(StorageError) {
         var deleted: [KeyRange] = []
-        for range in ranges where try deleteKeys(in: range) { deleted.append(range) }
+        for span in spans where try deleteKeys(in: span.range) { deleted.append(span.range) }
         // The mark is flushed too if there is no data, because RocksDB ingests tables without a
         // flush.
         try flushTogether()
-        for range in deleted { compact(.raw, range) }
+        for span in spans {
+            cutTables(around: span)
+            // Earlier deletions keep the tables from the last level just as values do.
+            let isLarge = span.byteCount ?? .max >= UInt64(options.tableBytes)
+            let isOccupied =
+                isLarge && tableFiles(of: .raw).contains { $0.level > 0 && $0.overlaps(span.range) }
+            if isOccupied || deleted.contains(span.range) {
+                compact(.raw, span.range, cuts: span.range.borders)
+            }
+        }
+    }
+
+    /// RocksDB ingests a table only into a level on which no table's range overlaps it. Without the
+    /// space for a cut, the tables go to a higher level, which is only slower.
+    func cutTables(around span: IngestedSpan) {
+        guard span.byteCount != 0 else { return }
+        let limit = span.byteCount.map { $0 * Limits.bytesCutPerIngestedByte } ?? .max
+        _ = run(BorderCuts(of: span.range, tableBytesMax: limit), on: .raw, .asManyAsPossible)
     }
 
     /// Deletes the raw keys and returns false if there were none. The view has to be released
@@ -244,7 +270,8 @@ extension DataDirectory {
         if let mark = try engine.interruptedInstall() {
             let folder = snapshotsFolder + "/" + mark.name
             if let record = try record(in: folder) {
-                try engine.replaceSpans(mark.name, folder, record)
+                let spans = record.region.dataRanges.map { IngestedSpan(range: $0) }
+                try engine.replaceSpans(mark.name, folder, record, spans)
             } else if !mark.hasBegun {
                 try engine.forgetInstall()
             } else {

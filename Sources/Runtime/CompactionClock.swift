@@ -8,11 +8,15 @@ package import Base
 internal import Failpoints
 package import Injection
 internal import Regions
+package import Storage
 private import Synchronization
 
 package final class CompactionClock: Sendable {
-    /// 0 means that the time is unknown, and nothing is dropped.
-    private let milliseconds = Atomic<UInt64>(0)
+    /// In milliseconds. 0 means that the time is unknown, and nothing is dropped.
+    private let recorded = Atomic<UInt64>(0)
+    private let horizon = Mutex(ExpiryHorizon())
+    /// The time of `horizon`, which compactions read for every value.
+    private let horizonMilliseconds = Atomic<UInt64>(0)
 
     package init() {}
 
@@ -20,16 +24,30 @@ package final class CompactionClock: Sendable {
     ///   stays valid.
     package func note(_ time: WallTime?) {
         guard let time else { return }
-        milliseconds.store(time.milliseconds, ordering: .relaxed)
+        recorded.store(time.milliseconds, ordering: .releasing)
+    }
+
+    /// Lets compactions follow the recorded time, as far as `ExpiryHorizon` allows.
+    package func advance(at now: Instant, _ views: () -> OpenViews) {
+        let time = WallTime(milliseconds: recorded.load(ordering: .acquiring))
+        let views = views()
+        horizon.withLock { horizon in
+            horizon.advance(to: time, views, at: now)
+            horizonMilliseconds.store(horizon.time.milliseconds, ordering: .relaxed)
+        }
+    }
+
+    /// Compactions drop values with this expiry or an earlier one.
+    var expired: WallTime {
+        let settled = horizonMilliseconds.load(ordering: .relaxed)
+        return WallTime(milliseconds: min(settled, recorded.load(ordering: .relaxed)))
     }
 
     package func isGarbage(
         _ failpoints: FailpointRegistry
     ) -> @Sendable (UnsafeRawBufferPointer) -> Bool {
         { [self] value in
-            let time = WallTime(milliseconds: milliseconds.load(ordering: .relaxed))
-            return RawRecord.isExpired(
-                value, at: time.subtracting(seconds: Limits.expiredSecondsKept))
+            RawRecord.isExpired(value, at: expired)
                 && failpoints.reached(.compactionExpired) != .kept
         }
     }

@@ -50,6 +50,7 @@ final class DiskWatch: Sendable {
     private let store: Store
     private let cores: [Core]
     private let upkeep: NIOThreadPool
+    private let garbage: GarbageWatch
     private let logger: Logger
     private let workers: StoreWorkers
     private let failpoints: FailpointRegistry
@@ -59,13 +60,14 @@ final class DiskWatch: Sendable {
 
     init(
         store: Store, workers: StoreWorkers, cores: [Core], upkeep: NIOThreadPool,
-        failpoints: FailpointRegistry, logger: Logger
+        garbage: GarbageWatch, failpoints: FailpointRegistry, logger: Logger
     ) {
         self.failpoints = failpoints
         self.store = store
         self.workers = workers
         self.cores = cores
         self.upkeep = upkeep
+        self.garbage = garbage
         self.logger = logger
     }
 
@@ -138,6 +140,7 @@ final class DiskWatch: Sendable {
         if mayFlush { persistMark() }
         noteFlushed()
         tidyUp(mayFlush)
+        if !workers.hasFailed { garbage.startTurn() }
         return interval
     }
 

@@ -14,6 +14,8 @@ struct NodeThreads: Sendable {
     let data = NIOThreadPool(numberOfThreads: 1)
     /// Flushes and compactions that a long log or a full disk requires.
     let upkeep = NIOThreadPool(numberOfThreads: 1)
+    /// Compactions that return the space of deleted and expired values.
+    let garbage = NIOThreadPool(numberOfThreads: 1)
     /// Reads outgoing and writes incoming snapshots.
     let snapshots = NIOThreadPool(numberOfThreads: 1)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
@@ -21,7 +23,9 @@ struct NodeThreads: Sendable {
 
     init(cores: Int) {
         readers = NIOThreadPool(numberOfThreads: ReaderPool.threadCount(cores: cores))
-        for pool in [readers, catchUp, log, data, upkeep, snapshots, parser] { pool.start() }
+        for pool in [readers, catchUp, log, data, upkeep, garbage, snapshots, parser] {
+            pool.start()
+        }
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -29,7 +33,7 @@ struct NodeThreads: Sendable {
 
     /// Shuts down the pools in an order in which none passes work to a stopped one.
     func shutDown() async throws {
-        for pool in [parser, upkeep, snapshots, catchUp, log, data, readers] {
+        for pool in [parser, upkeep, garbage, snapshots, catchUp, log, data, readers] {
             try await pool.shutdownGracefully()
         }
     }

@@ -64,6 +64,8 @@ package final class RunningNode: Sendable {
             storeFailed: { failed(.store($0)) })
         let watch = DiskWatch(
             store: store, workers: parts.workers, cores: parts.cores, upkeep: parts.threads.upkeep,
+            garbage: GarbageWatch(
+                store: store, clock: clock, thread: parts.threads.garbage, logger: logger),
             failpoints: failpoints, logger: logger)
         await watch.start()
         let listeners = Listeners(

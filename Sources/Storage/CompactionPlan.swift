@@ -29,9 +29,24 @@ package struct TableFile: Hashable, Sendable {
         self.byteCount = byteCount
     }
 
-    func overlaps(_ range: KeyRange) -> Bool {
+    var range: KeyRange { KeyRange(start: least, end: greatest.successor) }
+
+    package func overlaps(_ range: KeyRange) -> Bool {
         range.start <= greatest && range.end.map { least < $0 } ?? true
     }
+
+    func crossesBorder(of range: KeyRange) -> Bool {
+        overlaps(range) && !(range.contains(least) && range.contains(greatest))
+    }
+
+    /// Orders tables by level and key.
+    static func precedes(_ a: TableFile, _ b: TableFile) -> Bool {
+        (a.level, a.least) < (b.level, b.least)
+    }
+}
+
+extension KeyRange {
+    package var borders: [Key] { end.map { [start, $0] } ?? [start] }
 }
 
 package struct CompactionStep: Hashable, Sendable {
@@ -60,10 +75,62 @@ package struct CompactionStep: Hashable, Sendable {
         self.laterByteCount = laterByteCount
         self.cuts = cuts
     }
+
+    /// The step that merges `tables` with all that they overlap down to `level`.
+    /// - Parameters:
+    ///   - files: all tables of the family.
+    ///   - cuts: in addition to those that limit the overlap with the next level.
+    init(
+        merging tables: [TableFile], into level: Int, among files: [TableFile],
+        overlapBytesMax: UInt64, cuts: [Key] = []
+    ) {
+        self.init(tables: tables.map(\.number), level: level, byteCount: 0, cuts: cuts)
+        guard let first = tables.min(by: TableFile.precedes) else { return }
+        let named = Set(self.tables)
+        var (least, greatest) = (first.least, first.greatest)
+        var span: KeyRange { KeyRange(start: least, end: greatest.successor) }
+        // The inputs of each level widen the span for the next one.
+        for current in stride(from: first.level, through: level, by: 1) {
+            let above = span
+            for file in files where file.level == current {
+                guard named.contains(file.number) || current > 0 && file.overlaps(above) else {
+                    continue
+                }
+                byteCount += file.byteCount
+                least = min(least, file.least)
+                greatest = max(greatest, file.greatest)
+            }
+        }
+        let written = span
+        let below = files.lazy.map(\.level).filter { $0 > level }.min()
+        let overlapped = files.filter { $0.level == below && $0.overlaps(written) }
+        var overlapBytes: UInt64 = 0
+        for file in overlapped.sorted(by: TableFile.precedes) {
+            if overlapBytes >= overlapBytesMax {
+                self.cuts.append(file.least)
+                overlapBytes = 0
+            }
+            overlapBytes += file.byteCount
+            laterByteCount = max(laterByteCount, overlapBytes)
+        }
+        self.cuts.sort()
+    }
 }
 
-package struct CompactionPlan: Sendable {
+/// A cursor that selects each step of a compaction from the current tables.
+package protocol CompactionSteps: Sendable {
+    /// Returns the next step, or nil at the end. Every step is returned once, whether the caller
+    /// carries it out or not.
+    /// - Parameters:
+    ///   - files: the current tables of the family.
+    ///   - baseLevel: the level to which the engine itself compacts level 0.
+    mutating func next(_ files: [TableFile], baseLevel: Int) -> CompactionStep?
+}
+
+package struct CompactionPlan: CompactionSteps {
     private let range: KeyRange
+    /// Keys at which every step starts a new table.
+    private let cuts: [Key]
     /// Maximum size of the overlap of a written table with the next level, except for one more
     /// table.
     private let overlapBytesMax: UInt64
@@ -74,19 +141,17 @@ package struct CompactionPlan: Sendable {
     private var position: (level: Int, least: Key)?
 
     /// - Parameter files: the tables of the family at the start.
-    package init(_ files: [TableFile], in range: KeyRange, overlapBytesMax: UInt64) {
+    package init(
+        _ files: [TableFile], in range: KeyRange, overlapBytesMax: UInt64, cuts: [Key] = []
+    ) {
         self.range = range
+        self.cuts = cuts
         self.overlapBytesMax = overlapBytesMax
         newest = files.map(\.number).max() ?? 0
     }
 
-    /// Returns the next step, or nil at the end. Every step is returned once, whether the caller
-    /// carries it out or not.
-    /// - Parameters:
-    /// - files: the current tables of the family.
-    /// - baseLevel: the level to which the engine itself compacts level 0.
     package mutating func next(_ files: [TableFile], baseLevel: Int) -> CompactionStep? {
-        let files = files.sorted { ($0.level, $0.least) < ($1.level, $1.least) }
+        let files = files.sorted(by: TableFile.precedes)
         let levels = Set(files.map(\.level)).sorted()
         guard let last = levels.last else { return nil }
         let next = files.first { file in
@@ -98,34 +163,10 @@ package struct CompactionPlan: Sendable {
         }
         guard let next else { return nil }
         position = (next.level, next.least)
-        if next.level == 0 {
-            return step(files.filter { $0.level == 0 }, into: baseLevel, files)
-        }
-        return step([next], into: levels.first { $0 > next.level } ?? next.level, files)
-    }
-
-    private func step(
-        _ tables: [TableFile], into level: Int, _ files: [TableFile]
-    ) -> CompactionStep {
-        let least = tables.map(\.least).min() ?? .least
-        let span = KeyRange(start: least, end: tables.map(\.greatest).max()?.successor)
-        let numbers = Set(tables.map(\.number))
-        let overlapped = files.filter {
-            $0.level > 0 && $0.level <= level && $0.overlaps(span) && !numbers.contains($0.number)
-        }
-        var step = CompactionStep(
-            tables: tables.map(\.number), level: level,
-            byteCount: (tables + overlapped).reduce(0) { $0 + $1.byteCount })
-        let below = files.first { $0.level > level }?.level
-        var byteCount: UInt64 = 0
-        for file in files where file.level == below && file.overlaps(span) {
-            if byteCount >= overlapBytesMax {
-                step.cuts.append(file.least)
-                byteCount = 0
-            }
-            byteCount += file.byteCount
-            step.laterByteCount = max(step.laterByteCount, byteCount)
-        }
-        return step
+        let isTop = next.level == 0
+        return CompactionStep(
+            merging: isTop ? files.filter { $0.level == 0 } : [next],
+            into: isTop ? baseLevel : levels.first { $0 > next.level } ?? next.level,
+            among: files, overlapBytesMax: overlapBytesMax, cuts: cuts)
     }
 }

@@ -112,6 +112,29 @@ import Testing
         #expect(try content(restarted) == content(expected))
     }
 
+    /// History: (1) one table had the keys before and after the region, (2) all tables of the
+    /// snapshot went to level 0, (3) RocksDB stopped all writes until it had rewritten them.
+    @Test(arguments: [false, true]) func tablesGoToTheLastLevel(hasOldData: Bool) throws {
+        let first = try directory("first")
+        let engine = try first.openStore(.small).engine
+        for id: UInt64 in hasOldData ? [1, 2, 3] : [1, 2] {
+            try engine.write(state(of: id, at: 10), sync: true)
+        }
+        #expect(engine.compact(.raw, .all))
+        #expect(engine.tableFiles(of: .raw).count == 1)
+        let leader = MemoryEngine()
+        var batch = try state(of: 3, at: 20)
+        var generator = SeededGenerator(seed: 1)
+        let value = (0..<8_000).flatMap { _ in withUnsafeBytes(of: generator.next()) { Bytes($0) } }
+        for number in 0..<50 { batch.put(.raw, Key(utf8: "rg\(number)"), value + [0]) }
+        try leader.write(batch, sync: false)
+        let files = try first.makeSnapshot("new", engine)
+        try send(GroupID(3), from: leader, to: files)
+        try engine.install(files)
+        let large = engine.tableFiles(of: .raw).filter { $0.byteCount > 500_000 }
+        #expect(large.map(\.level) == [6, 6, 6])
+    }
+
     @Test func eachRegionReportsItsFlushedPositionOnce() throws {
         let engine = try directory("first").openStore(.small).engine
         var positions = FlushedPositions()

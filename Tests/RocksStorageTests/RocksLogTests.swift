@@ -83,10 +83,14 @@ import Testing
         }
         try subject.log.write(batch)
         #expect(try takenBytes() > 256 << 10)
+        try subject.reclaim()
+        #expect(try !subject.isMostlyGarbage())
         batch = LogBatch()
         model.make(.compact, &generator, in: &batch)
         try subject.log.write(batch)
+        #expect(try subject.isMostlyGarbage())
         try subject.reclaim()
+        #expect(try !subject.isMostlyGarbage())
         #expect(try takenBytes() < 64 << 10)
         try LogSuite.check(subject, [model], "after the space was given back")
     }

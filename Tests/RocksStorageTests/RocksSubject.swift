@@ -33,7 +33,8 @@ extension RocksOptions {
 
 final class RocksSubject: EngineSubject {
     let folder = TemporaryFolder()
-    private let options: RocksOptions
+    /// A change takes effect with `reopen`.
+    var options: RocksOptions
     private var open: RocksEngine?
 
     init(options: RocksOptions = .small) throws {

@@ -35,6 +35,8 @@ final class RocksLogSubject: LogSubject {
 
     func reclaim() throws { try open!.reclaim() }
 
+    func isMostlyGarbage() throws -> Bool { try open!.isMostlyGarbage() }
+
     func close() { open = nil }
 
     func reopen() throws {

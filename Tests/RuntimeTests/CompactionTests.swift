@@ -26,11 +26,16 @@ import Testing
         var options = RocksOptions(for: machine, diskBytes: 64 << 20)
         let clock = CompactionClock()
         clock.note(WallTime(milliseconds: 1_700_000_000_000))
+        for seconds in [0, Limits.expiredSecondsKept] { advance(clock, toSecond: seconds) }
         options.isGarbage = [.raw: clock.isGarbage(registry)]
         options.failpoints = registry
         let engine = try RocksEngine(
             path: folder + "/db", options: options, creating: true, lease: Lease())
         try body(engine, registry)
+    }
+
+    private func advance(_ clock: CompactionClock, toSecond second: UInt64) {
+        clock.advance(at: .origin + .seconds(second)) { OpenViews(newestSequence: 1) }
     }
 
     /// The next compaction drops the values that a failpoint has kept.
@@ -72,10 +77,12 @@ import Testing
         let old = RawRecord.encode(Bytes("v".utf8), expiresAt: WallTime(milliseconds: 1))
         #expect(!old.withUnsafeBytes(isGarbage), "no time is recorded yet")
         clock.note(WallTime(milliseconds: now))
-        for (minutes, isDropped) in [(1, false), (10, false), (60, true)] as [(UInt64, Bool)] {
-            let end = WallTime(milliseconds: now - minutes * 60_000)
-            let record = RawRecord.encode(Bytes("v".utf8), expiresAt: end)
-            #expect(record.withUnsafeBytes(isGarbage) == isDropped, "\(minutes) minutes ago")
+        advance(clock, toSecond: 0)
+        #expect(!old.withUnsafeBytes(isGarbage), "a read may still have the earlier record")
+        advance(clock, toSecond: Limits.expiredSecondsKept)
+        for (end, isDropped) in [(now, true), (now + 1, false)] {
+            let record = RawRecord.encode(Bytes("v".utf8), expiresAt: WallTime(milliseconds: end))
+            #expect(record.withUnsafeBytes(isGarbage) == isDropped)
         }
     }
 

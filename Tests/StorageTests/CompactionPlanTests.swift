@@ -38,12 +38,15 @@ private struct ModelTables {
     /// - Returns: the tables that are gone.
     mutating func take(_ step: CompactionStep) -> (gone: Set<UInt64>, byteCount: UInt64) {
         let named = step.tables.compactMap { tables[$0] }
-        let keys = named.flatMap(\.keys)
-        guard let least = keys.min(), let greatest = keys.max() else { return ([], 0) }
         var gone = Set(step.tables)
-        for (number, table) in tables where (1...step.level).contains(table.level) {
-            if table.keys[0] <= greatest, table.keys[table.keys.count - 1] >= least {
-                gone.insert(number)
+        for level in max(1, named.map(\.level).min() ?? 0)...step.level {
+            let inputs = gone.compactMap { tables[$0] }.filter { $0.level <= level }
+            let keys = inputs.flatMap(\.keys)
+            guard let least = keys.min(), let greatest = keys.max() else { continue }
+            for (number, table) in tables where table.level == level {
+                if table.keys[0] <= greatest, table.keys[table.keys.count - 1] >= least {
+                    gone.insert(number)
+                }
             }
         }
         let inputs = gone.compactMap { tables.removeValue(forKey: $0) }
@@ -106,6 +109,27 @@ private struct ModelTables {
         let last = tables.levels.max() ?? 0
         let above = tables.files.filter { $0.level < last && tables.overlaps($0.number, range) }
         #expect(above.isEmpty, "seed \(seed): a deletion there hides a value below")
+    }
+
+    @Test(arguments: 1...200 as ClosedRange<UInt64>)
+    func aMergeOfARangeRewritesNoOtherTablesOfItsLevel(seed: UInt64) {
+        var generator = SeededGenerator(seed: seed)
+        var tables = arrangement(&generator)
+        let lowest = tables.files.filter { $0.level == 6 }.sorted { $0.least < $1.least }
+        guard let target = lowest.randomElement(using: &generator) else { return }
+        let range = KeyRange(start: target.least, end: Key([target.greatest.bytes[0] + 1]))
+        var merge = RangeMerge(tables.files, in: range, level: 6, overlapBytesMax: .max)
+        var gone: Set<UInt64> = []
+        // Level 0, two cuts on each of two levels, and the merge.
+        for _ in 0..<6 {
+            guard let step = merge.next(tables.files, baseLevel: 4) else { break }
+            let taken = tables.take(step)
+            #expect(step.byteCount == taken.byteCount, "seed \(seed)")
+            gone.formUnion(taken.gone)
+        }
+        #expect(merge.next(tables.files, baseLevel: 4) == nil)
+        #expect(lowest.filter { gone.contains($0.number) } == [target], "seed \(seed)")
+        #expect(!tables.files.contains { $0.level < 6 && tables.overlaps($0.number, range) })
     }
 
     /// Level 0 is wide. Without cuts its result would be one table that overlaps all of level 6.

@@ -23,13 +23,14 @@ char *crocks_mismatch(rocksdb_t *database, const char *path,
 
 /// Flushes the memtables of all these families at the same point between two writes, and waits
 /// until the tables are part of the database.
+/// - may_stall: does not first wait for the compaction of a level 0 that has too many tables.
 void crocks_flush(rocksdb_t *database, rocksdb_column_family_handle_t *const *families,
-                  size_t family_count, char **error);
+                  size_t family_count, bool may_stall, char **error);
 
-/// Sets three options of a column family that the C interface lacks: automatic compactions respect
-/// max_compaction_bytes, tables with many deletions are compacted soon, and crocks_compact can
-/// split tables at given keys. Returns false and changes nothing if the C++ object is not at the
-/// expected place.
+/// Sets the options of a column family that the C interface lacks: automatic compactions respect
+/// max_compaction_bytes, large values have their own blocks, tables contain a sample, and
+/// crocks_compact can split tables at given keys. Call it after all other options are set. Returns
+/// false and changes nothing if the C++ object is not at the expected place.
 bool crocks_set_family_options(rocksdb_options_t *options);
 
 /// Prevents RocksDB from writing a sequence number into the tables that it ingests. Such a write
@@ -61,6 +62,31 @@ crocks_outcome crocks_compact(rocksdb_t *database, rocksdb_column_family_handle_
                               const uint64_t *tables, size_t table_count, int level,
                               uint64_t table_bytes, const crocks_key *cuts, size_t cut_count,
                               char **error);
+
+/// A record of the sample of a table: see TableSample.cpp.
+typedef struct {
+    crocks_key key;
+    size_t value_count;
+    bool is_deletion;
+    /// The uncompressed bytes of the table that this record represents.
+    uint64_t weight;
+} crocks_sampled_record;
+
+typedef enum {
+    /// The sample is stored in the table.
+    CROCKS_STORED,
+    /// An earlier program has written the table, so all of it had to be read.
+    CROCKS_READ,
+    /// The table no longer exists, or `error` contains a reason.
+    CROCKS_NO_TABLE,
+} crocks_sample_source;
+
+/// Calls `visit` with each record of the sample of a table. Blocks.
+/// - table, least: its file number and its first key.
+crocks_sample_source crocks_sample(rocksdb_t *database, rocksdb_column_family_handle_t *family,
+                                   uint64_t table, crocks_key least, void *context,
+                                   void (*visit)(void *context, crocks_sampled_record record),
+                                   char **error);
 
 #ifdef __cplusplus
 }
