@@ -20,12 +20,12 @@ ROOT = Path(__file__).resolve().parents[2]
 PROGRAM = Path(os.environ.get("MARTLET_PROGRAM", ROOT / ".build/release/martlet")).resolve()
 
 
-def until(condition, what, seconds=60):
+def until(condition, what, seconds=60, pause=0.02):
     """Returns the first true result of the condition."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):
         assert time.monotonic() < deadline, f"waited in vain until {what}"
-        time.sleep(0.02)
+        time.sleep(pause)
     return result
 
 

@@ -148,3 +148,16 @@ def test_a_wrong_address_is_refused_before_any_request(url):
     with pytest.raises(ValueError) as caught:
         martlet.Client(url)
     assert "secret" not in str(caught.value)
+
+
+def test_comparisons_other_than_equality(db):
+    def holds(key, **condition):
+        return db.txn([Compare(key, **condition)]).succeeded
+
+    db.txn(then=[Put("n", "30"), Put("text", "thirty")])
+    truths = {"less": "001", "at_most": "011", "greater": "100", "at_least": "110"}
+    for name, expected in truths.items():
+        assert "".join(str(int(holds("n", **{name: n}))) for n in (29, 30, 31)) == expected
+        assert not holds("text", **{name: 30})
+    assert holds("missing", at_least=0) and holds("missing", not_equal="")
+    assert holds("n", not_equal=b"\xff") and not holds("n", not_equal="30")

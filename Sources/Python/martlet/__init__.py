@@ -3,9 +3,10 @@
     db = martlet.Client("http://127.0.0.1:7171")
     db.put("greeting", "hello")
 
-The client needs only the standard library.
+The client needs only the standard library. `snapshot` reads tables for Spark, DuckDB and Polars.
 """
 
+from ._analytics.snapshot import Snapshot, snapshot
 from ._client import Client
 from ._errors import (
     AccessDenied,
@@ -24,6 +25,7 @@ from ._errors import (
     ServerError,
     SnapshotExpired,
     TooLarge,
+    TypeMismatch,
     Unavailable,
     UntrustedCertificate,
 )
@@ -71,11 +73,14 @@ __all__ = [
     "Put",
     "Scan",
     "ServerError",
+    "Snapshot",
     "SnapshotExpired",
     "TooLarge",
     "Touch",
     "Transaction",
     "TxnResult",
+    "TypeMismatch",
     "Unavailable",
     "UntrustedCertificate",
+    "snapshot",
 ]

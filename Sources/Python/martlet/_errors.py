@@ -88,6 +88,13 @@ class OutcomeUnknown(MartletError):
     request: Request
 
 
+class TypeMismatch(MartletError):
+    """A value does not have the type of its column."""
+
+    #: The key of the value. It is None for a row that was about to be written.
+    key: bytes | None = None
+
+
 class LockTimeout(MartletError):
     """Another client has held the lock for the whole waiting time."""
 

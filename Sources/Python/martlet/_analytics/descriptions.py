@@ -1,0 +1,51 @@
+"""The descriptions of SQL tables, which are stored under `SCHEMA/.tables/NAME`."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from typing import Final
+
+from .._client import Client
+from .._errors import InvalidRequest, Unavailable
+from .._operations import Compare
+from .._values import Json
+
+#: The format of descriptions that this package understands.
+FORMAT: Final = 1
+
+
+@dataclass(frozen=True)
+class Description:
+    #: None if the table has no description.
+    document: Json | None
+    #: True as long as the description is the same, or still missing.
+    unchanged: Compare
+
+
+def prefix_of(table: str) -> str:
+    if not table.rstrip("/"):
+        raise ValueError('The name of a table is the prefix of its keys, such as "shop/orders".')
+    return table.removesuffix("/") + "/"
+
+
+def describe(client: Client, table: str, at: int | None = None) -> Description:
+    schema, _, name = prefix_of(table)[:-1].rpartition("/")
+    key = f"{schema}/.tables/{name}"
+    entry = client.get(key, at=at)
+    if entry is None:
+        return Description(None, Compare(key, exists=False))
+    try:
+        document = json.loads(entry.value)
+    except ValueError:
+        document = None
+    if not isinstance(document, dict) or document.get("format") != FORMAT:
+        raise InvalidRequest(
+            f"{key!r} is no table description of format {FORMAT}. Upgrade the package martlet, "
+            "or delete this key if it does not belong to a SQL table."
+        )
+    if document["state"] != "ready":
+        raise Unavailable(
+            f"The table {table!r} is being dropped or truncated. Try again with a new snapshot."
+        )
+    return Description(document, Compare(key, version=entry.version))

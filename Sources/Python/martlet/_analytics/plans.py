@@ -1,0 +1,54 @@
+"""Turns the name of a table and the user's options into a checked query."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from .._client import Client
+from .._errors import KeyNotFound
+from .._values import KeyRange
+from .columns import Column
+from .conditions import Where, find, parse
+from .descriptions import describe, prefix_of
+from .query import KEY, VERSION, Query
+
+
+@dataclass(frozen=True)
+class Plan:
+    name: str
+    #: All columns that can be selected or compared.
+    known: Mapping[str, Column]
+    query: Query
+
+    def narrowed(self, columns: Sequence[str] | None, where: Where = ()) -> Plan:
+        query = self.query.restricted(parse(where, self.known))
+        if columns is not None:
+            if isinstance(columns, str) or len(set(columns)) != len(columns):
+                raise ValueError('columns must be a list of different names, such as ["id"].')
+            selected = tuple(find(self.known, name) for name in columns)
+            query = dataclasses.replace(query, columns=selected)
+        return dataclasses.replace(self, query=query)
+
+
+def plan(client: Client, version: int, name: str, schema: Mapping[str, str], invalid: str) -> Plan:
+    if invalid not in ("error", "null"):
+        raise ValueError(f'invalid must be "error" or "null", not {invalid!r}.')
+    description = describe(client, name, version).document
+    if description is None and not schema:
+        raise KeyNotFound(
+            f"{name!r} is no SQL table at this version. Check the name, or give the types of its "
+            'members, as in schema={"id": "int64"}.'
+        )
+    described = description["columns"] if description else []
+    types = {**{column["name"]: column["type"] for column in described}, **schema}
+    if any(column["name"] in (KEY, VERSION) for column in described):
+        raise ValueError(f"The names {KEY} and {VERSION} are reserved. Rename the SQL column.")
+    all_types = {**types, KEY: types.get(KEY, "text"), VERSION: types.get(VERSION, "int64")}
+    if all_types[KEY] not in ("text", "bytes") or all_types[VERSION] != "int64":
+        raise ValueError(f"{KEY} must be text or bytes, and {VERSION} must be int64.")
+    known = {member: Column(member, kind) for member, kind in all_types.items()}
+    columns = tuple(known[member] for member in types)
+    keys = KeyRange.of(prefix_of(name))
+    return Plan(name, known, Query(keys, version, columns, is_invalid_null=invalid == "null"))

@@ -1,0 +1,82 @@
+"""What an engine asks for, and the interface of what answers it."""
+
+# mypy: disable-error-code="import-not-found, import-untyped"
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+import pyarrow as pa
+
+from .._values import KEY_BYTES_MAX, KeyRange
+from .columns import Column
+from .conditions import Condition
+
+#: The columns that every table can have beside the members of its values.
+KEY: Final = "_key"
+VERSION: Final = "_version"
+
+_ARROW_TYPES: Final = {
+    "int64": pa.int64(),
+    "float64": pa.float64(),
+    "decimal": pa.string(),
+    "text": pa.string(),
+    "bool": pa.bool_(),
+    "date": pa.date32(),
+    "timestamp": pa.timestamp("us", "UTC"),
+    "bytes": pa.binary(),
+    "json": pa.string(),
+}
+
+
+@dataclass(frozen=True)
+class Query:
+    """The rows of a range at one version for which all conditions are true."""
+
+    #: The range always has an end.
+    keys: KeyRange
+    version: int
+    columns: tuple[Column, ...]
+    where: tuple[Condition, ...] = ()
+    #: Whether a value of another type is NULL, instead of an error.
+    is_invalid_null: bool = False
+
+    @property
+    def schema(self) -> pa.Schema:
+        return pa.schema([(column.name, arrow_type(column)) for column in self.columns])
+
+    def restricted(self, conditions: tuple[Condition, ...]) -> Query:
+        """Adds conditions. Those on `_key` also narrow the range."""
+        start, end = self.keys.start, self.keys.end
+        for condition in conditions:
+            if condition.column.name != KEY or len(condition.constants) != 1:
+                continue
+            (value,) = condition.values()
+            key, op = value.encode() if isinstance(value, str) else value, condition.op
+            if len(key) >= KEY_BYTES_MAX:
+                continue
+            if op in ("eq", "in", "gt", "ge", "prefix"):
+                start = max(start, key)
+            if op in ("eq", "in", "lt", "le"):
+                end = min(end, key + b"\0")
+            if op == "prefix":
+                end = min(end, KeyRange.of(key).end or end)
+        keys = KeyRange(start, max(start, end))
+        return dataclasses.replace(self, keys=keys, where=self.where + conditions)
+
+
+class Source(Protocol):
+    """Evaluates queries. It can be pickled, and used by several threads."""
+
+    def ranges(self, query: Query, count: int) -> list[KeyRange]:
+        """Divides the query's range without gaps into about `count` parts of similar size."""
+
+    def batches(self, query: Query) -> Iterator[pa.RecordBatch]:
+        """Yields the rows in the order of their keys, in batches of bounded size."""
+
+
+def arrow_type(column: Column) -> pa.DataType:
+    digits = column.digits
+    return pa.decimal128(*digits) if digits else _ARROW_TYPES[column.type]

@@ -1,0 +1,117 @@
+"""One version of all keys, which stays readable as long as a job needs it."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import weakref
+from collections.abc import Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Final, Literal
+
+from .._client import Client
+from .._errors import MartletError, SnapshotExpired
+from .conditions import Where
+
+if TYPE_CHECKING:
+    from .table import Table
+
+#: Each read holds its version for twice the history of the cluster, which is two minutes at least.
+#: So two renewals in a row may fail.
+RENEWAL_SECONDS: Final = 20
+#: The timeout of a job's requests, in seconds. It covers elections and the count of a region.
+JOB_TIMEOUT_SECONDS: Final = 120
+
+_log = logging.getLogger("martlet")
+_pinned: set[Snapshot] = set()
+
+
+def snapshot(url: str | Iterable[str] | Client | None = None, *, at: int | None = None) -> Snapshot:
+    """Returns the current version, or the version `at`, as tables for Spark, DuckDB and Polars.
+
+    `url` is that of `Client`. Give a `Client` instead for TLS, authorization or another timeout.
+    """
+    client = url if isinstance(url, Client) else Client(url, timeout=JOB_TIMEOUT_SECONDS)
+    return Snapshot(client, client.version() if at is None else at)
+
+
+class Snapshot:
+    """A thread keeps the version readable until `close`, or until nothing refers to it any more."""
+
+    def __init__(self, client: Client, version: int) -> None:
+        self.client = client
+        self.version = version
+        _hold(client, version)
+        has_ended = threading.Event()
+        self._end = weakref.finalize(self, has_ended.set)
+        brief = client.with_timeout(min(client.timeout, RENEWAL_SECONDS))
+        threading.Thread(
+            target=_renew, args=(brief, version, has_ended), name="martlet snapshot", daemon=True
+        ).start()
+
+    @property
+    def url(self) -> str:
+        """The addresses of the nodes, with commas."""
+        return self.client.url
+
+    def table(
+        self,
+        name: str,
+        schema: Mapping[str, str] | None = None,
+        *,
+        columns: Sequence[str] | None = None,
+        where: Where = (),
+        invalid: Literal["error", "null"] = "error",
+    ) -> Table:
+        """Returns the JSON objects below the prefix `name/` as a table.
+
+        `schema` maps the names of members to types. A SQL table needs it only to change a type.
+        `columns` selects columns, also `_key` and `_version`, and `where` selects rows.
+        """
+        try:
+            from .table import Table
+        except ModuleNotFoundError as error:
+            raise ModuleNotFoundError(
+                f"Tables need {error.name}. Install martlet with the extra of your engine: "
+                "spark, duckdb or polars.",
+                name=error.name,
+            ) from error
+        from .plans import plan
+        from .scan_source import ScanSource
+
+        planned = plan(self.client, self.version, name, schema or {}, invalid)
+        return Table(self, ScanSource(self.client), planned.narrowed(columns, where))
+
+    def close(self) -> None:
+        """Lets the cluster remove the version once its history has passed."""
+        self._end()
+        _pinned.discard(self)
+
+    def __enter__(self) -> Snapshot:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"martlet.snapshot({self.url!r}, at={self.version})"
+
+    def _pin(self) -> None:
+        """Keeps the version until `close`, for readers that cannot refer to this object."""
+        if self._end.alive:
+            _pinned.add(self)
+
+
+def _hold(client: Client, version: int) -> None:
+    # A read of any key holds the version in all regions. The highest keys are in region 1, which
+    # keeps the holds, so this read needs no other region.
+    client.get(b"\xff" * 16, at=version)
+
+
+def _renew(client: Client, version: int, has_ended: threading.Event) -> None:
+    while not has_ended.wait(RENEWAL_SECONDS):
+        try:
+            _hold(client, version)
+        except MartletError as error:
+            _log.warning("The snapshot %d was not renewed: %s", version, error)
+            if isinstance(error, SnapshotExpired):
+                return

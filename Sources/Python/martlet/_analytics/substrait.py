@@ -1,0 +1,133 @@
+"""Finds the simple conditions in a filter of pyarrow, from its Substrait form (Protocol Buffers).
+
+The conditions only save work, because the whole filter is applied afterwards. Each must follow
+from the filter, so every part that is not understood completely is left out.
+"""
+
+# mypy: disable-error-code="import-not-found, import-untyped"
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+from decimal import Decimal
+from typing import Any, Final
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from .columns import EPOCH, Column
+from .conditions import Condition
+from .query import Query
+
+_OPS: Final = {
+    "equal": "eq",
+    "not_equal": "ne",
+    "lt": "lt",
+    "lte": "le",
+    "gt": "gt",
+    "gte": "ge",
+    "is_null": "is_null",
+    "is_not_null": "not_null",
+}
+# The numbers of the fields in Substrait's messages.
+_EXTENSIONS, _REFERRED_EXPRESSION, _EXPRESSION = 2, 3, 1
+_FUNCTION_EXTENSION, _ANCHOR, _NAME = 3, 2, 3
+_LITERAL, _SELECTION, _CALL = 1, 2, 3
+_FUNCTION, _ARGUMENTS, _VALUE = 1, 4, 3
+_DIRECT_REFERENCE, _STRUCT_FIELD, _FIELD, _CHILD = 1, 2, 1, 2
+_BOOLEAN, _I64, _STRING, _BINARY, _DATE, _DECIMAL = 1, 7, 12, 13, 16, 24
+_DECIMAL_VALUE, _DECIMAL_SCALE = 1, 3
+
+
+class _Message:
+    """A decoded message. A missing field has its default value."""
+
+    def __init__(self, data: bytes) -> None:
+        self.fields: dict[int, list[Any]] = {}
+        stream = iter(data)
+        while tag := _varint(stream):
+            kind, value = tag & 7, None
+            if kind == 0:
+                value = _varint(stream)
+            size = _varint(stream) if kind == 2 else {0: 0, 1: 8, 5: 4}[kind]
+            content = bytes(next(stream) for _ in range(size))
+            self.fields.setdefault(tag >> 3, []).append(content if value is None else value)
+
+    def number(self, field: int) -> int:
+        unsigned: int = self.fields.get(field, [0])[-1]
+        return unsigned - (1 << 64) if unsigned >> 63 else unsigned
+
+    def data(self, field: int) -> bytes:
+        return bytes(self.fields.get(field, [b""])[-1])
+
+    def at(self, *path: int) -> _Message:
+        return _Message(self.data(path[0])).at(*path[1:]) if path else self
+
+    def all(self, field: int) -> list[_Message]:
+        return [_Message(data) for data in self.fields.get(field, [])]
+
+
+def _varint(stream: Iterator[int]) -> int:
+    number = 0
+    for place, byte in enumerate(stream):
+        number |= (byte & 0x7F) << (7 * place)
+        if byte < 0x80:
+            break
+    return number
+
+
+def conditions_of(expression: pc.Expression, query: Query) -> tuple[Condition, ...]:
+    try:
+        root = _Message(bytes(expression.to_substrait(query.schema)))
+    except (pa.ArrowNotImplementedError, pa.ArrowInvalid):
+        # Substrait has no form for some of Arrow's functions.
+        return ()
+    functions = (extension.at(_FUNCTION_EXTENSION) for extension in root.all(_EXTENSIONS))
+    names = {each.number(_ANCHOR): each.data(_NAME).decode().split(":")[0] for each in functions}
+    conditions = []
+    pending = [root.at(_REFERRED_EXPRESSION, _EXPRESSION)]
+    while pending:
+        part = pending.pop()
+        if _CALL not in part.fields:
+            continue
+        name = names.get(part.at(_CALL).number(_FUNCTION))
+        arguments = [argument.at(_VALUE) for argument in part.at(_CALL).all(_ARGUMENTS)]
+        if name == "and":
+            pending += reversed(arguments)
+        elif name in _OPS and (column := _column(arguments[0], query)):
+            constants = [_constant(argument.at(_LITERAL), column) for argument in arguments[1:]]
+            if None not in constants:
+                conditions.append(Condition.of(column, _OPS[name], *constants))
+    return tuple(conditions)
+
+
+def _column(expression: _Message, query: Query) -> Column | None:
+    reference = expression.at(_SELECTION, _DIRECT_REFERENCE)
+    field = reference.at(_STRUCT_FIELD)
+    if _STRUCT_FIELD not in reference.fields or _CHILD in field.fields:
+        return None
+    column = query.columns[field.number(_FIELD)]
+    # Arrow's is_null can include NaN.
+    return None if column.type == "float64" else column
+
+
+def _constant(literal: _Message, column: Column) -> object:
+    """Returns the value of a literal that has the type of the column, or else None."""
+    if column.type == "int64" and _I64 in literal.fields:
+        return literal.number(_I64)
+    if column.type == "bool" and _BOOLEAN in literal.fields:
+        return bool(literal.number(_BOOLEAN))
+    if column.type == "text" and _STRING in literal.fields:
+        return literal.data(_STRING).decode()
+    if column.type == "bytes" and _BINARY in literal.fields:
+        return literal.data(_BINARY)
+    if column.type == "date" and _DATE in literal.fields:
+        try:
+            return EPOCH.date() + timedelta(literal.number(_DATE))
+        except OverflowError:
+            return None
+    if column.digits and _DECIMAL in literal.fields:
+        number = literal.at(_DECIMAL)
+        digits = int.from_bytes(number.data(_DECIMAL_VALUE), "little", signed=True)
+        return Decimal(f"{digits}e{-number.number(_DECIMAL_SCALE)}")
+    return None

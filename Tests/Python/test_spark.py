@@ -1,0 +1,54 @@
+"""A short run with Spark in one process."""
+
+import json
+
+import martlet
+import martlet.spark
+import pytest
+from pages import blocks
+from tables import SCHEMA, comparable, describe, spark_session, store, store_random_rows
+
+
+@pytest.fixture(scope="module")
+def spark(tmp_path_factory):
+    with spark_session("local[2]", tmp_path_factory.mktemp("spark")) as session:
+        martlet.spark.register(session)
+        yield session
+
+
+def test_the_examples_of_the_manual(node, spark, capsys):
+    program = "".join(blocks("analytics.md", "python"))
+    exec(program.replace("http://127.0.0.1:7171", node.url), {})
+    assert capsys.readouterr().out == "".join(blocks("analytics.md", "text"))
+
+
+def test_all_types_are_read_in_parallel_and_written_back(db, spark):
+    expected = store_random_rows(db, 2000)
+    describe(db, "w", SCHEMA, ["id"])
+    with martlet.snapshot(db) as shot:
+        frame = shot.table("s/t", SCHEMA).spark(spark, partitions=2)
+        db.delete_range("s/t/")
+        assert frame.rdd.getNumPartitions() == 2
+        frame.write.format("martlet").options(url=db.url, table="s/w").mode("append").save()
+    assert comparable(martlet.snapshot(db).table("s/w").to_table()) == comparable(expected)
+
+
+def test_a_loaded_frame_keeps_its_version_and_forgets_its_filters(db, spark):
+    store(db, ((f"s/t/{number}", f'{{"x":{number}}}') for number in range(5)))
+    options = {"url": db.url, "table": "s/t", "schema": json.dumps({"x": "int64"})}
+    frame = spark.read.format("martlet").options(**options).load()
+    db.delete_range("s/t/")
+    assert frame.where("x = 1").union(frame.where("x = 2")).collect() == [(1,), (2,)]
+    assert frame.count() == 5
+
+
+def test_mistakes_fail_the_job(db, spark):
+    db.put("s/t/wrong", '{"x":1.5}')
+    with martlet.snapshot(db) as shot:
+        frame = shot.table("s/t", {"x": "int64"}).spark(spark)
+        with pytest.raises(Exception, match="'s/t/wrong' has 1.5 in 'x'"):
+            frame.collect()
+    with pytest.raises(Exception, match="'were' is no option"):
+        spark.read.format("martlet").options(url=db.url, table="s/t", were="x.eq.1").load()
+    with pytest.raises(Exception, match='Use mode."append"'):
+        frame.write.format("martlet").options(url=db.url, table="s/w").mode("overwrite").save()
