@@ -15,7 +15,8 @@ import polars as pl
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
-from nodes import Node, call, leader, split, until
+from martlet._analytics import snapshot
+from nodes import Node, leader, split, until
 from tables import (
     SCHEMA,
     VALUES,
@@ -148,32 +149,29 @@ def test_the_sum_of_a_bank_is_exact_during_transfers_splits_and_a_failure(cluste
     assert [each.result() for each in tellers] == [None] * 2
 
 
-def test_a_snapshot_outlives_the_history_and_its_leader(cluster, start):
-    """A second cluster, whose snapshot is closed, shows when the first would have lost its own."""
-    control, shots = start(), []
-    for nodes in (cluster, [control]):
-        assert call(nodes[0].url, "PATCH", "/v1/settings", {"history_seconds": 60})[0] == 200
-        db = martlet.Client([node.url for node in nodes], timeout=120)
-        db.put("s/t/1", '{"v":1}')
-        shots.append(martlet.snapshot(db))
-        db.put("s/t/1", '{"v":2}')
-    leader(cluster).kill()
-    kept, closed = shots
-    # An election begins the holds and the rounds of the cleanup anew, so the control has one too.
-    kept.client.put("elected", "")
-    control.kill()
-    control.start()
-    late = closed.table("s/t", {"v": "int64"})
-    closed.close()
+def test_a_snapshot_outlives_the_hold_of_its_first_read(start, monkeypatch):
+    """The clock of the node runs faster. An older snapshot that is closed shows when the newer one
+    would have expired without renewals."""
+    speed = 20
+    (library,) = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
+    with monkeypatch.context() as patch:
+        patch.setenv("LD_PRELOAD", str(library))
+        patch.setenv("FAKETIME", f"+0 x{speed}")
+        node = start()
+    monkeypatch.setattr(snapshot, "RENEWAL_SECONDS", snapshot.RENEWAL_SECONDS / speed)
+    db = martlet.Client(node.url, timeout=120)
+    old, new, _ = (db.put("s/t/1", f'{{"v":{number}}}') for number in range(3))
+    with martlet.snapshot(db, at=new) as kept:
+        table = kept.table("s/t", {"v": "int64"})
+        with martlet.snapshot(db, at=old) as closed:
+            expired = closed.table("s/t", {"v": "int64"})
 
-    def has_expired():
-        # The history advances with writes. A read at the version would renew it.
-        for shot in shots:
-            shot.client.increment("clock")
-        return int(control.get("/v1/settings").get("oldest_version", 0)) > closed.version
+        def has_expired():
+            # A read at the version would renew it.
+            db.increment("clock")
+            return int(node.get("/v1/settings").get("oldest_version", 0)) > old
 
-    until(has_expired, "the closed snapshot expires", 600, pause=2)
-    until(lambda: "oldest_version" in kept.client._get("/v1/settings"), "both clean up", 200, 2)
-    with pytest.raises(martlet.SnapshotExpired):
-        late.to_table()
-    assert kept.table("s/t", {"v": "int64"}).to_table().to_pylist() == [{"v": 1}]
+        until(has_expired, "the closed snapshot expires", 300, pause=0.5)
+        with pytest.raises(martlet.SnapshotExpired):
+            expired.to_table()
+        assert table.to_table().to_pylist() == [{"v": 1}]

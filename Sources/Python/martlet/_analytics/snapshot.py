@@ -15,9 +15,9 @@ from .conditions import Where
 if TYPE_CHECKING:
     from .table import Table
 
-#: Each read holds its version for twice the history of the cluster, which is two minutes at least.
-#: So two renewals in a row may fail.
-RENEWAL_SECONDS: Final = 20
+#: The pause between two renewals. Each read holds its version for 20 minutes, so several renewals
+#: in a row may fail.
+RENEWAL_SECONDS: Final = 120
 #: The timeout of a job's requests, in seconds. It covers elections and the count of a region.
 JOB_TIMEOUT_SECONDS: Final = 120
 
@@ -43,9 +43,8 @@ class Snapshot:
         _hold(client, version)
         has_ended = threading.Event()
         self._end = weakref.finalize(self, has_ended.set)
-        brief = client.with_timeout(min(client.timeout, RENEWAL_SECONDS))
         threading.Thread(
-            target=_renew, args=(brief, version, has_ended), name="martlet snapshot", daemon=True
+            target=_renew, args=(client, version, has_ended), name="martlet snapshot", daemon=True
         ).start()
 
     @property
