@@ -130,7 +130,7 @@ extension Shard {
             rounds.isBusy || findings.isBusy || rounds.removal != nil || !state.drains.isEmpty
         rounds.isBusy = false
         rounds.nextAt =
-            now.instant + (isBusy ? Limits.regionSweepPauseBusy : Limits.regionSweepPause)
+            now.instant + (isBusy ? Limits.regionSweepPauseBusy : state.settings.sweepPause)
     }
 
     // MARK: Drains

@@ -9,15 +9,6 @@ package struct ShardSettings: Sendable {
     package var ownClockFor: Duration
     package var timeRecordedEvery: Duration
     package var cleanup = CleanupSettings()
-    /// A change of these two periods also resets the others in `cleanup`.
-    package var historyKept: Duration {
-        get { cleanup.historyKept }
-        set { cleanup = CleanupSettings(historyKept: newValue, roundPause: cleanup.roundPause) }
-    }
-    package var garbageRoundPause: Duration {
-        get { cleanup.roundPause }
-        set { cleanup = CleanupSettings(historyKept: cleanup.historyKept, roundPause: newValue) }
-    }
     /// How long a replica leads before it may be moved for balance; nil disables balancing.
     package var leaderTenure: Duration? = Limits.leaderTenure
     /// The simulator shortens it, so that a run resolves many locks.
@@ -28,6 +19,8 @@ package struct ShardSettings: Sendable {
     package var campaignsAtOnce: Int
     /// The regions of a store above which they sleep early (`RaftGroup.isCrowded`).
     package var regionsUncrowded = Limits.regionsUncrowded
+    /// The pause between two sweeps over the regions of a store.
+    package var sweepPause = Limits.regionSweepPause
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.

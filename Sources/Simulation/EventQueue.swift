@@ -62,6 +62,7 @@ enum WorldEvent: Sendable {
     /// Advances the clock to the end of a scenario's `run` command.
     case goesOn
     case looksAtSpace(node: Int, incarnation: Int)
+    case steady(SteadyEvent)
     /// An event that a failpoint delayed.
     indirect case delayed(WorldEvent)
 }

@@ -186,6 +186,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case regionCoverage, singleServer, rangeDeletes, programLevels
     case monotonicProgress, commitment, resends, determinism
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
+    case progress, cleanupProgress, retention
 }
 
 /// A property that does not hold.

@@ -69,6 +69,16 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         if case .node(let mutation) = self { mutation.needsTwoPhases } else { false }
     }
 
+    /// The load under which the bug shows in a steady world; nil for a bug of ordinary worlds.
+    var steadyLoad: SteadyLoad? {
+        switch self {
+        case .node(.holdsAreExtended), .node(.firstCleanupIsLate): .pastReads
+        case .node(.outcomesAgeByOwnClock), .node(.outcomeRoundsStartAnew): .payments
+        case .node(.expiryRecordIsConflict): .leases
+        default: nil
+        }
+    }
+
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
@@ -86,6 +96,10 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         options.splits = isOfRegions ? SplitShape.countMax : 0
         options.versionedSplits = isOfVersions ? SplitShape.countMax : 0
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
+        if let steadyLoad {
+            (options.isSteady, options.load) = (true, steadyLoad)
+            options.nodes = isOfCluster ? 3 : 1
+        }
         switchOn(in: &options)
         return options
     }
@@ -127,7 +141,7 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
-        if bug.isOfCluster {
+        if bug.isOfCluster, bug.steadyLoad == nil {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
                 let scenario =
                     bug.isOfRegions
@@ -136,10 +150,8 @@ package struct Trial: Sendable {
             }
             guard trial.checkers.isEmpty else { return trial }
         }
-        let world = World(bug.options(seed: seed))
-        world.violationSink = sink
-        world.run()
-        trial.checkers = Set(world.violations.map(\.checker))
+        let report = Report.runOnce(bug.options(seed: seed), sink: sink)
+        trial.checkers = Set(report.violations.map(\.checker))
         for checker in trial.checkers { sink?(checker) }
         return trial
     }

@@ -78,21 +78,35 @@ package struct Report: Sendable {
     package static func run(
         _ options: WorldOptions, trace: ((String) -> Void)? = nil
     ) -> Report {
-        let world = World(options)
-        world.trace.sink = trace
-        world.run()
-        let report = Report(of: world)
+        let report = runOnce(options, trace: trace)
         guard !report.isGood, trace == nil else { return report }
         var kept = options
         kept.traceLines = Trace.linesOfReport
-        let again = World(kept)
-        again.run()
-        var told = Report(of: again)
+        var told = runOnce(kept)
         if told.traceHash != report.traceHash {
             let seed = options.seed
             told.violations.append(
                 Violation(checker: .determinism, message: "two runs of seed \(seed) differ"))
         }
         return told
+    }
+
+    /// - Parameter sink: receives each violation immediately, in case the run ends in a trap.
+    static func runOnce(
+        _ options: WorldOptions, trace: ((String) -> Void)? = nil,
+        sink: ((CheckerName) -> Void)? = nil
+    ) -> Report {
+        let steady = options.isSteady ? SteadyWorld(options) : nil
+        let world = steady?.world ?? World(options)
+        world.trace.sink = trace
+        world.violationSink = sink
+        guard let steady else {
+            world.run()
+            return Report(of: world)
+        }
+        steady.run()
+        var report = Report(of: world)
+        (report.shape, report.calls) = (steady.shape.summary, steady.requestCount)
+        return report
     }
 }

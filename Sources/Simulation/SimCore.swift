@@ -83,6 +83,18 @@ final class SimCore {
 
     func receive(_ unit: UnitAddress.Unit, _ event: Event) { inbox.append((unit, event)) }
 
+    /// The work of a reader thread.
+    func run(_ read: Read, on engine: any KeyValueEngine) -> Result<RawOutcome, StorageError> {
+        let isStopped = stoppedReads.remove(read.token) != nil
+        do throws(StorageError) {
+            let outcome = try read.read.run(
+                on: engine, read.view, at: read.time, tier: .disk, isWanted: { !isStopped })
+            return outcome.map { .success($0) } ?? .failure(.failed("no answer from the disk"))
+        } catch {
+            return .failure(error)
+        }
+    }
+
     /// Takes the first `count` events of the inbox as one turn.
     func turn(
         taking count: Int, at now: Now, trace: (_ unit: UnitAddress.Unit, Trace.Content) -> Void

@@ -102,7 +102,8 @@ final class SimNode {
 
     func start(
         cores count: Int, settings: ShardSettings, raft: RaftSettings,
-        logBytesKept: LogBytesKept, keysPerPart: Int, bug: HostBug?, at instant: Instant,
+        logBytesKept: LogBytesKept, keysPerPart: Int, meter: WorkMeter?, bug: HostBug?,
+        at instant: Instant,
         generator: inout SeededGenerator
     ) throws(StorageError) {
         incarnation += 1
@@ -124,6 +125,8 @@ final class SimNode {
                 at: clock.now(at: instant).instant)
         }
         isUp = true
+        let engine: any KeyValueEngine =
+            if let meter { MeteredEngine(disk.engine, meter: meter) } else { disk.engine }
         cores = []
         for index in 0..<count {
             let gateway = Gateway(
@@ -132,7 +135,7 @@ final class SimNode {
                 commitLimits: CommitLimits(keys: keysPerPart), mutations: settings.mutations,
                 generator: &generator)
             let shard = Shard(
-                address: UnitAddress(core: index, unit: .shard), engine: disk.engine,
+                address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: started[0], others: Array(started[1...]), settings: settings)
             cores.append(
                 SimCore(

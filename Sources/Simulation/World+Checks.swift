@@ -73,7 +73,7 @@ extension World {
         // Each core with a region may admit writes before it hears of those of the others.
         let writers = Set(node.replicas.map { $0.group.core(of: shape.cores) }).count
         // A follower must accept whatever its leader has admitted.
-        guard nodes.count == 1, !history.hasWaiters,
+        guard nodes.count == 1, !history.hasWaiters, steady == nil,
             node.unappliedBytes > writers * (shape.unsyncedBytesLimit + slack)
         else {
             return

@@ -74,6 +74,7 @@ extension World {
     }
 
     func answered(_ exchange: ExchangeID, _ response: Response, _ node: SimNode) {
+        if let steady { return steady.receive(response, to: exchange) }
         guard exchange.slot < VersionedClients.firstSlot else {
             versionedAnswered(exchange, response)
             return
@@ -155,6 +156,7 @@ extension World {
 
     /// Ends the calls to a crashed node with an unknown outcome.
     func connectionsBreak(_ node: SimNode) {
+        steady?.noteCrash(of: node)
         bankLoses(node)
         versionedLoses(node)
         for client in clients.clients.indices {

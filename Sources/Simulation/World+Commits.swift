@@ -102,7 +102,8 @@ extension World {
 
     /// Runs before each event.
     func checkLocks() {
-        guard commits.locks.count > 0 else { return }
+        // In a steady world, a step may take longer than a lock's time to live.
+        guard commits.locks.count > 0, steady == nil else { return }
         guard !detectOutage() else { return commits.locks.noteOutage(at: events.now) }
         guard let found = commits.locks.violation(at: events.now) else { return }
         violate(.lockLifetime, found)

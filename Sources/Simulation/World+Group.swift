@@ -67,6 +67,7 @@ extension World {
             effectOrder.note(batch, at: events.now)
             noteVersions(batch, of: group.id)
             noteRecordedTime(in: batch, of: group)
+            steady?.noteCommitted(batch)
         }
     }
 

@@ -32,7 +32,9 @@ extension World {
             let payload = Payload.request(
                 envelope, asker: node.id, connection: connection, timeLeft: .zero)
             shipOnce(payload, link, over: link)
-        case .reply:
+        case .reply(let reply):
+            var envelope = envelope
+            if let steady { envelope.body = .reply(steady.carry(reply)) }
             let way = Link(from: target, to: node.id)
             let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)

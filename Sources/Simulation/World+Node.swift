@@ -28,16 +28,19 @@ extension World {
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
         }
-        settings.historyKept = World.historyKept
-        settings.garbageRoundPause = World.garbageRoundPause
+        settings.cleanup = CleanupSettings(
+            historyKept: World.historyKept, roundPause: World.garbageRoundPause)
+        var raft = raftSettings
+        steady?.shape.adjust(&settings, &raft)
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)
         do throws(StorageError) {
             let kept = LogBytesKept(
                 byLeader: shape.logBytesKept, byFollower: shape.logBytesKept / 4,
                 besideSnapshot: shape.logBytesKept + 1_000_000)
             try node.start(
-                cores: shape.cores, settings: settings, raft: raftSettings, logBytesKept: kept,
-                keysPerPart: shape.commits.keysPerPart, bug: options.hostBug, at: events.now,
+                cores: shape.cores, settings: settings, raft: raft, logBytesKept: kept,
+                keysPerPart: shape.commits.keysPerPart, meter: steady?.meter, bug: options.hostBug,
+                at: events.now,
                 generator: &clockStream)
         } catch {
             violate(.durability, "node \(node.id) cannot start: \(error)")
@@ -91,6 +94,7 @@ extension World {
         let output = core.turn(taking: count, at: node.clock.now(at: world)) { unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
             observeSteps(content, node)
+            steady?.observe(content)
         }
         leave(output, core, node)
         checkReplicas(of: core, node, touched: output.touched)
@@ -122,6 +126,10 @@ extension World {
         if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
         for read in output.reads {
             node.readsOut += 1
+            if let steady {
+                steady.submit(read, at: place)
+                continue
+            }
             let delay = diskStream.next() % (shape.readMicroseconds * 1_000 + 1)
             events.schedule(.reads(place, read), after: delay)
         }
@@ -198,16 +206,7 @@ extension World {
     func reads(_ place: CorePlace, _ read: SimCore.Read) {
         let node = nodes[place.node]
         guard let core = node.core(place) else { return }
-        let isStopped = core.stoppedReads.remove(read.token) != nil
-        let result: Result<RawOutcome, StorageError>
-        do throws(StorageError) {
-            let outcome = try read.read.run(
-                on: node.disk.engine, read.view, at: read.time, tier: .disk,
-                isWanted: { !isStopped })
-            result = outcome.map { .success($0) } ?? .failure(.failed("no answer from the disk"))
-        } catch {
-            result = .failure(error)
-        }
+        let result = core.run(read, on: node.disk.engine)
         let delay = diskStream.next() % 100_000
         events.schedule(.arrives(place, .shard, .readFinished(read.token, result)), after: delay)
         node.readsOut -= 1

@@ -18,6 +18,10 @@ package struct WorldOptions: Sendable {
     package var seed: UInt64
     package var duration: Duration
     package var nodes = 1
+    /// Whether it is a steady world, which ignores the duration and the shape.
+    package var isSteady = false
+    /// The only load of a steady world; nil: the seed selects three.
+    package var load: SteadyLoad?
     /// nil: drawn from the seed.
     package var shape: Shape?
     package var script: [[ScriptStep]]?
@@ -53,6 +57,8 @@ package final class World {
     package internal(set) var violations: [Violation] = []
     /// Receives each violation immediately, because a run with a bug may end in a trap.
     package var violationSink: ((CheckerName) -> Void)?
+    /// The steady world that drives this one, if any. It replaces clients and reader threads.
+    weak var steady: SteadyWorld?
     let progress = MonotonicProgress()
     let commitment = Commitment()
     var nodes: [SimNode] = []
@@ -304,6 +310,7 @@ package final class World {
         case .heals: healAll()
         case .goesOn: break
         case .looksAtSpace(let node, let life): looksAtSpace(nodes[node], life)
+        case .steady(let event): steady?.handle(event)
         case .delayed(let event): handle(event)
         }
     }

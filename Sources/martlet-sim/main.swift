@@ -34,11 +34,16 @@ struct Run: ParsableCommand {
     @Option(help: "How many splits are at versioned keys, in worlds that split.")
     var versionedSplits: UInt8?
     @Option(help: "A known bug that is switched on, by its name in `mutants`.") var bug: String?
+    @Flag(help: "Run steady worlds, which check progress and bounds; they have no --seconds.")
+    var steady = false
+    @Option(help: "The only load of the steady worlds; by default each seed selects three.")
+    var load: SteadyLoad?
     @Flag(help: "Print every event and effect.") var trace = false
     @Flag(help: "Print how often each fault met each operation.") var coverage = false
 
     func validate() throws {
         guard partKeys ?? 1 > 0 else { throw ValidationError("--part-keys is at least 1") }
+        guard steady || load == nil else { throw ValidationError("--load needs --steady") }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
 
@@ -56,6 +61,7 @@ struct Run: ParsableCommand {
             versionedClients.map { " --versioned-clients \($0)" },
             partKeys.map { " --part-keys \($0)" }, splits.map { " --splits \($0)" },
             versionedSplits.map { " --versioned-splits \($0)" },
+            load.map { " --load \($0)" },
             bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
@@ -67,6 +73,7 @@ struct Run: ParsableCommand {
         while end.map({ ContinuousClock.now < $0 }) ?? (next - seed < seeds) {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
             options.nodes = nodes
+            (options.isSteady, options.load) = (steady, load)
             options.versionedSplits = versionedSplits.map(Int.init)
             options.splits = splits.map(Int.init)
             options.failpoints = set
@@ -74,8 +81,8 @@ struct Run: ParsableCommand {
             options.versionedClients = versionedClients
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
-            let replay =
-                "martlet-sim --seed \(next) --seconds \(seconds)\(cluster)\(again) --trace"
+            let kind = steady ? "--steady" : "--seconds \(seconds)"
+            let replay = "martlet-sim --seed \(next) \(kind)\(cluster)\(again) --trace"
             CrashMessage.set("seed \(next): a broken invariant\n  again: \(replay)")
             let report = Report.run(options, trace: trace ? { print($0) } : nil)
             totals.add(report)
@@ -107,6 +114,8 @@ struct Sweep: ParsableCommand {
         if !result.bad.isEmpty { throw ExitCode(1) }
     }
 }
+
+extension SteadyLoad: ExpressibleByArgument {}
 
 extension KnownBug {
     static func named(_ name: String) throws -> KnownBug {

@@ -1,0 +1,29 @@
+// Steady worlds: under each load the requests end in time, the cleanup advances, and all sizes stay
+// within their bounds.
+import Base
+import Simulation
+import Testing
+
+@Suite struct SteadyWorldTests {
+    private static let loads: [SteadyLoad] = [.pastReads, .payments, .leases, .anyRequests]
+
+    private func run(seed: UInt64, nodes: Int, _ load: SteadyLoad) -> Report {
+        var options = WorldOptions(seed: seed)
+        (options.isSteady, options.nodes, options.load) = (true, nodes, load)
+        let report = Report.run(options)
+        let again = "martlet-sim --steady --seed \(seed) --nodes \(nodes) --load \(load) --trace"
+        #expect(report.isGood, "\(report.text(replay: again))")
+        #expect(report.calls > 0, "a run without requests proves nothing")
+        return report
+    }
+
+    @Test(arguments: loads, [1, 3]) func everyLoadMakesProgress(load: SteadyLoad, nodes: Int) {
+        let reports = [UInt64(2), 6].map { run(seed: $0, nodes: nodes, load) }
+        #expect(reports.contains { $0.simulated > .seconds(3 * 86_400) }, "no world ran for days")
+    }
+
+    @Test func oneSeedHasOneTrace() {
+        let hashes = [UInt64(6), 6, 1].map { run(seed: $0, nodes: 1, .anyRequests).traceHash }
+        #expect(hashes[0] == hashes[1] && hashes[0] != hashes[2])
+    }
+}
