@@ -2,6 +2,7 @@
 package import Base
 package import Regions
 internal import Storage
+internal import Transactions
 
 extension ProblemCode {
     /// A relative reference to `GET /problems/<code>`, which explains the code.
@@ -59,14 +60,8 @@ extension Problem {
             self.init(
                 .deadlineExceeded,
                 "The request timeout passed before the request was executed. Nothing was written.")
-        case .rangeTooLarge:
-            self.init(
-                .requestTooLarge,
-                "The range holds more than \(Limits.keysPerRangeDelete) keys, or "
-                    + "\(Limits.keyBytesPerRangeDelete) bytes of them; expired ones may count. "
-                    + "Nothing was deleted: one request deletes all or nothing. Delete the range "
-                    + "in parts: a part can end at the last key of a scan with keys_only.",
-                limit: Limits.keysPerRangeDelete)
+        case .locked(let lock): self = .timeout(at: lock)
+        case .rangeTooLarge: self = .rangeTooLarge
         case .answerTooLarge:
             self.init(
                 .answerTooLarge,

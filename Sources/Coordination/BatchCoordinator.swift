@@ -58,8 +58,11 @@ package struct BatchCoordinator: Sendable {
         if commands[start].isRangeDelete {
             sent = start..<endOfDisjointRanges(from: start)
         } else if commands[start].isWrite {
-            let end = commands[start...].firstIndex { !$0.isWrite || $0.isRangeDelete }
-            sent = start..<(end ?? commands.count)
+            let isVersioned = commands[start].traits.kind == .transaction
+            let writes = commands[start...].prefix(
+                isVersioned ? Limits.versionedWritesPerRun : .max)
+            sent =
+                start..<(writes.firstIndex { !$0.isWrite || $0.isRangeDelete } ?? writes.endIndex)
         } else if answerBytes > Limits.batchAnswerBytes {
             let end = commands[start...].firstIndex(where: \.isWrite) ?? commands.count
             for _ in start..<end { outcomes.append(.refused(.answerTooLarge)) }
@@ -169,11 +172,13 @@ package struct BatchCoordinator: Sendable {
         let run = merge(part)
         settled = []
         invariant(run.count == sent.count, "an outcome for each command of the run")
-        if outcomes.isEmpty { outcomes = run } else { outcomes.append(contentsOf: run) }
-        guard commands.count > 1 else { return 0 }
-        let bytes = run.reduce(0) { $0 + $1.byteCount }
-        answerBytes += bytes
-        return bytes / Self.bytesPerWeight
+        guard commands.count > 1 else {
+            outcomes = run
+            return 0
+        }
+        let before = answerBytes
+        for outcome in run { outcomes.append(outcome.counted(in: &answerBytes)) }
+        return (answerBytes - before) / Self.bytesPerWeight
     }
 
     /// Ends the request: every command without an outcome gets this refusal.

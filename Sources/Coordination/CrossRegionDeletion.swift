@@ -156,7 +156,7 @@ package struct CrossRegionDeletion: Sendable {
             attempt.weight.keys += weight.keys
             attempt.weight.keyBytes += weight.keyBytes
             if attempt.weight.keys > Limits.keysPerRangeDelete
-                || attempt.weight.keyBytes > Limits.keyBytesPerRangeDelete
+                || attempt.weight.keyBytes - attempt.weight.keys > Limits.keyBytesPerRangeDelete
             {
                 hasPhaseFailed = true
                 answer(.refused(.rangeTooLarge), into: &effects)

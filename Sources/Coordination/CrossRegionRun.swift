@@ -34,6 +34,7 @@ package struct CrossRegionRun: Sendable {
     /// Takes over a run of versioned reads.
     private var snapshot: CrossRegionSnapshot?
     private var partsInFlight = 0
+    private var answerBytes = 0
     private var isAbandoned = false
 
     package init(_ commands: [RawCommand]) {
@@ -82,7 +83,7 @@ package struct CrossRegionRun: Sendable {
             if isReturned, outcome.letsSendAgain {
                 again.append(index)
             } else {
-                known[index] = outcome
+                known[index] = outcome.counted(in: &answerBytes)
             }
         }
         if !again.isEmpty { waiting.append(again) }

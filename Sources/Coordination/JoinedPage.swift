@@ -30,13 +30,12 @@ struct JoinedPage: Sendable {
         next.arena.withUnsafeBytes { arena in
             for entry in next.entries {
                 let key = UnsafeRawBufferPointer(rebasing: arena[entry.key])
-                while let prefix = prefixes.first,
+                while !isFull, let prefix = prefixes.first,
                     prefix.bytes.lexicographicallyPrecedes(key) != scan.reverse
                 {
                     append(commonPrefix: prefixes.removeFirst())
                 }
-                let byteCount = page.byteCount + entry.key.count + entry.value.count
-                guard page.count == 0 || byteCount <= Limits.bytesPerPage else {
+                guard !isFull, page.hasRoom(for: entry.key.count + entry.value.count) else {
                     isFull = true
                     break
                 }
@@ -45,7 +44,7 @@ struct JoinedPage: Sendable {
                 taken = entry
             }
         }
-        if !isFull { for prefix in prefixes { append(commonPrefix: prefix) } }
+        for prefix in prefixes where !isFull { append(commonPrefix: prefix) }
         if let taken {
             let key = Key(Bytes(next.arena[taken.key]))
             rest = rest.rest(after: KeyRange(start: key, end: key.successor), reverse: scan.reverse)
@@ -55,6 +54,8 @@ struct JoinedPage: Sendable {
     }
 
     private mutating func append(commonPrefix: Key) {
+        isFull = !page.hasRoom(for: commonPrefix.bytes.count)
+        guard !isFull else { return }
         page.append(commonPrefix: commonPrefix)
         rest = rest.rest(after: KeyRange(prefix: commonPrefix), reverse: scan.reverse)
     }

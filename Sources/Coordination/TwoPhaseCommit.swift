@@ -8,6 +8,9 @@
 ///
 ///     start timestamp → prewrite all parts → answer the client → finish the primary → the others
 ///
+/// A lock does not keep a value from expiring. A part that has read a value which has expired at
+/// the commit timestamp is prewritten again at that timestamp, before the primary is finished.
+///
 /// It stores nothing. If it stops, the leaders finish its parts (`LockResolution`).
 ///
 /// Transactions cannot deadlock, because a prewrite waits for a lock only while its transaction has
@@ -65,6 +68,8 @@ package struct TwoPhaseCommit: Sendable {
         var failure: TransactionOutcome?
         /// Whether every part may still get a lock with a `minCommit`.
         var isAsync = false
+        /// The commit timestamp while parts are revised, and the parts that were not sent yet.
+        var revision: (version: Timestamp, parts: [Int])?
     }
 
     /// nil after the answer, which frees the values.
@@ -80,8 +85,12 @@ package struct TwoPhaseCommit: Sendable {
     /// Whether the client was answered directly after the prewrites.
     package private(set) var hasCommittedAsync = false
 
-    package init(_ plan: CommitPlan) {
+    private let revisesParts: Bool
+
+    /// - Parameter revisesParts: false only for a known bug.
+    package init(_ plan: CommitPlan, revisesParts: Bool = true) {
         self.plan = plan
+        self.revisesParts = revisesParts
         anchors = plan.anchors
     }
 
@@ -187,7 +196,7 @@ package struct TwoPhaseCommit: Sendable {
         if case .refused(.outcomeUnknown) = outcome {
             return isInDoubt ? retract(&effects) : finishParts(.rolledBack, &effects)
         }
-        attempt.locked.removeAll { $0 == part }
+        if attempt.revision == nil { attempt.locked.removeAll { $0 == part } }
         if case .stepped(.recorded(let recorded)) = outcome {
             answer(.transacted(recorded), &effects)
         } else if let refusal = outcome.definiteRefusal {
@@ -223,6 +232,7 @@ package struct TwoPhaseCommit: Sendable {
             return finishParts(.rolledBack, &effects)
         }
         sendPrewrites(&effects)
+        sendRevisions(&effects)
         if attempt.stepsInFlight == 0 { judgeParts(&effects) }
     }
 
@@ -243,13 +253,42 @@ package struct TwoPhaseCommit: Sendable {
         if let failure = parts.lazy.compactMap(\.outcome.failure).first {
             attempt.failure = TransactionDecision(failure: failure).outcome(at: .zero)
         }
-        takeCommitTimestamp(&effects)
+        guard let version = attempt.revision?.version else { return takeCommitTimestamp(&effects) }
+        decide(at: version, &effects)
     }
 
     /// It is taken after all prewrites, so every reader with a later timestamp finds all locks.
     private mutating func takeCommitTimestamp(_ effects: inout [Effect]) {
         phase = .takingCommitTimestamp
         effects.append(.send(.timestamp))
+    }
+
+    // MARK: Expiries
+
+    /// A revised part writes no key that has no intent yet, or a latest read could have missed the
+    /// write. A failed operation has left no intents. An optimistic transaction has a conflict,
+    /// which the next attempt reports.
+    private mutating func revise(_ parts: [Int], at version: Timestamp, _ effects: inout [Effect]) {
+        guard revisesParts, attempt.revision == nil, attempt.failure == nil,
+            plan?.isOptimistic == false
+        else { return finishParts(.rolledBack, &effects) }
+        attempt.revision = (version, parts)
+        phase = .prewriting
+        sendRevisions(&effects)
+    }
+
+    private mutating func sendRevisions(_ effects: inout [Effect]) {
+        while let plan, attempt.stepsInFlight < Limits.partsInFlight,
+            let part = attempt.revision?.parts.popLast()
+        {
+            attempt.stepsInFlight += 1
+            attempt.answerBytes -= attempt.prepared[part]?.outcome.byteCount ?? 0
+            var prewrite = Prewrite(
+                id: lock(part), primary: lock(0), work: plan.work(ofPart: part, branch),
+                canWait: false)
+            prewrite.revisedAt = attempt.revision?.version
+            effects.append(.send(.prewrite(prewrite)))
+        }
     }
 
     // MARK: Async commit
@@ -279,10 +318,10 @@ package struct TwoPhaseCommit: Sendable {
 
     private mutating func decide(at version: Timestamp, _ effects: inout [Effect]) {
         let parts = attempt.prepared.compactMap(\.self)
-        // A lock does not keep a value from expiring.
-        guard let plan, parts.compactMap(\.validUntil).allSatisfy({ $0 > version.wall }) else {
-            return finishParts(.rolledBack, &effects)
+        let outdated = parts.indices.filter {
+            parts[$0].validUntil.map { $0 <= version.wall } == true
         }
+        guard let plan, outdated.isEmpty else { return revise(outdated, at: version, &effects) }
         var outcome = attempt.failure ?? plan.outcome(of: parts, branch, at: version)
         outcome.version = version
         let record = plan.identity.map { RecordedOutcome.encode(outcome, of: $0) } ?? []
@@ -343,13 +382,4 @@ package struct TwoPhaseCommit: Sendable {
 
     private static let unknown = RawOutcome.refused(
         .outcomeUnknown("the commit was sent, and no leader has confirmed it in time"))
-}
-
-extension RawOutcome {
-    /// The reason why a step has certainly had no effect.
-    fileprivate var definiteRefusal: Refusal? {
-        guard case .refused(let refusal) = self else { return nil }
-        if case .outcomeUnknown = refusal { return nil }
-        return refusal
-    }
 }

@@ -67,6 +67,8 @@ struct RawExchange: Sendable {
     var coordinator: Coordinator?
     /// The run of which this exchange is a part; nil if it has a client.
     var parent: HostedRun.Handle?
+    /// The revision of the region map by which the part was cut.
+    var cutAtRevision = 0
     /// Whether the remaining commands were refused, because a write may still be applied.
     var isCutShort = false
 

@@ -38,10 +38,13 @@ struct Commits: Sendable {
 
 extension CommitLimits {
     /// The plan of a request that needs two phases.
-    func plan(of run: [RawCommand], in regions: RegionMap) -> CommitPlan? {
+    func plan(of run: [RawCommand], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan?
+    {
         guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
-        return CommitPlan(transaction, limits: self, borders: regions.versionedBorders(in: run[0]))
+        return CommitPlan(
+            transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
+            needsLocks: needsLocks)
     }
 }
 
@@ -50,13 +53,18 @@ extension Gateway {
         _ plan: CommitPlan, of exchange: RawExchange.Handle, until deadline: Instant, at now: Now,
         into effects: inout Effects
     ) {
+        guard !plan.isTooLarge else {
+            return answerCommit(exchange, .refused(.rangeTooLarge), at: now, into: &effects)
+        }
         guard commits.hosted.count < Limits.coordinatorsPerCore else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .largeTransactions)
             return answerCommit(exchange, .refused(refusal), at: now, into: &effects)
         }
+        let coordinator = TwoPhaseCommit(
+            plan, revisesParts: !commits.mutations.has(.expiriesRestartForever))
         let handle = commits.hosted.insert(
-            HostedCommit(coordinator: TwoPhaseCommit(plan), exchange: exchange, deadline: deadline))
+            HostedCommit(coordinator: coordinator, exchange: exchange, deadline: deadline))
         exchanges[exchange]?.commit = handle
         if plan.byteCount / Limits.partsInFlight > commits.limits.bytes {
             commits.large.append(handle)
@@ -83,8 +91,10 @@ extension Gateway {
         for effect in wanted {
             switch effect {
             case .send(let step):
-                var deadline = now.instant + Limits.commitStepTimeout
+                var deadline = now.instant + commits.limits.stepTimeout
                 if step.isAwaitedByClient { deadline = max(deadline, commit.deadline) }
+                // The leader names the lock for which a prewrite has waited until then.
+                if case .prewrite = step { deadline = commit.deadline }
                 beginStep(step, for: .coordinator(handle), until: deadline, into: &effects)
             case .withdrawSteps: withdrawSteps(of: .coordinator(handle), into: &effects)
             case .answer(let outcome):
@@ -114,8 +124,7 @@ extension Gateway {
         }
         counters.commits.count(outcome)
         if case .refused = outcome { exchanges[handle]?.served = nil }
-        let isUnknown = if case .refused(.outcomeUnknown) = outcome { true } else { false }
-        proceed(handle, with: [outcome], endsRequest: isUnknown, at: now, into: &effects)
+        proceed(handle, with: [outcome], endsRequest: outcome.isUnknown, at: now, into: &effects)
     }
 
     mutating func continueDueCommits(at now: Now, into effects: inout Effects) {
@@ -133,7 +142,9 @@ extension Gateway {
     /// A latest read has found an intent. As a snapshot read it waits at the leader for the
     /// verdict. History that this prevents: (1) a transaction is acknowledged, and `b` is still
     /// locked, (2) a read of `b` skips the intent and returns the old value.
-    mutating func repeatAsSnapshot(
+    ///
+    /// A blocked write has had no effect, because expiries have overtaken it. It takes locks now.
+    mutating func repeatBlocked(
         _ handle: RawExchange.Handle, from store: StoreID?, at now: Now,
         into effects: inout Effects
     ) {
@@ -141,6 +152,10 @@ extension Gateway {
         guard !exchange.isExpired, case .transaction(var read)? = exchange.run.first else {
             let reply = RegionReply(number: handle.number, outcomes: [.refused(.deadlineExceeded)])
             return received(reply, from: store, at: now, into: &effects)
+        }
+        if let plan = commits.limits.plan(of: exchange.run, in: regions, needsLocks: true) {
+            exchanges[handle]?.target = nil
+            return beginCommit(plan, of: handle, until: exchange.deadline, at: now, into: &effects)
         }
         read.requireTimestamp()
         exchanges[handle]?.rule = nil
@@ -155,7 +170,7 @@ extension Gateway {
         guard commits.resolving[lock] == nil else { return }
         let resolution = LockResolution(of: lock, primary: primary)
         commits.resolving[lock] = resolution
-        let deadline = now.instant + Limits.commitStepTimeout
+        let deadline = now.instant + commits.limits.stepTimeout
         beginStep(resolution.firstStep, for: .resolver(lock), until: deadline, into: &effects)
     }
 
@@ -166,7 +181,7 @@ extension Gateway {
         let found: StepOutcome? = if case .stepped(let found) = outcome { found } else { nil }
         let next = commits.resolving[lock]?.next(after: step, found)
         if case .send(let step)? = next {
-            let deadline = now.instant + Limits.commitStepTimeout
+            let deadline = now.instant + commits.limits.stepTimeout
             return beginStep(step, for: .resolver(lock), until: deadline, into: &effects)
         }
         if next == .resolved { counters.commits.locksResolved += 1 }

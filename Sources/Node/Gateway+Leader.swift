@@ -13,7 +13,9 @@ extension Gateway {
         _ place: LeaderPlace, at now: Now, into effects: inout Effects
     ) {
         leader = place
-        if place != .unknown { sendParked(at: now, into: &effects) }
+        guard place != .unknown else { return }
+        sendParked(at: now, into: &effects)
+        redirectSteps(of: .first, into: &effects)
     }
 
     /// Sends the parked runs of one region, or of all, to the current leader.
@@ -55,6 +57,18 @@ extension Gateway {
         let reply = RegionReply(number: handle.number, outcomes: [])
         effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
         return nil
+    }
+
+    /// The outcomes in the reply of another store. If the reply to a transaction has found no room,
+    /// the store cannot tell whether it has written. The command can.
+    func outcomes(of reply: RegionReply, _ handle: RawExchange.Handle) -> [RawOutcome] {
+        guard reply.outcomes.contains(where: \.isUnknown),
+            exchanges[handle]?.run.first?.isWrite == false,
+            !commits.mutations.has(.readsHaveUnknownOutcome)
+        else { return reply.outcomes }
+        return reply.outcomes.map {
+            $0.isUnknown ? .refused(.overloaded(resource: .peerRequests)) : $0
+        }
     }
 
     /// Counts a reply from another store. A late reply was already counted as expired.

@@ -36,7 +36,9 @@ extension Gateway {
     ) {
         regions.learn([region])
         leaders[region.route.region] = place
-        if place != .unknown { sendParked(for: region.route.region, at: now, into: &effects) }
+        guard place != .unknown else { return }
+        sendParked(for: region.route.region, at: now, into: &effects)
+        redirectSteps(of: region.route.region, into: &effects)
     }
 
     /// Corrects the map after a stale route. Until the local replica of a new region reports its
@@ -62,8 +64,11 @@ extension Gateway {
             exchanges[handle]?.run = run
             beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
         } else if exchanges[handle]?.parent != nil, var part = exchanges.remove(handle) {
-            part.batch.abandon(.staleRoute([]))
-            finishPart(part, isReturned: true, at: now, into: &effects)
+            // Under the same map it would be cut in the same way, without end.
+            let isCutAgain =
+                part.cutAtRevision != regions.revision || commits.mutations.has(.returnedPartsSpin)
+            part.batch.abandon(isCutAgain ? .staleRoute([]) : .noLeader)
+            finishPart(part, isReturned: isCutAgain, at: now, into: &effects)
         } else {
             let hosted = runs.insert(HostedRun(coordinator: CrossRegionRun(run), exchange: handle))
             exchanges[handle]?.coordinator = .run(hosted)
@@ -131,6 +136,7 @@ extension RawExchange {
         if part.isLinearizable { question.request.rule?.ageMillisecondsMax = nil }
         var exchange = RawExchange(question)
         exchange.parent = run
+        exchange.cutAtRevision = map.revision
         exchange.askedAt = now.instant
         exchange.run = exchange.firstRun()
         invariant(exchange.run.count == part.commands.count, "a part is one run")

@@ -81,6 +81,22 @@ extension Gateway {
         retryOrEndStep(handle, outcome, at: now, into: &effects)
     }
 
+    /// Sends the repeatable steps of a region to its new leader. History that this prevents: (1)
+    /// the leader of region 1 falls silent and has a successor after a second, (2) the request for
+    /// timestamps stays with it until the connection is given up, (3) other regions wait that long.
+    mutating func redirectSteps(of region: GroupID, into effects: inout Effects) {
+        guard !commits.steps.isEmpty, !commits.mutations.has(.stepsStayAtOldLeader) else { return }
+        for handle in commits.steps.handles {
+            guard let pending = commits.steps[handle], let store = pending.target?.store,
+                case .step(let step) = pending.command, step.isRepeatable
+            else { continue }
+            let route = regions.route(of: pending.command)
+            guard route.region == region, leader(of: route) != .store(store) else { continue }
+            withdrawStep(handle, into: &effects)
+            sendStep(pending, into: &effects)
+        }
+    }
+
     /// The connection to that store is gone.
     mutating func loseSteps(at store: StoreID, at now: Now, into effects: inout Effects) {
         for handle in commits.steps.handles where commits.steps[handle]?.target?.store == store {

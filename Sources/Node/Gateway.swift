@@ -289,7 +289,7 @@ package struct Gateway {
     ) {
         let handle = RawExchange.Handle(number: reply.number)
         if reply.outcomes.first?.isBlocked == true {
-            return repeatAsSnapshot(handle, from: store, at: now, into: &effects)
+            return repeatBlocked(handle, from: store, at: now, into: &effects)
         }
         if parksClosed(reply, handle, from: store, at: now) { return }
         if case .refused(let refusal)? = reply.outcomes.first,
@@ -301,7 +301,8 @@ package struct Gateway {
         // nil: the request has been answered already, or is with another store by now.
         guard exchanges[handle]?.target?.store == store else { return }
         note(reply, handle, from: store)
-        proceed(handle, with: reply.outcomes, endsRequest: endsRequest, at: now, into: &effects)
+        let outcomes = store == nil ? reply.outcomes : outcomes(of: reply, handle)
+        proceed(handle, with: outcomes, endsRequest: endsRequest, at: now, into: &effects)
     }
 
     mutating func note(_ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?) {

@@ -11,6 +11,7 @@ internal import Transactions
 struct LockTable: Sendable {
     struct Entry: Sendable {
         var lock: PartLock
+        let keys: KeySet
         /// The prewrite that has claimed the lock; nil once the lock is stored.
         var claimant: WriteTask.Handle?
         /// From then on a primary lock is rolled back.
@@ -31,7 +32,9 @@ struct LockTable: Sendable {
     private var byID: [LockID: Handle] = [:]
     private var byKey: [Key: Handle] = [:]
     private var byName: [Key: Handle] = [:]
-    private var ranges: [(range: KeyRange, owner: Handle)] = []
+    /// The locks that have ranges, and the number of those ranges.
+    private var ranged: [Handle] = []
+    private var rangeCount = 0
     /// Changes with the leadership. A write that was admitted earlier may have missed locks.
     private(set) var generation: UInt64 = 0
     /// No lock has to be checked before this time.
@@ -40,7 +43,7 @@ struct LockTable: Sendable {
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
     var all: [PartLock] { entries.handles.compactMap { entries[$0]?.lock } }
-    var isFull: Bool { byKey.count + byName.count + ranges.count >= Limits.lockedKeys }
+    var isFull: Bool { byKey.count + byName.count + rangeCount >= Limits.lockedKeys }
     /// The space that the commits of all locks will need.
     var reservedBytes: Int {
         entries.handles.reduce(0) { $0 + (entries[$1]?.lock.commitBytes ?? 0) }
@@ -63,24 +66,31 @@ struct LockTable: Sendable {
 
     // MARK: Conflicts
 
-    /// The locks on any of these keys or ranges, or on the name of a request.
-    func holders(of footprint: Transaction.Footprint, name: Key? = nil) -> [Handle] {
-        var found = Set(footprint.keys.compactMap { byKey[$0] })
-        if let name, let holder = byName[name] { found.insert(holder) }
-        for (range, owner) in ranges where !found.contains(owner) {
-            if footprint.keys.contains(where: range.contains)
-                || footprint.ranges.contains(where: range.overlaps)
-            {
-                found.insert(owner)
-            }
+    func id(of handle: Handle) -> LockID? { entries[handle]?.lock.id }
+    func holder(ofName name: Key) -> Handle? { byName[name] }
+
+    /// Whether the transaction has locked a key or a range here.
+    func hasKeys(of start: Timestamp) -> Bool {
+        byID.contains { $0.key.start == start && entries[$0.value]?.keys.count != 0 }
+    }
+
+    func firstHolder(of keys: KeySet) -> Handle? {
+        if keys.ranges.isEmpty {
+            for key in keys.keys { if let holder = byKey[key] { return holder } }
         }
-        if !footprint.ranges.isEmpty {
-            for handle in entries.handles {
-                guard let keys = entries[handle]?.lock.footprint.keys else { continue }
-                if footprint.ranges.contains(where: keys.hasKey) { found.insert(handle) }
-            }
-        }
+        return candidates(for: keys).first { entries[$0]?.keys.overlaps(keys) == true }
+    }
+
+    /// The locks on any of these keys or ranges.
+    func holders(of keys: KeySet) -> [Handle] {
+        var found = Set(keys.keys.compactMap { byKey[$0] })
+        found.formUnion(candidates(for: keys).filter { entries[$0]?.keys.overlaps(keys) == true })
         return found.sorted { $0.index < $1.index }
+    }
+
+    /// The locks that `byKey` cannot find.
+    private func candidates(for keys: KeySet) -> [Handle] {
+        keys.ranges.isEmpty ? ranged : entries.handles
     }
 
     /// Whether the lock's transaction may commit at or below a version that is issued already. Its
@@ -91,13 +101,17 @@ struct LockTable: Sendable {
         return isStored(handle) && entry.lock.id.start < version
     }
 
+    func isClaimed(_ id: LockID, by write: WriteTask.Handle) -> Bool {
+        byID[id].flatMap { entries[$0]?.claimant } == write
+    }
+
     func isStored(_ handle: Handle) -> Bool { entries[handle]?.claimant == nil }
     func isEnding(_ handle: Handle) -> Bool { entries[handle]?.isEnding == true }
 
     /// Whether an async commit may have a timestamp for the key, but no stored intent yet.
     func hasAsyncClaim(on key: Key) -> Bool {
         !isEmpty
-            && holders(of: Transaction.Footprint(keys: [key])).contains {
+            && holders(of: KeySet(Transaction.Footprint(keys: [key]))).contains {
                 entries[$0]?.isAsync == true && !isStored($0)
             }
     }
@@ -115,12 +129,15 @@ struct LockTable: Sendable {
     mutating func claim(_ lock: PartLock, for write: WriteTask.Handle?, isAsync: Bool = false) {
         var lock = lock
         lock.written = []
-        lock.footprint.keys.sort()
-        let handle = entries.insert(Entry(lock: lock, claimant: write, isAsync: isAsync))
+        let keys = KeySet(lock.footprint)
+        lock.footprint = Transaction.Footprint(keys: keys.keys, ranges: keys.ranges)
+        let handle = entries.insert(
+            Entry(lock: lock, keys: keys, claimant: write, isAsync: isAsync))
         byID[lock.id] = handle
         for key in lock.footprint.keys { byKey[key] = handle }
         if let name = lock.name { byName[name] = handle }
-        ranges += lock.footprint.ranges.map { ($0, handle) }
+        if !keys.ranges.isEmpty { ranged.append(handle) }
+        rangeCount += keys.ranges.count
     }
 
     /// The prewrite is in the next log entry.
@@ -194,20 +211,9 @@ struct LockTable: Sendable {
         byID[entry.lock.id] = nil
         for key in entry.lock.footprint.keys { byKey[key] = nil }
         if let name = entry.lock.name { byName[name] = nil }
-        ranges.removeAll { $0.owner == handle }
+        if !entry.keys.ranges.isEmpty { ranged.removeAll { $0 == handle } }
+        rangeCount -= entry.keys.ranges.count
         if entries.isEmpty { (byKey, nextCheck) = ([:], .distantFuture) }
         return entry.waiting
-    }
-}
-
-extension [Key] {
-    /// A binary search; the keys are sorted.
-    fileprivate func hasKey(in range: KeyRange) -> Bool {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self[middle] < range.start { low = middle + 1 } else { high = middle }
-        }
-        return low < count && range.contains(self[low])
     }
 }

@@ -7,7 +7,7 @@ extension Mutation {
         case .failedConditionIsNotAsked, .staleReadsHaveNoBound, .ignoresMinVersion,
             .leaderReadsBehind, .decidesBeforeServing, .decidedOutlivesTerm,
             .refusedChangeStays, .readersKeepTheirLease, .leaderGoesByItsClock, .timeIsNotHeard,
-            .timestampsWithoutLead, .lostCommitIsRollback:
+            .timestampsWithoutLead, .lostCommitIsRollback, .readsHaveUnknownOutcome:
             true
         default: false
         }
@@ -45,7 +45,9 @@ extension Mutation {
             .cleanupStartsAtOnce,
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace,
             .regionsIssueTimestamps, .lateWaitersShareGrant, .latestReadPassesWrite,
-            .splitsDivideLocks, .childForgetsSafePoint:
+            .splitsDivideLocks, .childForgetsSafePoint, .entriesAreUnbounded,
+            .expiriesRestartForever, .inlineWorkIsUnbounded, .returnedPartsSpin,
+            .readsHaveUnknownOutcome, .stepsStayAtOldLeader:
             true
         default: needsTwoPhases || needsLongCleanup
         }
@@ -58,7 +60,8 @@ extension Mutation {
             .readKeysAreNotLocked, .rangesAreNotLocked, .nameIsNotLocked, .locksNeverExpire,
             .resolverAsksWrongPart, .finishNeedsSpace, .statusWritesNoRollback,
             .commitIgnoresRollback, .verdictIsNotKept, .lostCommitIsRollback,
-            .reverseScansSkipLocks, .lockedValuesDoNotExpire, .safePointPassesLocks:
+            .reverseScansSkipLocks, .lockedValuesDoNotExpire, .safePointPassesLocks,
+            .finishIsDiscarded, .prewritesWaitForAll, .waitersReserveNothing:
             true
         default: isOfAsyncCommit
         }
@@ -83,7 +86,7 @@ extension Mutation {
             .splitIgnoresIntent, .bordersAreNotMarked, .regionsIssueTimestamps,
             .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
             .childForgetsSafePoint, .failedPrepareIsIgnored, .intentsAreNotResolved,
-            .outcomesAgeByOwnClock:
+            .outcomesAgeByOwnClock, .returnedPartsSpin, .stepsStayAtOldLeader:
             true
         default: isOfAsyncCommit
         }

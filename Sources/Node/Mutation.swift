@@ -221,4 +221,22 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case outcomeIsNotRecorded
     /// A request is reported as not committed without a record that refuses it later.
     case questionIsNotRecorded
+    /// The commit of a part is discarded if its sender has stopped waiting.
+    case finishIsDiscarded
+    /// A log entry takes every write of its turn.
+    case entriesAreUnbounded
+    /// A transaction begins again whenever a value that it has read expires.
+    case expiriesRestartForever
+    /// A prewrite waits for all running transactions of its region.
+    case prewritesWaitForAll
+    /// Later transactions pass one that waits.
+    case waitersReserveNothing
+    /// A decision on the event loop has no limit of work.
+    case inlineWorkIsUnbounded
+    /// A part that fits no region is cut again under the same map.
+    case returnedPartsSpin
+    /// A read whose reply has found no room is reported with an unknown outcome.
+    case readsHaveUnknownOutcome
+    /// A step stays with a leader that has been replaced.
+    case stepsStayAtOldLeader
 }

@@ -25,6 +25,8 @@ struct PendingRequest: Sendable {
     var ageMilliseconds: UInt32?
     /// The replica's role when it was read; nil to report its current role.
     var role: ServingRole?
+    /// The size of the values that its writes return.
+    private var answerBytes = 0
 
     init(_ request: RegionRequest, from requester: UnitAddress, in region: RegionSlot) {
         self.region = region
@@ -40,6 +42,8 @@ struct PendingRequest: Sendable {
         reads != nil
             && commands.contains { if case .done(.expiryUnrecorded) = $0 { true } else { false } }
     }
+
+    mutating func count(_ outcome: inout RawOutcome) { outcome = outcome.counted(in: &answerBytes) }
 
     mutating func beginAgain() {
         commands = Array(repeating: .begun, count: commands.count)

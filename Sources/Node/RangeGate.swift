@@ -8,16 +8,13 @@ internal import Base
 
 struct RangeGate: Sendable {
     struct Closed: Sendable {
-        var ranges: [KeyRange]
+        var range: KeyRange
         var delete: WriteTask.Handle
         /// Writes of this epoch and older ones come before it.
         var epoch: UInt64
         /// Writes and overlapping range deletes that wait until it is over.
         var waiting: [WriteTask.Handle] = []
         var hasBegun = false
-
-        func contains(_ key: Key) -> Bool { ranges.contains { $0.contains(key) } }
-        func overlaps(_ range: KeyRange) -> Bool { ranges.contains { $0.overlaps(range) } }
     }
 
     /// Stands for an intent, which outlives the write that stored it.
@@ -36,7 +33,7 @@ struct RangeGate: Sendable {
     /// True if the write has to wait for a range delete; it is queued there.
     mutating func holdsBack(_ key: Key, _ write: WriteTask.Handle) -> Bool {
         guard !closed.isEmpty else { return false }
-        guard let index = closed.firstIndex(where: { $0.contains(key) }) else { return false }
+        guard let index = closed.firstIndex(where: { $0.range.contains(key) }) else { return false }
         closed[index].waiting.append(write)
         return true
     }
@@ -57,32 +54,13 @@ struct RangeGate: Sendable {
 
     /// Closes a range. False if an earlier delete of an overlapping range has to end first.
     mutating func close(_ range: KeyRange, for delete: WriteTask.Handle) -> Bool {
-        if let index = closed.firstIndex(where: { $0.overlaps(range) }) {
+        if let index = closed.firstIndex(where: { $0.range.overlaps(range) }) {
             closed[index].waiting.append(delete)
             return false
         }
-        close([range], for: delete)
-        return true
-    }
-
-    /// True if a transaction has to wait for an earlier one, in whose closed ranges it has a key or
-    /// a part of a range; it is queued there.
-    mutating func holdsBack(
-        _ keys: [Key], _ ranges: [KeyRange], _ transaction: WriteTask.Handle
-    ) -> Bool {
-        guard !closed.isEmpty else { return false }
-        let index = closed.firstIndex { other in
-            keys.contains(where: other.contains) || ranges.contains(where: other.overlaps)
-        }
-        guard let index else { return false }
-        closed[index].waiting.append(transaction)
-        return true
-    }
-
-    /// Closes ranges that overlap no closed one.
-    mutating func close(_ ranges: [KeyRange], for owner: WriteTask.Handle) {
-        closed.append(Closed(ranges: ranges, delete: owner, epoch: epoch))
+        closed.append(Closed(range: range, delete: delete, epoch: epoch))
         epoch += 1
+        return true
     }
 
     /// Keeps the keys of a `DeletionIntent` closed, and returns the writes that waited for the
@@ -90,7 +68,7 @@ struct RangeGate: Sendable {
     mutating func setIntent(_ keys: KeyRange?) -> [WriteTask.Handle] {
         let waiting = open(Self.intent)
         if let keys {
-            closed.append(Closed(ranges: [keys], delete: Self.intent, epoch: epoch, hasBegun: true))
+            closed.append(Closed(range: keys, delete: Self.intent, epoch: epoch, hasBegun: true))
         }
         return waiting
     }

@@ -1,9 +1,9 @@
 /// How the leader of a region carries out the steps of two-phase commit.
 ///
-/// A prewrite claims its lock, so that later writes wait, and then waits until all transactions
-/// that were admitted earlier are applied. From then on the lock protects its keys, which need no
-/// latches. The steps of one part exclude each other by one latch. Their rules run on a reader
-/// thread.
+/// A prewrite claims its lock, so that later writes wait, and then waits until the running
+/// transactions with its keys are applied (`TransactionGate`). From then on the lock protects its
+/// keys, which need no latches. The steps of one part exclude each other by one latch. Their rules
+/// run on a reader thread.
 ///
 /// The prewrite of an async commit then takes a timestamp, its `minCommit`. Every read that has
 /// not seen the claim has an earlier one, so the transaction cannot commit below that read.
@@ -23,8 +23,9 @@ extension Region {
             answerAtOnce(write, .stepped(.undecided), on: &shard)
         case .status(let id) where locks.isAlive(id, at: now.instant):
             answerAtOnce(write, .stepped(.undecided), on: &shard)
-        case .prewrite(let prewrite): admit(prewrite, write, at: now, on: &shard)
-        case .timestamp, .grant, .status, .check, .finish:
+        case .prewrite(let prewrite) where prewrite.revisedAt == nil:
+            admit(prewrite, write, at: now, on: &shard)
+        case .timestamp, .grant, .status, .check, .finish, .prewrite:
             if case .finish(let id, _, _) = step { locks.noteEnding(id) }
             assignLatch(of: step.lock, to: write, on: &shard)
             takeLatches(write, at: now, on: &shard)
@@ -34,18 +35,45 @@ extension Region {
     private mutating func admit(
         _ prewrite: Prewrite, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
+        guard let ticket = shard.writes[write]?.ticket else {
+            let claim = claim(of: prewrite)
+            shard.writes[write]?.ticket = gate.enter(
+                write, KeySet(claim.footprint), names: claim.name.map { [$0] } ?? [],
+                as: .prewrite(start: prewrite.id.start))
+            return admit(prewrite, write, at: now, on: &shard)
+        }
+        guard gate.hasClaimed(ticket) || claims(prewrite, ticket, write, at: now, on: &shard) else {
+            return
+        }
+        if let running = gate.blocker(of: ticket, among: nil) {
+            return wait(write, for: running, at: now, on: &shard)
+        }
+        shard.writes[write]?.ticket = nil
+        shard.admitAgain(gate.leave(ticket))
+        // A leader that has loaded the locks anew has dropped the claim.
+        guard locks.isClaimed(prewrite.id, by: write) else {
+            return answerAtOnce(write, .refused(.noLeader), on: &shard)
+        }
+        assignLatch(of: prewrite.id, to: write, on: &shard)
+        takeLatches(write, at: now, on: &shard)
+    }
+
+    /// Returns false if the prewrite waits or is answered.
+    private mutating func claims(
+        _ prewrite: Prewrite, _ ticket: TransactionGate.Ticket, _ write: WriteTask.Handle,
+        at now: Now, on shard: inout ShardState
+    ) -> Bool {
         let claim = claim(of: prewrite)
-        let holder = locks.holders(of: claim.footprint, name: claim.name).first
-        // The client of an async commit may send its next transaction before the locks are gone.
-        let isBlocked = holder.map { !prewrite.canWait && !locks.isEnding($0) } ?? false
         if locks.contains(prewrite.id) {
             // `blocked` would tell the coordinator that the part has no lock.
             answerAtOnce(write, .refused(.outcomeUnknown("the part is locked already")), on: &shard)
-        } else if isBlocked {
-            answerAtOnce(write, .stepped(.blocked), on: &shard)
-        } else if let holder {
-            shard.counters.lockWaits += 1
-            locks.enqueue(write, at: holder, shard.writes)
+        } else if let blocker = gate.blocker(of: ticket, among: locks) {
+            // The client of an async commit may send its next transaction before the locks are gone.
+            if prewrite.canWait || blocker.lock.map(locks.isEnding) == true {
+                wait(write, for: blocker, at: now, on: &shard)
+            } else {
+                answerAtOnce(write, .stepped(.blocked), on: &shard)
+            }
         } else if delaysSplit(claim) {
             answerAtOnce(write, .refused(.noLeader), on: &shard)
         } else if locks.isFull {
@@ -53,10 +81,10 @@ extension Region {
             answerAtOnce(write, shard.refuse(.step(.prewrite(prewrite)), refusal), on: &shard)
         } else {
             locks.claim(claim, for: write, isAsync: prewrite.isAsync)
-            assignLatch(of: prewrite.id, to: write, on: &shard)
-            versionedRanges.close([], for: write)
-            startReadyTransactions(at: now, on: &shard)
+            shard.admitAgain(gate.claim(ticket))
+            return true
         }
+        return false
     }
 
     private func assignLatch(
@@ -65,14 +93,6 @@ extension Region {
         let slots = id.map { [shard.latches.slot(of: $0.lockKey)] } ?? []
         shard.writes[write]?.hold = TransactionHold(
             slots: slots, mode: .exclusive, lockGeneration: locks.generation)
-    }
-
-    /// For answers that do no harm if this replica no longer leads: the coordinator asks again.
-    private mutating func answerAtOnce(
-        _ write: WriteTask.Handle, _ outcome: RawOutcome, on shard: inout ShardState
-    ) {
-        guard let task = shard.writes.remove(write) else { return }
-        complete(task.place, outcome, on: &shard)
     }
 
     /// The step holds its latch, and this replica may decide.
@@ -98,6 +118,9 @@ extension Region {
         guard case .step(let step) = task.command, let id = step.lock else { return }
         var decision = decision
         var minCommit: Timestamp?
+        if case .prewrite = step, isTooMuch(task) {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
         if decision.needsMinCommit {
             guard
                 isOracle || task.hold?.hasTimestamp == true
@@ -136,7 +159,10 @@ extension Region {
     ) {
         guard let id = step.lock, hasSeenAllLocks(task) else { return }
         if case .prewrite = step { return locks.noteStored(id, at: now.instant) }
-        shard.admitAgain(locks.remove(id, claimant: nil))
+        // A slice of an oversize part leaves the lock in place.
+        if task.outcome != .stepped(.undecided) {
+            shard.admitAgain(locks.remove(id, claimant: nil))
+        }
         // The time of versions, because the clock of this region may be far ahead of region 1.
         // The cleanup would then repeat its rounds until the safe point had reached that time.
         var settledAt = max(commitTime(at: now), id.start.wall)

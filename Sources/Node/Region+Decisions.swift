@@ -31,6 +31,9 @@ extension Region {
         if let refusal = refusalAfterSplit(of: task.command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
+        if case .touch = task.command, isTooMuch(task) {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
         if let refusal = takeSpace(
             for: task.command, task.command.storedBytes(over: current), on: &shard)
         {
@@ -40,7 +43,8 @@ extension Region {
         let before = nextBatch.count
         // An event during which this replica has begun to lead may show an earlier time.
         let wall = max(now.wall, time.record.start)
-        let outcome = RawRules.decide(task.command, current: current, at: wall, into: &nextBatch)
+        var outcome = RawRules.decide(task.command, current: current, at: wall, into: &nextBatch)
+        if current != nil { shard.requests[task.place.request]?.count(&outcome) }
         if recordsTime { time.recordExpired() }
         guard nextBatch.count > before || recordsTime else {
             shard.writes[write]?.outcome = outcome

@@ -1,26 +1,59 @@
 /// What the locks of two-phase commit mean for other requests, and how abandoned ones end.
 ///
-/// A write waits for a lock before it is admitted, and holds nothing meanwhile. A snapshot read
-/// waits for the locks whose transactions may commit at or below its version. Neither resolves a
-/// lock: the leader does that for every lock that is overdue, whether a request waits or not.
+/// A write waits for a lock in the `TransactionGate`. A snapshot read waits for the locks whose
+/// transactions may commit at or below its version. Neither resolves a lock: the leader does that
+/// for every lock that is overdue, whether a request waits or not.
 internal import Base
+internal import Raft
 internal import Regions
 internal import Storage
 internal import Transactions
 
+/// A new leader's read of the stored locks. It steps over the deletions of all earlier locks, so it
+/// may need a reader thread.
+enum LockLoad: Sendable {
+    case idle
+    case reading
+    case read([PartLock], Term)
+}
+
 extension Region {
-    /// Called when this replica begins to serve.
-    mutating func loadLocks(at now: Now, on shard: inout ShardState) throws(StorageError) {
+    /// Called while this replica is about to serve; returns false until the locks are loaded.
+    mutating func loadLocks(at now: Now, on shard: inout ShardState) throws(StorageError) -> Bool {
         var stored: [PartLock]? = []
-        if mayHaveVersions, !settings.mutations.has(.locksAreForgotten) {
+        if case .reading = lockLoad { return false }
+        if case .read(let found, replica?.raft.term) = lockLoad {
+            stored = found
+        } else if mayHaveVersions, !settings.mutations.has(.locksAreForgotten) {
             stored = try PartLock.all(of: keys.versioned, in: shard.engine.latest, tier: .cached)
-            if stored == nil {
-                stored = try PartLock.all(of: keys.versioned, in: shard.engine.latest, tier: .disk)
-            }
         }
+        guard let stored else {
+            lockLoad = .reading
+            // Each region has one such read at most, so it needs no room in the queue.
+            let read = shard.reads.insert(.locks(slot, replica?.raft.term ?? 0))
+            shard.effects.append(
+                .read(read.number, .locks(keys.versioned), nil, firstTime(at: now)))
+            return false
+        }
+        lockLoad = .idle
         locks.timeToLive = settings.lockTimeToLive
-        shard.admitAgain(locks.reset(to: stored ?? [], at: now.instant))
+        shard.admitAgain(locks.reset(to: stored, at: now.instant))
         shard.disk?.charge(locks.reservedBytes)
+        return true
+    }
+
+    /// A leader that does not serve proposes no step, so the result is valid for its whole term.
+    mutating func locksWereRead(
+        _ result: Result<RawOutcome, Refusal>, in term: Term, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard case .success(.ruled(.locks(let stored))) = result else {
+            return shard.effects.append(.damaged(.unreadable("the locks of region \(group)")))
+        }
+        lockLoad = .read(stored, term)
+        guard shard.failure == nil else { return }
+        learnTime(at: now, on: &shard)
+        noteLeader(at: now, on: &shard)
     }
 
     /// Called when this replica stops serving. The writes that waited are refused.
@@ -28,19 +61,58 @@ extension Region {
         shard.admitAgain(locks.reset(to: [], at: now.instant))
     }
 
-    /// Queues a one-phase transaction if a part of it is locked.
-    // Hot path: every write of the versioned space.
-    mutating func waitsForLock(
-        _ write: WriteTask.Handle, _ footprint: Transaction.Footprint, name: Key?,
-        on shard: inout ShardState
-    ) -> Bool {
-        guard !locks.isEmpty, !settings.mutations.has(.writesPassLocks),
-            let holder = locks.holders(of: footprint, name: name).first
-        else { return false }
-        shard.counters.lockWaits += 1
-        locks.enqueue(write, at: holder, shard.writes)
-        return true
+    /// The locks for which a one-phase transaction waits.
+    var locksForWrites: LockTable? {
+        locks.isEmpty || settings.mutations.has(.writesPassLocks) ? nil : locks
     }
+
+    /// Queues a write that cannot pass the gate.
+    mutating func wait(
+        _ write: WriteTask.Handle, for blocker: TransactionGate.Blocker, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let task = shard.writes[write], let ticket = task.ticket else { return }
+        let end = endOfLockWait(of: task.place.request, at: now, on: shard)
+        let woken = gate.wait(ticket, for: blocker, until: end, shard.writes)
+        shard.admitAgain(woken)
+        guard let lock = blocker.lock else { return }
+        shard.counters.lockWaits += 1
+        locks.enqueue(write, at: lock, shard.writes)
+    }
+
+    // MARK: Timeouts
+
+    /// A request stops waiting for a lock shortly before its timeout. The gateway could name no
+    /// lock, and would not even know that nothing was written if it is on another store.
+    mutating func endOfLockWait(
+        of request: PendingRequest.Handle, at now: Now, on shard: borrowing ShardState
+    ) -> Instant {
+        guard let deadline = shard.requests[request]?.deadline, deadline < .distantFuture else {
+            return .distantFuture
+        }
+        let left = deadline.nanoseconds - min(deadline.nanoseconds, now.instant.nanoseconds)
+        let notice = min(Limits.lockTimeoutNotice.wholeNanoseconds, left / 4)
+        let end = Instant(nanoseconds: deadline.nanoseconds - notice)
+        lockTimeoutAt = min(lockTimeoutAt, end)
+        return end
+    }
+
+    var lockTimeoutDeadline: Instant { locks.isEmpty ? .distantFuture : lockTimeoutAt }
+
+    mutating func endOverdueLockWaits(at now: Now, on shard: inout ShardState) {
+        guard lockTimeoutDeadline <= now.instant else { return }
+        let overdue = gate.overdue(at: now.instant)
+        lockTimeoutAt = overdue.next
+        for (write, lock) in overdue.writes {
+            guard let id = locks.id(of: lock), let command = shard.writes[write]?.command else {
+                continue
+            }
+            answerAtOnce(write, shard.refuse(command, .locked(id)), on: &shard)
+        }
+        endOverdueSnapshots(at: now, on: &shard)
+    }
+
+    // MARK: Reads and decisions
 
     /// History that this prevents: (1) a put is admitted and waits for a latch, (2) another store
     /// leads and locks the key, (3) this replica leads again, and the put ignores the lock.
@@ -55,7 +127,7 @@ extension Region {
         return request.commands.flatMap { command -> [LockTable.Handle] in
             guard case .transaction(let read) = command, waitsForLocks(read) else { return [] }
             let version = if case .version(let named) = read.snapshot { named } else { issued }
-            return locks.holders(of: read.footprint).filter {
+            return locks.holders(of: KeySet(read.footprint)).filter {
                 locks.mayCommit($0, upTo: version) && isVisible($0)
             }
         }

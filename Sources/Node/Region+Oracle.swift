@@ -10,6 +10,7 @@
 /// and is paused, (2) the next leader commits at 50, (3) the first one reads at 100 without it.
 internal import Base
 package import Regions
+internal import Storage
 package import Transactions
 
 /// A request for timestamps from a leader to the gateway of its core, and the gateway's reply.
@@ -33,6 +34,15 @@ struct OracleClient: Sendable {
         case cleanup
         /// The request is sent only for its holds.
         case hold
+
+        /// What the waiter adds to a log entry; nil if it is no decided write.
+        var byteCount: Int? {
+            switch self {
+            case .commit(_, let decision): decision.writes.storedBytes
+            case .prewrite(_, let decision): decision.batch.byteCount
+            case .decide, .read, .expiries, .cleanup, .hold: nil
+            }
+        }
     }
 
     var next: [Waiter] = []
@@ -41,6 +51,8 @@ struct OracleClient: Sendable {
     var holds: Set<Timestamp> = []
     /// The number of the request in flight.
     var number: UInt64 = 0
+    /// The size of the decided writes that wait.
+    var decidedBytes = 0
 
     var isDue: Bool { !next.isEmpty && asked.isEmpty }
 }
@@ -83,6 +95,7 @@ extension Region {
         guard oracle.next.count < Limits.timestampsPerGrant else {
             return refuse(waiter, .overloaded(resource: .readerQueue), at: now, on: &shard)
         }
+        oracle.decidedBytes += waiter.byteCount ?? 0
         oracle.next.append(waiter)
     }
 
@@ -107,6 +120,10 @@ extension Region {
     mutating func askOracle(on shard: inout ShardState) {
         guard oracle.isDue else { return }
         swap(&oracle.asked, &oracle.next)
+        if oracle.asked.count > Limits.timestampsPerGrant {
+            oracle.next = Array(oracle.asked[Limits.timestampsPerGrant...])
+            oracle.asked.removeLast(oracle.next.count)
+        }
         oracle.number += 1
         let request = TimestampRequest(count: oracle.asked.count, holds: oracle.holds.sorted())
         oracle.holds = []
@@ -118,14 +135,23 @@ extension Region {
     mutating func receive(_ call: OracleCall, at now: Now, on shard: inout ShardState) {
         guard call.number == oracle.number else { return }
         let waiters = waitersOfGrant()
+        for waiter in waiters { oracle.decidedBytes -= waiter.byteCount ?? 0 }
         guard let grant = call.grant, shard.failure == nil else {
             for waiter in waiters { refuse(waiter, .noLeader, at: now, on: &shard) }
             return
         }
+        // Writes that the next entry has no room for take the next grant, before all later ones.
+        var postponed: [OracleClient.Waiter] = []
         for (offset, waiter) in waiters.enumerated() {
+            if let byteCount = waiter.byteCount, isNextFull {
+                oracle.decidedBytes += byteCount
+                postponed.append(waiter)
+                continue
+            }
             timestamps.adopt(Timestamp(rawValue: grant.first.rawValue + UInt64(offset)))
             resume(waiter, grant, at: now, on: &shard)
         }
+        oracle.next.insert(contentsOf: postponed, at: 0)
     }
 
     /// A timestamp that was requested under an earlier leadership is never used.
@@ -145,7 +171,7 @@ extension Region {
             !settings.mutations.has(.latestReadPassesWrite)
         else { return false }
         return shard.latches.isHeld(shard.latches.slot(of: key) ^ 1)
-            || versionedRanges.closed.contains { $0.contains(key) }
+            || gate.isRunning(on: key)
             || locks.hasAsyncClaim(on: key) && !settings.mutations.has(.latestReadPassesPrewrite)
     }
 

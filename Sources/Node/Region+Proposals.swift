@@ -19,6 +19,19 @@ extension Region {
         nextWrites.count < writesProposed && nextBatch.byteCount < Limits.appliedAtOnceBytes
     }
 
+    var isNextFull: Bool { nextBatch.byteCount >= settings.entryBytes && rules.boundsEntries }
+
+    /// Called between two writes, so that an entry exceeds its limit by one write at most.
+    mutating func proposeIfFull(at now: Now, on shard: inout ShardState) {
+        if isNextFull { proposeNext(at: now, on: &shard) }
+    }
+
+    /// Whether a decision finds no room. Only the decision shows the size of a write that copies a
+    /// value, and many may have begun while there was room. One with a timestamp has its room.
+    func isTooMuch(_ task: WriteTask) -> Bool {
+        task.hold?.hasTimestamp != true && hasTooMuchUnsynced && rules.boundsEntries
+    }
+
     /// Registers a write whose changes are in the next batch.
     mutating func joinNext(_ write: WriteTask.Handle, at now: Now) {
         if nextWrites.isEmpty { nextBegan = now.instant }

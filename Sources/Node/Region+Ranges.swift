@@ -33,7 +33,7 @@ extension Region {
             }
             shard.writes[ready.delete]?.state = .reading
             readElsewhere(
-                .countForDelete(ready.ranges[0]), .countRange(ready.delete), at: now,
+                .countForDelete(ready.range), .countRange(ready.delete), at: now,
                 on: &shard)
         }
     }

@@ -29,6 +29,8 @@ enum PendingRead: Sendable {
     case collect(RegionSlot)
     /// Expired values, which are then replaced by expiry records.
     case expire(RegionSlot)
+    /// The stored locks, for the leader of that term.
+    case locks(RegionSlot, Term)
 }
 
 /// The outcome of an inline read, and the role of the replica that served it.
@@ -149,7 +151,8 @@ extension Region {
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
         do {
             let time = rules.cachedReadsHideExpired ? time : .never
-            let outcome = try command.read.run(on: shard.engine, view, at: time, tier: .cached)
+            let outcome = try command.read.run(
+                on: shard.engine, view, at: time, tier: .cached, limits: settings.rules)
             guard let outcome else {
                 if !looksAgain { shard.counters.readsCold += 1 }
                 return nil
@@ -176,7 +179,7 @@ extension Region {
         let handle = shard.reads.insert(pending)
         var time = firstTime(at: now)
         switch pending {
-        case .collect, .expire: break
+        case .collect, .expire, .locks: break
         case .answer(let place, _):
             time = readTime(of: place.request, at: now, on: &shard)
             shard.requests[place.request]?.commands[place.index] = .reading(handle)
@@ -208,6 +211,7 @@ extension Region {
     ) {
         switch (pending, result) {
         case (.collect, _): collect(result, at: now, on: &shard)
+        case (.locks(_, let term), _): locksWereRead(result, in: term, at: now, on: &shard)
         case (.expire, _): recordExpiries(result, at: now, on: &shard)
         case (.answer(let place, _), .success(.expiryUnrecorded)):
             complete(place, .expiryUnrecorded, on: &shard)

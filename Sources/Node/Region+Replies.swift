@@ -101,6 +101,9 @@ extension Region {
             guard rules.reportsUnknownOutcomes else { return .refused(.deadlineExceeded) }
             return .refused(.outcomeUnknown(Self.stillAtDisk))
         }
+        if task.isEndingLock, rules.completesBegunSteps {
+            return .refused(.outcomeUnknown("the deadline passed while the step was being decided"))
+        }
         if task.state == .reading, let read = task.read {
             shard.effects.append(.stopRead(read.number))
         }

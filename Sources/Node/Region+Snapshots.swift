@@ -18,6 +18,8 @@ struct SnapshotRead: Sendable {
     var version: Timestamp
     /// The locks whose transactions may commit at or below the version of a command.
     var locks: [LockTable.Handle]
+    /// When the read stops waiting for those locks.
+    var givesUpAt = Instant.distantFuture
 }
 
 extension RegionRequest {
@@ -66,10 +68,13 @@ extension Region {
         }
         let version = shard.requests[handle]?.snapshot ?? issueSnapshot(at: decisionTime(at: now))
         if !isRecorded(version) { raiseBound(for: version) }
-        let read = SnapshotRead(
+        var read = SnapshotRead(
             handle: handle, request: request, entry: entriesProposed + (hasNext ? 1 : 0),
             version: version, locks: locksAwaited(by: request, at: version))
-        if !read.locks.isEmpty { shard.counters.lockWaits += 1 }
+        if !read.locks.isEmpty {
+            shard.counters.lockWaits += 1
+            read.givesUpAt = endOfLockWait(of: handle, at: now, on: shard)
+        }
         if isReadable(read) {
             finishSnapshot(read, at: now, on: &shard)
         } else if snapshotReads.count >= Limits.readsForIndex {
@@ -117,6 +122,17 @@ extension Region {
                 finishSnapshot(read, at: now, on: &shard)
             } else {
                 refuse(read, .noLeader, on: &shard)
+            }
+        }
+    }
+
+    /// Refuses the reads that have waited for a lock until their timeout.
+    mutating func endOverdueSnapshots(at now: Now, on shard: inout ShardState) {
+        for read in snapshotReads {
+            if read.givesUpAt > now.instant {
+                lockTimeoutAt = min(lockTimeoutAt, read.givesUpAt)
+            } else if let lock = read.locks.compactMap({ locks.id(of: $0) }).first {
+                refuse(read, .locked(lock), on: &shard)
             }
         }
     }

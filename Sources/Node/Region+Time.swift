@@ -53,8 +53,8 @@ extension Region {
             let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
             proposedRegistry = nil
             time = RecordedTime(record ?? TimeRecord())
+            guard try loadLocks(at: now, on: &shard) else { return }
             try loadCleanup(at: now, on: &shard)
-            try loadLocks(at: now, on: &shard)
             try loadDeletions(at: now, on: &shard)
             knowsTime = true
             let start = timeOfNewLeader

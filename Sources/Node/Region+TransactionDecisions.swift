@@ -60,10 +60,7 @@ extension Region {
             return
         }
         do throws(StorageError) {
-            let state =
-                transaction.isBlind ? NothingToRead.view : view(of: transaction, shard.engine)
-            let ruling = try RawRead.ruling(
-                of: transaction, state, wall: wall, tier: .cached, records: group.records)
+            let ruling = try decideInline(transaction, by: wall, in: shard.engine)
             if case .notCached = ruling {
                 shard.counters.readsCold += 1
                 readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
@@ -71,12 +68,30 @@ extension Region {
             }
             if case .decided(let decision) = ruling {
                 shard.conditionBytes += decision.results.reduce(0) { $0 + $1.byteCount }
+                if !transaction.isBlind { shard.conditionBytes += decision.writes.storedBytes }
             }
             settle(write, ruling, at: now, on: &shard)
         } catch {
             shard.counters.readErrors += 1
             abandon(write, Self.refusal(of: error), at: now, on: &shard)
         }
+    }
+
+    /// Returns `notCached` also if the decision needs more work than an event loop may do. History:
+    /// 200 scans with 5,000 folders each, all of them in memory, caused an election.
+    private func decideInline(
+        _ transaction: Transaction, by wall: WallTime, in engine: any KeyValueEngine
+    ) throws(StorageError) -> TransactionRuling {
+        let state = transaction.isBlind ? NothingToRead.view : view(of: transaction, engine)
+        var looksLeft = transaction.isBlind || !rules.boundsInlineWork ? .max : settings.looksInline
+        let ruling = try RawRead.ruling(
+            of: transaction, state, wall: wall, tier: .cached, records: group.records,
+            limits: settings.rules
+        ) {
+            looksLeft -= 1
+            return looksLeft >= 0
+        }
+        return looksLeft < 0 ? .notCached : ruling
     }
 
     /// An undo reads the history of its range, which is always the work of a reader thread.
@@ -106,7 +121,8 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard let task = shard.writes[write] else { return }
-        guard shard.requests.contains(task.place.request) else {
+        let isUnstoppable = task.isEndingLock && rules.completesBegunSteps
+        guard shard.requests.contains(task.place.request) || isUnstoppable else {
             abandon(write, .deadlineExceeded, at: now, on: &shard)
             return
         }
@@ -150,7 +166,7 @@ extension Region {
         case .versionExpired(let oldest):
             let refusal = Refusal.versionExpired(oldest: oldest.rawValue)
             abandon(write, refusal, at: now, on: &shard)
-        case .unwanted, .notCached, .garbage, .expiries:
+        case .unwanted, .notCached, .garbage, .expiries, .locks:
             abandon(write, .deadlineExceeded, at: now, on: &shard)
         }
     }
@@ -159,6 +175,9 @@ extension Region {
         _ decision: TransactionDecision, of write: WriteTask.Handle, _ task: WriteTask,
         at now: Now, on shard: inout ShardState
     ) {
+        if !decision.writes.isEmpty, isTooMuch(task) {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
         guard isOracle || task.hold?.hasTimestamp == true || commitsWithoutOracle() else {
             return awaitTimestamp(for: .commit(write, decision), at: now, on: &shard)
         }
@@ -169,7 +188,7 @@ extension Region {
             // Other transactions may have advanced the time while a reader thread evaluated this
             // one.
             if isOutdated(decision, at: version) {
-                decideTransaction(write, by: version.wall, at: now, on: &shard)
+                decideAgain(write, task, by: version.wall, at: now, on: &shard)
                 return
             }
             shard.writes[write]?.outcome = .transacted(decision.outcome(at: version))
@@ -180,7 +199,7 @@ extension Region {
         if isOutdated(decision, at: version) {
             // History: (1) a transaction reads a lock that ends at 1000, (2) another client finds
             // at 1001 that it has ended, (3) the first one commits at 1002 as if it held the lock.
-            decideTransaction(write, by: version.wall, at: now, on: &shard)
+            decideAgain(write, task, by: version.wall, at: now, on: &shard)
             return
         }
         let outcome = decision.outcome(at: version)
@@ -212,6 +231,22 @@ extension Region {
         shard.writes[write]?.outcome = .transacted(outcome)
         shard.writes[write]?.state = .atDisk
         joinNext(write, at: now)
+    }
+
+    /// Repeats a decision that an expiry has overtaken. If that happens again and again, `blocked`
+    /// makes the gateway commit in two phases, where a part can be decided at the commit timestamp.
+    /// A write that shares its request with others reads one key, which expires only once.
+    private mutating func decideAgain(
+        _ write: WriteTask.Handle, _ task: WriteTask, by wall: WallTime, at now: Now,
+        on shard: inout ShardState
+    ) {
+        let count = (task.hold?.outdatedCount ?? 0) + 1
+        shard.writes[write]?.hold?.outdatedCount = count
+        guard count >= Limits.decisionsWithoutLocks, rules.outrunsExpiries,
+            shard.requests[task.place.request]?.commands.count == 1
+        else { return decideTransaction(write, by: wall, at: now, on: &shard) }
+        complete(task.place, .stepped(.blocked), on: &shard)
+        leave(write, at: now, on: &shard)
     }
 
     /// The next entry has the record that lets this timestamp be issued.
@@ -255,8 +290,9 @@ extension Transaction {
     /// it.
     fileprivate var isDecidedInline: Bool {
         guard !isBlind else { return true }
+        let operationCount = max(then.count, otherwise.count)
         return (readSet?.ranges.isEmpty ?? true)
-            && comparisons.count + then.count + (readSet?.keys.count ?? 0)
+            && comparisons.count + operationCount + (readSet?.keys.count ?? 0)
                 <= Limits.keysDecidedInline
     }
 }

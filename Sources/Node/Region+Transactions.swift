@@ -1,10 +1,9 @@
 /// Transactions that may write: what they hold, and how they become part of a log entry.
 ///
-/// Nothing that a transaction reads may change until its entry is applied. So it first closes the
-/// ranges that it names, waits for the writes that were admitted before, and then takes the latches
-/// of all its keys, in the order of their slots. A transaction that waits for a closed range holds
-/// nothing, and one that holds latches waits for latches of higher slots only: no two wait for each
-/// other. Then the rule decides over the newest state, and the writes get the next timestamp.
+/// Nothing that a transaction reads may change until its entry is applied. So it first passes the
+/// `TransactionGate`. A narrow one then takes the latches of its keys, in the order of their slots,
+/// so that no two wait for each other. Then the rule decides over the newest state, and the writes
+/// get the next timestamp.
 internal import Base
 internal import Regions
 internal import Storage
@@ -30,6 +29,8 @@ struct TransactionHold: Sendable {
     /// granted timestamp is its own.
     var hasAskedOracle = false
     var hasTimestamp = false
+    /// How often an expiry has overtaken the decision.
+    var outdatedCount = 0
 }
 
 extension Region {
@@ -38,32 +39,54 @@ extension Region {
         _ transaction: Transaction, _ write: WriteTask.Handle, at now: Now,
         on shard: inout ShardState
     ) {
-        let footprint = reserved(by: transaction)
-        guard !versionedRanges.holdsBack(footprint.keys, footprint.ranges, write) else { return }
+        guard let ticket = ticket(of: transaction, write, on: &shard),
+            passes(ticket, write, at: now, on: &shard)
+        else { return }
+        gate.start(ticket)
         // A versioned key uses another slot than the raw key with the same bytes. The outcome
         // record is latched too, so that a duplicate request waits for the first.
-        let record = transaction.names
-        guard !waitsForLock(write, footprint, name: record.first, on: &shard),
-            record.count < 2 || !waitsForLock(write, .init(), name: record.last, on: &shard)
-        else { return }
-        let slots = Set((footprint.keys + record).map { shard.latches.slot(of: $0) ^ 1 }).sorted()
+        let latched = gate.isWide(ticket) ? [] : gate.keys(of: ticket) + transaction.names
+        let slots = Set(latched.map { shard.latches.slot(of: $0) ^ 1 }).sorted()
         let mode: Latches.Mode = transaction.isBlind ? .shared : .exclusive
         shard.writes[write]?.hold = TransactionHold(
             slots: slots, mode: mode, lockGeneration: locks.generation)
-        if !footprint.ranges.isEmpty { versionedRanges.close(footprint.ranges, for: write) }
-        shard.writes[write]?.epoch = versionedRanges.enter()
-        if footprint.ranges.isEmpty {
-            takeLatches(write, at: now, on: &shard)
-        } else {
-            startReadyTransactions(at: now, on: &shard)
-        }
+        takeLatches(write, at: now, on: &shard)
     }
 
-    /// Continues the transactions whose ranges have no older write in progress.
-    mutating func startReadyTransactions(at now: Now, on shard: inout ShardState) {
-        for ready in versionedRanges.takeReady(despiteOlder: false) {
-            takeLatches(ready.delete, at: now, on: &shard)
+    /// Enters the gate at the first call; nil if the transaction was refused.
+    private mutating func ticket(
+        of transaction: Transaction, _ write: WriteTask.Handle, on shard: inout ShardState
+    ) -> TransactionGate.Ticket? {
+        if let ticket = shard.writes[write]?.ticket { return ticket }
+        let keys = KeySet(reserved(by: transaction))
+        let isWide =
+            !keys.ranges.isEmpty || keys.count > Limits.keysDecidedInline && !transaction.isBlind
+        guard !isWide || !gate.isFullOfWide else {
+            let refusal = Refusal.overloaded(resource: .largeTransactions)
+            answerAtOnce(write, shard.refuse(.transaction(transaction), refusal), on: &shard)
+            return nil
         }
+        let ticket = gate.enter(write, keys, names: transaction.names, as: isWide ? .wide : .narrow)
+        shard.writes[write]?.ticket = ticket
+        return ticket
+    }
+
+    private mutating func passes(
+        _ ticket: TransactionGate.Ticket, _ write: WriteTask.Handle, at now: Now,
+        on shard: inout ShardState
+    ) -> Bool {
+        guard let blocker = gate.blocker(of: ticket, among: locksForWrites) else { return true }
+        wait(write, for: blocker, at: now, on: &shard)
+        return false
+    }
+
+    /// Ends a write that holds no latch. Its outcome does no harm if this replica no longer leads.
+    mutating func answerAtOnce(
+        _ write: WriteTask.Handle, _ outcome: RawOutcome, on shard: inout ShardState
+    ) {
+        guard let task = shard.writes.remove(write) else { return }
+        complete(task.place, outcome, on: &shard)
+        release(write, task, on: &shard)
     }
 
     /// A latch that the transaction waited for is held now.
@@ -90,8 +113,17 @@ extension Region {
         decideTransaction(write, at: now, on: &shard)
     }
 
-    /// Gives back everything that a transaction holds, and its places in queues.
-    mutating func release(
+    /// Gives back everything that a transaction or a step holds, and its places in queues.
+    mutating func release(_ write: WriteTask.Handle, _ task: WriteTask, on shard: inout ShardState)
+    {
+        if let hold = task.hold { releaseLatches(hold, of: write, task, on: &shard) }
+        if let ticket = task.ticket { shard.admitAgain(gate.leave(ticket)) }
+        if case .step(let step) = task.command, let id = step.lock {
+            shard.admitAgain(locks.remove(id, claimant: write))
+        }
+    }
+
+    private func releaseLatches(
         _ hold: TransactionHold, of write: WriteTask.Handle, _ task: WriteTask,
         on shard: inout ShardState
     ) {
@@ -104,12 +136,5 @@ extension Region {
             shard.latches.withdraw(hold.slots[hold.heldCount], write, admitted: &admitted)
         }
         shard.goOn(admitted)
-        for next in versionedRanges.open(write) { shard.runnable.append(.admit(next)) }
-        if case .step(let step) = task.command {
-            if let id = step.lock { shard.admitAgain(locks.remove(id, claimant: write)) }
-        } else {
-            versionedRanges.leave(epoch: task.epoch)
-        }
-        if !versionedRanges.closed.isEmpty { shard.runnable.append(.transactionsMayBegin(slot)) }
     }
 }

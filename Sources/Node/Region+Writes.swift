@@ -5,6 +5,7 @@ internal import DequeModule
 internal import Raft
 internal import Regions
 internal import Storage
+internal import Transactions
 
 struct WriteTask: Sendable {
     typealias Handle = Slab<WriteTask>.Handle
@@ -17,6 +18,8 @@ struct WriteTask: Sendable {
     var mode: Latches.Mode = .shared
     /// The latches of an admitted transaction, which does not use `slot`.
     var hold: TransactionHold?
+    /// The place of a transaction or a prewrite in the `TransactionGate`.
+    var ticket: TransactionGate.Ticket?
     /// Whether the latch is held rather than waited for.
     var holdsLatch = false
     var state: State = .waiting
@@ -39,6 +42,16 @@ struct WriteTask: Sendable {
     }
 
     var isAtDisk: Bool { state == .atDisk }
+    var isVersioned: Bool { hold != nil || ticket != nil }
+
+    /// Whether it is a step that may end a lock and has begun to read. Such a step continues
+    /// without its sender. History that this prevents: (1) the commit of a part takes longer than
+    /// the timeout of a step, (2) its decision is discarded, (3) so is that of every resolver, and
+    /// a committed transaction keeps its lock.
+    var isEndingLock: Bool {
+        guard state == .reading, case .step(let step) = command else { return false }
+        return step.lock != nil && step.isRepeatable
+    }
 }
 
 extension Region {
@@ -49,7 +62,8 @@ extension Region {
         let handle = shard.insert(request, from: requester)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
-            if let refusal = refusal(after: shard.failure) {
+            proposeIfFull(at: now, on: &shard)
+            if let refusal = refusal(of: command, after: shard.failure) {
                 complete(place, shard.refuse(command, refusal), on: &shard)
                 if rules.dropsRefusedWrites { continue }
                 let write = shard.writes.insert(
@@ -64,10 +78,15 @@ extension Region {
     }
 
     /// Why a new write is refused; nil if it is accepted.
-    private func refusal(after failure: StorageError?) -> Refusal? {
+    private func refusal(of command: RawCommand, after failure: StorageError?) -> Refusal? {
         if let failure { return Self.refusal(of: failure) }
         guard hasReplica, isServing else { return .noLeader }
-        return hasTooMuchUnsynced ? .overloaded(resource: .unsyncedWrites) : nil
+        guard hasTooMuchUnsynced else { return nil }
+        // These steps store nothing, and one large entry must not stop the time of all regions.
+        switch command {
+        case .step(.timestamp), .step(.grant), .step(.heartbeat): return nil
+        default: return .overloaded(resource: .unsyncedWrites)
+        }
     }
 
     /// Whether this leader has applied every acknowledged write. Checked when a write begins and
@@ -83,7 +102,7 @@ extension Region {
         let skipsWait =
             servesBeforeApplying || (!rules.appliesBeforeDeciding && hasReplica)
         let status = replica?.status ?? .none
-        return skipsWait || status.isServing && !status.isHandingOver
+        return skipsWait || status.isServing && !status.isHandingOver && knowsTime
     }
 
     /// Reserves disk space for a write, because a proposed write cannot be refused. A failed
@@ -106,13 +125,13 @@ extension Region {
 
     var hasTooMuchUnsynced: Bool {
         rules.boundsUnsyncedBytes
-            && usageOfOthers.backlogBytes + unappliedBytes + nextBatch.byteCount
-                >= settings.unsyncedBytesLimit
+            && usageOfOthers.backlogBytes + decidedBytes >= settings.unsyncedBytesLimit
     }
 
     /// Takes a write as far as it can go now.
     mutating func admit(_ write: WriteTask.Handle, at now: Now, on shard: inout ShardState) {
-        guard let task = shard.writes[write] else { return }
+        // A write may be woken for two reasons, and have passed the gate after the first.
+        guard let task = shard.writes[write], task.hold == nil else { return }
         if case .deleteRange(let range, _) = task.command {
             beginDelete(of: range, write, at: now, on: &shard)
             return
@@ -220,11 +239,8 @@ extension Region {
         guard let task = shard.writes[write], task.state == .waiting else { return }
         // The queue of a closed range keeps the stale handle.
         shard.writes.remove(write)
-        if let hold = task.hold {
-            release(hold, of: write, task, on: &shard)
-        } else if case .transaction = task.command {
-            versionedRanges.noteWithdrawn(shard.writes)
-            return
+        if task.isVersioned {
+            return release(write, task, on: &shard)
         } else if case .deletion = task.command {
             endDeletionStep(write, on: &shard)
         } else if case .deleteRange = task.command {
@@ -248,10 +264,7 @@ extension Region {
         _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
     ) {
         guard let task = shard.writes.remove(write) else { return }
-        if let hold = task.hold {
-            release(hold, of: write, task, on: &shard)
-            return
-        }
+        if task.isVersioned { return release(write, task, on: &shard) }
         if case .deleteRange = task.command {
             for next in ranges.open(write) { shard.runnable.append(.admit(next)) }
             return

@@ -100,8 +100,10 @@ struct Region {
     /// Closed ranges of raw keys.
     var ranges = RangeGate()
     var deletions = RegionDeletions()
-    /// Closed ranges of versioned keys, whose writes are all transactions.
-    var versionedRanges = RangeGate()
+    var gate: TransactionGate
+    /// No request stops waiting for a lock before this time.
+    var lockTimeoutAt = Instant.distantFuture
+    var lockLoad = LockLoad.idle
     /// Empty unless this replica leads and serves.
     var locks = LockTable()
     /// The changes for the next entry; `nextWrites` are answered with it.
@@ -127,6 +129,7 @@ struct Region {
         hasReplica = replica != nil
         self.replica = replica
         self.settings = settings
+        gate = TransactionGate(rules: RegionRules(mutations: settings.mutations))
         clock = GroupClock(ownFor: settings.ownClockFor)
         readers = ReaderShards(cores: settings.cores, own: core)
     }
@@ -143,10 +146,13 @@ struct Region {
     /// False for an empty replica, and for region 1 on the cores without its replica.
     var hasData: Bool { descriptor.isInitialized && hasReplica }
 
+    /// The size of the writes that are decided and not applied.
+    var decidedBytes: Int { unappliedBytes + nextBatch.byteCount + oracle.decidedBytes }
+
     var usage: WriteUsage {
         let applying = replica?.byteCountUnderWay ?? 0
         return WriteUsage(
-            backlogBytes: max(unappliedBytes + nextBatch.byteCount, applying),
+            backlogBytes: max(decidedBytes, applying),
             applyingBytes: applying)
     }
 
@@ -172,7 +178,7 @@ struct Region {
     var waitersDeadline: Instant {
         min(
             readsDeadline, timeDeadline, garbageDeadline, expiryDeadline, locksDeadline,
-            deletions.reportAt)
+            lockTimeoutDeadline, deletions.reportAt)
     }
 
     /// Whether reads and, where the replica is, writes are taken.
@@ -250,6 +256,7 @@ struct Region {
         collectWhenDue(at: now, on: &shard)
         expireWhenDue(at: now, on: &shard)
         resolveOverdueLocks(at: now, on: &shard)
+        endOverdueLockWaits(at: now, on: &shard)
         reportOverdueIntent(at: now, on: &shard)
         requestIDWhenDue(at: now, on: &shard)
     }

@@ -28,6 +28,15 @@ struct RegionRules {
     var writesWaitForRange: Bool { !mutations.has(.writesPassRange) }
     var rechecksRangeAfterLatch: Bool { !mutations.has(.latchedPassesRange) }
 
+    // MARK: Bounds and progress
+
+    var completesBegunSteps: Bool { !mutations.has(.finishIsDiscarded) }
+    var boundsEntries: Bool { !mutations.has(.entriesAreUnbounded) }
+    var boundsInlineWork: Bool { !mutations.has(.inlineWorkIsUnbounded) }
+    var outrunsExpiries: Bool { !mutations.has(.expiriesRestartForever) }
+    var prewritesPassOtherKeys: Bool { !mutations.has(.prewritesWaitForAll) }
+    var waitersReserve: Bool { !mutations.has(.waitersReserveNothing) }
+
     // MARK: Leadership
 
     var appliesBeforeServing: Bool { !mutations.has(.servesTooEarly) }

@@ -11,7 +11,7 @@ extension Shard {
         // The leader starts searches for old and expired versions by itself; no client waits.
         let clientReads = state.reads.handles.count { handle in
             switch state.reads[handle] {
-            case .collect?, .expire?: false
+            case .collect?, .expire?, .locks?: false
             default: true
             }
         }
@@ -34,6 +34,7 @@ extension Shard {
         }
         if region.changeUnderWay != nil { return "a change of the group" }
         if !region.ranges.isIdle { return "a closed range" }
+        if !region.gate.isEmpty { return "a place in the gate of transactions" }
         if !region.locks.isEmpty { return "\(region.locks.count) locks" }
         return nil
     }

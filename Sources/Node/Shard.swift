@@ -153,6 +153,7 @@ package struct Shard {
         isTurnOpen = true
         if state.isSplit { prepareStep(of: slot, at: now) }
         body(&table.regions[slot], now, &state)
+        table.regions[slot].proposeIfFull(at: now, on: &state)
         if state.isSplit { finishStep(of: slot) }
     }
 
@@ -193,8 +194,6 @@ package struct Shard {
             withRegion(state.region(of: request), at: now) {
                 $0.recordTime(for: request, at: $1, on: &$2)
             }
-        case .transactionsMayBegin(let slot):
-            withRegion(slot, at: now) { $0.startReadyTransactions(at: $1, on: &$2) }
         case .message(let content): receive(content, at: now)
         }
     }

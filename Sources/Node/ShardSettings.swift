@@ -1,5 +1,6 @@
 /// The sizes and periods of a shard. A simulation sets them smaller than production does.
 internal import Base
+package import Transactions
 
 package struct ShardSettings: Sendable {
     package var cores: Int
@@ -21,6 +22,10 @@ package struct ShardSettings: Sendable {
     package var regionsUncrowded = Limits.regionsUncrowded
     /// The pause between two sweeps over the regions of a store.
     package var sweepPause = Limits.regionSweepPause
+    package var entryBytes = Limits.entryBytes
+    package var looksInline = Limits.looksInline
+    /// The host passes the same limits to the reads of its threads.
+    package var rules = RuleLimits()
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.

@@ -116,7 +116,7 @@ struct ShardState {
         switch reads[PendingRead.Handle(number: token)] {
         case .answer(let place, _): region(of: place.request)
         case .decide(let write), .countRange(let write): region(of: write)
-        case .collect(let slot), .expire(let slot): slot
+        case .collect(let slot), .expire(let slot), .locks(let slot, _): slot
         case nil: RegionTable.firstSlot
         }
     }
@@ -211,12 +211,10 @@ struct ShardState {
 enum Runnable: Sendable {
     /// The write holds its latch now.
     case latched(WriteTask.Handle)
-    /// The write waited for a range delete that is over.
+    /// The write waited for a range, a lock or another write, and asks again.
     case admit(WriteTask.Handle)
     /// The request needs the record of the group's time.
     case recordTime(PendingRequest.Handle)
-    /// A transaction is over, and others may have waited for it before they began.
-    case transactionsMayBegin(RegionSlot)
     /// A message of this shard to itself.
     indirect case message(ShardMessage.Content)
 }

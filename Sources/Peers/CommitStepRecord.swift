@@ -24,6 +24,7 @@ enum CommitStepRecord {
                 bytes.appendField(5, bool: prewrite.canWait)
                 bytes.appendField(11, bool: prewrite.isAsync)
                 for key in prewrite.secondaries { bytes.appendField(12, optionalBytes: key.bytes) }
+                bytes.appendField(13, optionalVarint: prewrite.revisedAt?.rawValue)
             case .heartbeat: bytes.appendField(2, varint: Kind.heartbeat.rawValue)
             case .status: bytes.appendField(2, varint: Kind.status.rawValue)
             case .check: bytes.appendField(2, varint: Kind.check.rawValue)
@@ -45,6 +46,7 @@ enum CommitStepRecord {
         var (canWait, isAsync) = (false, false)
         var secondaries: [Key] = []
         var version = Timestamp.zero
+        var revisedAt: Timestamp?
         var outcome = Bytes()
         var count = 0
         var holds: [UInt64] = []
@@ -62,6 +64,7 @@ enum CommitStepRecord {
             case 10: try reader.numbers(field, into: &holds)
             case 11: isAsync = try reader.bool(field)
             case 12: secondaries.append(Key(try reader.copied(field)))
+            case 13: revisedAt = Timestamp(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }
@@ -73,6 +76,7 @@ enum CommitStepRecord {
         case (.prewrite, let id?, let primary?) where !work.isUndo:
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
             (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
+            prewrite.revisedAt = revisedAt
             return .prewrite(prewrite)
         case (.heartbeat, let id?, _): return .heartbeat(id)
         case (.status, let id?, _): return .status(id)

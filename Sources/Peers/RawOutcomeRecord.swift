@@ -98,6 +98,9 @@ enum RawOutcomeRecord {
         case .rangeClosed: bytes.appendField(11, varint: 15)
         case .noLeader: bytes.appendField(11, varint: 2)
         case .deadlineExceeded: bytes.appendField(11, varint: 3)
+        case .locked(let lock):
+            bytes.appendField(11, varint: 3)
+            bytes.appendField(31, lock: lock)
         case .rangeTooLarge: bytes.appendField(11, varint: 4)
         case .answerTooLarge: bytes.appendField(11, varint: 5)
         case .outcomeUnknown(let reason):
@@ -151,6 +154,7 @@ enum RawOutcomeRecord {
         var transaction: TransactionOutcome?
         var step = StepOutcome.undecided
         var deletion: DeletionOutcome?
+        var lock: LockID?
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
     }
@@ -187,6 +191,7 @@ enum RawOutcomeRecord {
             case 22: fields.regions.append(try RegionRecord.read(reader.message(field)))
             case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
             case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
+            case 31: fields.lock = try reader.lock(field)
             default: try reader.skip(field)
             }
         }
@@ -247,7 +252,7 @@ enum RawOutcomeRecord {
             }
             return .overloaded(resource: resource)
         case 2: return .noLeader
-        case 3: return .deadlineExceeded
+        case 3: return fields.lock.map { .locked($0) } ?? .deadlineExceeded
         case 4: return .rangeTooLarge
         case 5: return .answerTooLarge
         case 6: return .outcomeUnknown(fields.text)

@@ -2,6 +2,7 @@
 /// protocol.
 package import Base
 package import Storage
+internal import Transactions
 
 /// Identifies one attempt of a delete. The primary, which is the first region of the range, assigns
 /// it when it prepares. So a cancelled attempt can never be prepared there again.
@@ -91,7 +92,7 @@ extension RawRead {
     /// the delete, (4) the read finds no intent and returns the value.
     func runUnlessClosed(
         on engine: any KeyValueEngine, _ view: (any EngineView)?, at time: ReadTime, tier: ReadTier,
-        isWanted: () -> Bool
+        limits: RuleLimits, isWanted: () -> Bool
     ) throws(StorageError) -> RawOutcome? {
         if let keys = keysShown {
             guard
@@ -102,7 +103,7 @@ extension RawRead {
         }
         var time = time
         time.mayBeClosed = false
-        return try run(on: engine, view, at: time, tier: tier, isWanted: isWanted)
+        return try run(on: engine, view, at: time, tier: tier, limits: limits, isWanted: isWanted)
     }
 
     /// The raw keys whose state the read shows to a client.
@@ -111,7 +112,9 @@ extension RawRead {
         case .get(let key): KeyRange(start: key, end: key.successor)
         case .scan(let scan): scan.range
         case .count(let range): range
-        case .countForDelete, .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries: nil
+        case .countForDelete, .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries,
+            .locks:
+            nil
         }
     }
 }

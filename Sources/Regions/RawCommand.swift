@@ -199,6 +199,9 @@ package enum Refusal: Error, Hashable, Sendable {
     /// readable version.
     case versionExpired(oldest: UInt64)
     case deadlineExceeded
+    /// The request has waited for this lock until its timeout. Earlier programs read it as
+    /// `deadlineExceeded`.
+    case locked(LockID)
     /// The range has more keys than one request may delete.
     case rangeTooLarge
     /// A read in a batch whose response has already reached its maximum size.
@@ -223,7 +226,7 @@ package enum Refusal: Error, Hashable, Sendable {
         case .noLeader, .staleRoute: true
         case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
-            .storageFailed, .notUnderstood, .rangeClosed:
+            .storageFailed, .notUnderstood, .rangeClosed, .locked:
             false
         }
     }
@@ -232,7 +235,8 @@ package enum Refusal: Error, Hashable, Sendable {
     package var level: ProgramLevel {
         switch self {
         case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
-            .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed:
+            .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
+            .locked:
             .first
         case .notUnderstood: .counters
         case .versionExpired, .staleRoute: .versions
@@ -310,6 +314,8 @@ extension RawOutcome {
         if case .refused(let refusal) = self { refusal.letsSendAgain } else { false }
     }
 
+    package var isUnknown: Bool { if case .refused(.outcomeUnknown) = self { true } else { false } }
+
     /// Whether the group's time has to be recorded first.
     package var isUnrecorded: Bool { if case .expiryUnrecorded = self { true } else { false } }
 
@@ -332,13 +338,24 @@ extension RawOutcome {
         }
     }
 
+    /// Refuses a failed compare-and-swap of a batch whose response is full. No other write of a
+    /// batch returns more bytes than its request contains.
+    /// - Parameter answerBytes: the size of the outcomes so far; this one is added.
+    package func counted(in answerBytes: inout Int) -> RawOutcome {
+        if answerBytes > Limits.batchAnswerBytes, case .notSwapped(previous: _?) = self {
+            return .refused(.answerTooLarge)
+        }
+        answerBytes += byteCount
+        return self
+    }
+
     /// The outcome without keys and values, for a response that has no space for them. If nothing
     /// was changed, it is a refusal. A write that should return its previous value must not be
     /// reported as failed, so its outcome is unknown.
     package var withoutBytes: RawOutcome {
         guard byteCount > 0 else { return self }
         switch self {
-        // A transaction may have written. The client has to read its keys.
+        // A transaction may have written. The gateway knows whether it was a read.
         case .written, .deleted, .swapped, .rangeDeleted, .touched, .incremented, .transacted,
             .stepped, .deletion:
             return .refused(.outcomeUnknown("the answer found no room on its way back"))

@@ -23,25 +23,24 @@ package enum RawRead: Hashable, Sendable {
     indirect case garbage(Timestamp, from: GarbageSearch.Cursor, GarbageSearch.Scope)
     /// At most `limit` versioned values that expire between the two times.
     indirect case expiries(from: WallTime, through: WallTime, limit: Int)
-
-    /// The number of entries between two checks of `isWanted`, which take some tens of
-    /// microseconds.
-    private static let visitsPerLook = 256
+    /// The stored locks with anchors in this range.
+    case locks(KeyRange)
 
     /// Reads as of `time`. The result is nil only with `.cached`, if the data is not completely in
     /// memory.
     ///
     /// - Parameters:
     ///   - view: the state to read; nil for the newest state of the engine.
-    ///   - isWanted: checked at the start and regularly later. When it is false, the read ends with
-    ///     `deadlineExceeded`.
+    ///   - isWanted: asked for each unit of work (`Limits.visitsPerLook`). When it is false, the
+    ///     read ends with `deadlineExceeded`.
     package func run(
         on engine: any KeyValueEngine, _ view: (any EngineView)? = nil, at time: ReadTime,
-        tier: ReadTier, isWanted: () -> Bool = { true }
+        tier: ReadTier, limits: RuleLimits = RuleLimits(), isWanted: () -> Bool = { true }
     ) throws(StorageError) -> RawOutcome? {
         guard isWanted() else { return .refused(.deadlineExceeded) }
         if time.mayBeClosed {
-            return try runUnlessClosed(on: engine, view, at: time, tier: tier, isWanted: isWanted)
+            return try runUnlessClosed(
+                on: engine, view, at: time, tier: tier, limits: limits, isWanted: isWanted)
         }
         switch self {
         case .marks:
@@ -65,17 +64,23 @@ package enum RawRead: Hashable, Sendable {
         case .snapshot(let transaction, let version):
             return try RawRead.snapshot(
                 transaction, version, view ?? engine.view(), tier: tier, time.group.records,
-                isWanted)
+                limits, isWanted)
         case .decide(let transaction, let wall):
-            return .ruled(
-                try RawRead.ruling(
-                    of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
-                    records: time.group.records,
-                    isWanted))
+            let ruling = try RawRead.ruling(
+                of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
+                records: time.group.records, limits: limits, isWanted)
+            guard case .decided(var decision) = ruling else { return .ruled(ruling) }
+            decision.writes.encodeInAdvance(in: time.group.records)
+            return .ruled(.decided(decision))
         case .step(let step, let wall):
             return .ruled(
                 try RawRead.ruling(
-                    of: step, engine.view(), wall: wall, records: time.group.records, isWanted))
+                    of: step, engine.view(), wall: wall, records: time.group.records,
+                    limits: limits, isWanted))
+        case .locks(let keys):
+            return try PartLock.all(of: keys, in: engine.view(), tier: tier).map {
+                .ruled(.locks($0))
+            }
         case .garbage(let safePoint, let start, let scope):
             let search = GarbageSearch(
                 safePoint: safePoint, scope: scope, records: time.group.records)
@@ -89,24 +94,25 @@ package enum RawRead: Hashable, Sendable {
             let view = view ?? engine.view()
             let found = try view.get(.raw, TimeRecord.key(of: time.group), tier: tier)
             guard let record = try TimeRecord(found) else { return nil }
-            return try run(of: view, by: ExpiryRule(time, record), tier: tier, isWanted)
+            return try run(of: view, by: ExpiryRule(time, record), tier: tier, limits, isWanted)
         }
     }
 
     private func run(
-        of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier, _ isWanted: () -> Bool
+        of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier, _ limits: RuleLimits,
+        _ isWanted: () -> Bool
     ) throws(StorageError) -> RawOutcome? {
         switch self {
         case .get(let key):
             return try RawRead.outcome(
                 of: key, view.get(.raw, RawSpace.key(key), tier: tier), by: expiry)
         case .scan(let scan):
-            return try RawRead.page(scan, of: view, by: expiry, tier: tier, isWanted)
+            return try RawRead.page(scan, of: view, by: expiry, tier: tier, limits, isWanted)
         case .count(let range):
             return try RawRead.count(range, of: view, by: expiry, tier: tier, isWanted)
         case .countForDelete(let range):
             return try RawRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
-        case .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries:
+        case .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries, .locks:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }
@@ -125,7 +131,7 @@ package enum RawRead: Hashable, Sendable {
     }
 
     /// Scans raw keys; nil if it was cancelled because the result is no longer needed.
-    private static func scan(
+    static func scan(
         _ view: any EngineView, _ range: KeyRange, reverse: Bool = false, tier: ReadTier,
         _ isWanted: () -> Bool,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
@@ -136,7 +142,7 @@ package enum RawRead: Hashable, Sendable {
             .raw, RawSpace.range(range), reverse: reverse, tier: tier
         ) { key, record in
             visits += 1
-            if visits % visitsPerLook == 0, !isWanted() {
+            if visits % Limits.visitsPerLook == 0, !isWanted() {
                 isGivenUp = true
                 return .stop
             }
@@ -207,9 +213,10 @@ package enum RawRead: Hashable, Sendable {
             weight.keys += 1
             weight.keyBytes += key.count
             if case .valid = expiry.state(RawRecord.expiry(of: record)) { live += 1 }
+            // The prefix of each stored key is not a part of the client's key.
             let isTooLarge =
                 weight.keys > Limits.keysPerRangeDelete
-                || weight.keyBytes > Limits.keyBytesPerRangeDelete
+                || weight.keyBytes - weight.keys > Limits.keyBytesPerRangeDelete
             return isTooLarge ? .stop : .more
         }
         switch outcome {
@@ -218,152 +225,5 @@ package enum RawRead: Hashable, Sendable {
         case .notCached: return nil
         case nil: return .refused(.deadlineExceeded)
         }
-    }
-
-    /// Reads one page. With a delimiter each common prefix costs one seek, independent of the
-    /// number of its keys.
-    private static func page(
-        _ scan: RawScan, of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier,
-        _ isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
-        var page = RawPage()
-        var range = scan.range
-        var visitsLeft = tier == .cached ? Limits.entriesVisitedInline : .max
-        let search = scan.delimiter.map { PatternSearch($0) }
-        while !range.isEmpty {
-            // A common prefix is one visit, so the regular check between visits may never happen.
-            guard isWanted() else { return .refused(.deadlineExceeded) }
-            var walk = PageWalk(
-                scan: scan, search: search, page: page, expiry: expiry, visitsLeft: visitsLeft)
-            let outcome = try RawRead.scan(
-                view, range, reverse: scan.reverse, tier: tier, isWanted
-            ) { key, record in walk.visit(RawSpace.userKey(key), record) }
-            guard let outcome else { return .refused(.deadlineExceeded) }
-            if let error = walk.error { throw error }
-            page = walk.page
-            visitsLeft = walk.visitsLeft
-            if walk.isSpent { return nil }
-            if walk.isUnrecorded { return .expiryUnrecorded }
-            switch outcome {
-            case .notCached: return nil
-            case .complete: return .page(page)
-            case .stopped: break
-            }
-            range = walk.rest(of: range)
-            if walk.isFull {
-                page.rest = range.isEmpty ? nil : range
-                return .page(page)
-            }
-        }
-        return .page(page)
-    }
-}
-
-/// The part of a page that one seek reads. It ends when the page is full, and after each common
-/// prefix, which the next seek skips.
-private struct PageWalk {
-    let scan: RawScan
-    /// Searches for the delimiter.
-    let search: PatternSearch?
-    var page: RawPage
-    let expiry: ExpiryRule
-    private(set) var isFull = false
-    /// Whether a value has expired by the clock but not by the record.
-    private(set) var isUnrecorded = false
-    private(set) var error: StorageError?
-    /// The number of entries that may still be read, over all seeks of the page, including expired
-    /// ones.
-    private(set) var visitsLeft: Int
-    /// Whether this limit ended the walk.
-    private(set) var isSpent = false
-    private var last: Key?
-    private var folder: Key?
-
-    init(
-        scan: RawScan, search: PatternSearch?, page: RawPage, expiry: ExpiryRule, visitsLeft: Int
-    ) {
-        self.scan = scan
-        self.search = search
-        self.page = page
-        self.expiry = expiry
-        self.visitsLeft = visitsLeft
-    }
-
-    mutating func visit(
-        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
-    ) -> ScanStep {
-        guard visitsLeft > 0 else {
-            isSpent = true
-            return .stop
-        }
-        visitsLeft -= 1
-        let valueCount: Int
-        let expiresAt: WallTime?
-        do {
-            (valueCount, expiresAt) = try RawRecord.decode(record)
-        } catch {
-            self.error = .corrupt("raw key \(Fingerprint(of: key)): \(error)")
-            return .stop
-        }
-        switch expiry.state(expiresAt) {
-        case .valid: break
-        case .expired: return .more
-        case .unrecorded:
-            isUnrecorded = true
-            return .stop
-        }
-        if let folder = folder(of: key) {
-            self.folder = folder
-            page.append(commonPrefix: folder)
-            isFull = page.count >= scan.limit
-            return .stop
-        }
-        let bytes = key.count + (scan.keysOnly ? 0 : valueCount)
-        if page.count > 0, page.byteCount + bytes > Limits.bytesPerPage {
-            isFull = true
-            return .stop
-        }
-        let value = UnsafeRawBufferPointer(rebasing: record[..<(scan.keysOnly ? 0 : valueCount)])
-        page.append(key: key, value: value, expiresAt: expiresAt)
-        guard page.count >= scan.limit else {
-            last = nil
-            return .more
-        }
-        isFull = true
-        last = Key(Bytes(key))
-        return .stop
-    }
-
-    /// The rest of the range after a stop: after the common prefix or after the last entry of the
-    /// page.
-    func rest(of range: KeyRange) -> KeyRange {
-        var rest = range
-        if let folder {
-            if scan.reverse {
-                rest.end = folder
-            } else if let next = folder.prefixSuccessor {
-                rest.start = max(range.start, next)
-            } else {
-                rest = KeyRange(start: folder, end: folder)
-            }
-        } else if let last = last ?? lastOnPage {
-            // Limited to the range, because the last entry of the page may be before a common
-            // prefix that this seek has skipped.
-            if scan.reverse {
-                rest.end = rest.end.map { min($0, last) } ?? last
-            } else {
-                rest.start = max(range.start, last.successor)
-            }
-        }
-        return rest
-    }
-
-    private var lastOnPage: Key? {
-        page.entries.last.map { Key(Bytes(page.arena[$0.key])) }
-    }
-
-    private func folder(of key: UnsafeRawBufferPointer) -> Key? {
-        let end = search?.firstEnd(in: key, from: scan.prefixCount)
-        return end.map { Key(Bytes(key[..<$0])) }
     }
 }

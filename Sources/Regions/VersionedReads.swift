@@ -43,7 +43,7 @@ extension RawRead {
     /// A transaction that only reads, at a version that the leader has issued.
     static func snapshot(
         _ transaction: Transaction, _ version: Timestamp, _ view: any EngineView, tier: ReadTier,
-        _ records: RegionRecords, _ isWanted: () -> Bool
+        _ records: RegionRecords, _ limits: RuleLimits, _ isWanted: () -> Bool
     ) throws(StorageError) -> RawOutcome? {
         guard let safePoint = try SafePoint.read(view.get(.raw, records.safePoint, tier: tier))
         else {
@@ -53,7 +53,8 @@ extension RawRead {
             return .refused(.versionExpired(oldest: safePoint.rawValue))
         }
         let ruling = try decide(
-            transaction, view, at: version, wall: version.wall, tier: tier, records, isWanted)
+            transaction, view, at: version, wall: version.wall, tier: tier, records, limits,
+            isWanted)
         switch ruling {
         case .decided(let decision): return .transacted(decision.outcome(at: version))
         case .notCached: return nil
@@ -63,7 +64,7 @@ extension RawRead {
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
         case .notIncremented(let number, _): return .notIncremented(number)
-        case .garbage, .expiries, .conflicting, .recorded, .stepped: return .ruled(ruling)
+        case .garbage, .expiries, .conflicting, .recorded, .stepped, .locks: return .ruled(ruling)
         }
     }
 
@@ -72,7 +73,8 @@ extension RawRead {
     /// and the record of that is collected, (3) the client's commit finds no change: a lost update.
     package static func ruling(
         of transaction: Transaction, _ view: any EngineView, wall: WallTime, tier: ReadTier,
-        records: RegionRecords = .first, _ isWanted: () -> Bool = { true }
+        records: RegionRecords = .first, limits: RuleLimits = RuleLimits(),
+        _ isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
         if let identity = transaction.identity {
             for place in transaction.placesOfRecords {
@@ -85,7 +87,7 @@ extension RawRead {
             if transaction.isQuestion { return answer(toUnrecorded: identity, at: wall) }
         }
         let ruling = try decide(
-            transaction, view, at: .newest, wall: wall, tier: tier, records, isWanted)
+            transaction, view, at: .newest, wall: wall, tier: tier, records, limits, isWanted)
         guard let readSet = transaction.readSet, ruling != .notCached else { return ruling }
         // Last, because each read of the newest state may see a later one.
         let found = try view.get(.raw, records.safePoint, tier: tier)
@@ -109,7 +111,8 @@ extension RawRead {
     /// What the rules say of a step of two-phase commit.
     package static func ruling(
         of step: CommitStep, _ view: any EngineView, wall: WallTime,
-        records: RegionRecords = .first, _ isWanted: () -> Bool = { true }
+        records: RegionRecords = .first, limits: RuleLimits = RuleLimits(),
+        _ isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
         switch step {
         case .prewrite(let prewrite):
@@ -122,19 +125,22 @@ extension RawRead {
                 Result { () throws(StorageError) in
                     try prewrite.decide(
                         with: VersionReader(
-                            view, at: .newest, wall: wall, tier: .disk, records: records,
-                            isWanted: isWanted))
+                            view, at: prewrite.revisedAt ?? .newest,
+                            wall: prewrite.revisedAt?.wall ?? wall, tier: .disk, records: records,
+                            limits: limits, isWanted: isWanted))
                 }
             }.get()
         case .status(let id):
             // The leader has found that the lock is overdue or gone.
-            return .stepped(try FinishRule.status(of: id, in: view))
-        case .check(let id): return .stepped(try FinishRule.check(id, in: view))
+            return .stepped(
+                try FinishRule.status(of: id, in: view, records: records, limits: limits))
+        case .check(let id): return .stepped(try FinishRule.check(id, in: view, records: records))
         case .finish(let id, let verdict, let record):
             // A secondary part locks a name only as an alias.
             let outcome = id.part == 0 ? record : RecordedOutcome.taken
             return .stepped(
-                try FinishRule.decide(id, verdict, outcome: outcome, in: view, records: records))
+                try FinishRule.decide(
+                    id, verdict, outcome: outcome, in: view, records: records, limits: limits))
         case .timestamp, .grant, .heartbeat:
             invariant(false, "the leader answers these steps without a read")
             return .unwanted
@@ -143,14 +149,15 @@ extension RawRead {
 
     static func decide(
         _ transaction: Transaction, _ view: any EngineView, at version: Timestamp,
-        wall: WallTime, tier: ReadTier, _ records: RegionRecords, _ isWanted: () -> Bool
+        wall: WallTime, tier: ReadTier, _ records: RegionRecords, _ limits: RuleLimits,
+        _ isWanted: () -> Bool
     ) throws(StorageError) -> TransactionRuling {
         let result = withoutActuallyEscaping(isWanted) { isWanted in
             Result { () throws(StorageError) in
                 try transaction.decide(
                     with: VersionReader(
                         view, at: version, wall: wall, tier: tier, records: records,
-                        isWanted: isWanted))
+                        limits: limits, isWanted: isWanted))
             }
         }
         return try result.get()

@@ -247,7 +247,7 @@ final class Core: Serving, @unchecked Sendable {
             }
         case .stopRead(let token):
             services.failpoints.reached(.readStop)
-            stopFlags[token]?.set()
+            if let stop = stopFlags[token] { services.readers.cancel(stop) }
         case .scrape(let token):
             services.scrape(index, token)
         case .commandFailpoints(let token, let command):

@@ -42,7 +42,10 @@ extension PeerHub {
         _ reply: RegionReply, _ to: UnitAddress, at now: Instant,
         into answers: inout [PeerReplies]
     ) {
-        let reply = readable(reply, by: to.connection)
+        var reply = readable(reply, by: to.connection)
+        // The limits of requests keep replies below this size. A larger one must not end the node.
+        let byteCount = reply.outcomes.reduce(0) { $0 + $1.byteCount }
+        if byteCount > Limits.peerRecordBytes / 4 { reply = reply.withoutBytes }
         let envelope = PeerEnvelope(core: to.core, body: .reply(reply))
         replyBytes.removeAll(keepingCapacity: replyBytes.count < Limits.peerUrgentBytes)
         replyBytes.appendRecord { envelope.encode(into: &$0, at: now) }

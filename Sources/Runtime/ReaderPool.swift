@@ -1,7 +1,7 @@
 /// Threads that may wait for the disk: reads of uncached data, long scans and counts.
 ///
-/// The shard limits the number of concurrent reads, and the pool runs them in order. A cancelled
-/// read stops at its next check.
+/// The shard limits the number of concurrent reads, and the pool runs them in order. Long reads get
+/// half of the threads (`LongReads`). A cancelled read stops at its next check.
 internal import Base
 internal import Failpoints
 internal import Injection
@@ -10,6 +10,7 @@ internal import Regions
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
+internal import Transactions
 
 /// Cancels a read on another thread.
 final class StopFlag: Sendable {
@@ -21,38 +22,83 @@ final class StopFlag: Sendable {
     func set() { flag.store(true, ordering: .relaxed) }
 }
 
-struct ReaderPool: Sendable {
-    /// The number of concurrent reads from disk. At least two, so that a long count does not block
-    /// a short read.
-    static func threadCount(cores: Int) -> Int { max(2, cores) }
+final class ReaderPool: Sendable {
+    private struct Job: Sendable {
+        let read: RawRead
+        let view: (any EngineView)?
+        let time: ReadTime
+        let stop: StopFlag
+        let done: @Sendable (Result<RawOutcome, StorageError>) -> Void
+    }
 
-    let threads: NIOThreadPool
-    let engine: any KeyValueEngine
-    let failpoints: FailpointRegistry
+    /// The number of concurrent long reads. At least two, so that one client does not stop them.
+    private static func longCount(cores: Int) -> Int { max(2, cores) }
+    static func threadCount(cores: Int) -> Int { 2 * longCount(cores: cores) }
+
+    private let threads: NIOThreadPool
+    private let engine: any KeyValueEngine
+    private let failpoints: FailpointRegistry
+    private let long: Mutex<LongReads<Job>>
+
+    init(threads: NIOThreadPool, engine: any KeyValueEngine, failpoints: FailpointRegistry) {
+        self.threads = threads
+        self.engine = engine
+        self.failpoints = failpoints
+        long = Mutex(LongReads(limit: threads.numberOfThreads / 2))
+    }
 
     func run(
         _ read: RawRead, _ view: (any EngineView)?, at time: ReadTime, until stop: StopFlag,
         _ done: @escaping @Sendable (Result<RawOutcome, StorageError>) -> Void
     ) {
-        threads.submit { state in
-            guard state == .active else {
-                done(.failure(.unreadable("the node is stopping")))
+        submit(Job(read: read, view: view, time: time, stop: stop, done: done), isLong: false)
+    }
+
+    /// Cancels a read. One that waits for a place ends at once.
+    func cancel(_ stop: StopFlag) {
+        stop.set()
+        let waiting = long.withLock { $0.withdraw { $0.stop === stop } }
+        waiting?.done(.success(.refused(.deadlineExceeded)))
+    }
+
+    private func submit(_ job: Job, isLong: Bool) {
+        threads.submit { [self] state in
+            var isLong = isLong
+            let stopping = Result<RawOutcome, StorageError>.failure(
+                .unreadable("the node is stopping"))
+            guard let result = state == .active ? attempt(job, isLong: &isLong) : stopping else {
+                if let job = long.withLock({ $0.wait(job) }) { return submit(job, isLong: true) }
+                // A cancellation during the attempt has not found the job in the queue.
+                if job.stop.isSet { cancel(job.stop) }
                 return
             }
-            do throws(StorageError) {
-                try failpoints.check(.readBegin)
-                let outcome = try read.run(
-                    on: engine, view, at: time, tier: .disk, isWanted: { !stop.isSet })
-                guard let outcome else {
-                    done(
-                        .failure(.unreadable("the engine returned no result for a read from disk")))
-                    return
+            job.done(result)
+            if isLong, let next = long.withLock({ $0.end() }) { submit(next, isLong: true) }
+        }
+    }
+
+    /// Returns nil if the read has become long and has found no place.
+    private func attempt(_ job: Job, isLong: inout Bool) -> Result<RawOutcome, StorageError>? {
+        var looks = 0
+        var hasYielded = false
+        do throws(StorageError) {
+            if !isLong { try failpoints.check(.readBegin) }
+            let outcome = try job.read.run(on: engine, job.view, at: job.time, tier: .disk) {
+                looks += 1
+                if looks == Limits.looksOfShortRead, !isLong {
+                    isLong = long.withLock { $0.begin() }
+                    hasYielded = !isLong
                 }
-                try failpoints.check(.readEnd)
-                done(.success(outcome))
-            } catch {
-                done(.failure(error))
+                return !hasYielded && !job.stop.isSet
             }
+            guard !hasYielded else { return nil }
+            guard let outcome else {
+                return .failure(.unreadable("the engine returned no result for a read from disk"))
+            }
+            try failpoints.check(.readEnd)
+            return .success(outcome)
+        } catch {
+            return .failure(error)
         }
     }
 }

@@ -165,6 +165,7 @@ extension RawRead {
         case .step(let step, _): "decide \(RawCommand.step(step).shown)"
         case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end, _): "look for values that expire until \(end.milliseconds)"
+        case .locks: "load the locks"
         }
     }
 }

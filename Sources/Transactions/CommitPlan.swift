@@ -13,6 +13,8 @@ package import Base
 package struct CommitLimits: Hashable, Sendable {
     package var keys: Int
     package var bytes: Int
+    /// The timeout of a step for which no client waits.
+    package var stepTimeout = Limits.commitStepTimeout
 
     package init(keys: Int = Limits.keysPerPart, bytes: Int = Limits.bytesPerPart) {
         self.keys = keys
@@ -51,19 +53,29 @@ package struct CommitPlan: Sendable {
     /// outcome, (3) the repeated request takes effect again.
     package let allowsAsyncCommit: Bool
 
+    /// Whether the ranges cross more borders than one transaction may. Such a plan has no parts.
+    package let isTooLarge: Bool
+
     package var identity: TransactionIdentity? { transaction.identity }
+    package var isOptimistic: Bool { transaction.readSet != nil }
 
     /// Returns nil for a transaction that commits in one phase.
-    /// - Parameter borders: Ascending; the first keys of the regions inside the transaction's
-    ///   extent.
+    /// - Parameters:
+    ///   - borders: Ascending; the first keys of the regions inside the transaction's extent.
+    ///   - needsLocks: Two phases are needed even for a single part.
     // Hot path: every transaction, as far as the first guard.
-    package init?(_ transaction: Transaction, limits: CommitLimits, borders: [Key] = []) {
-        guard !borders.isEmpty || Self.mayExceed(limits, transaction), transaction.isWrite,
-            let items = Self.items(of: transaction)
+    package init?(
+        _ transaction: Transaction, limits: CommitLimits, borders: [Key] = [],
+        needsLocks: Bool = false
+    ) {
+        guard !borders.isEmpty || needsLocks || Self.mayExceed(limits, transaction),
+            transaction.isWrite, let items = Self.items(of: transaction), !items.isEmpty
         else { return nil }
-        let regions = Self.divide(items, at: borders)
+        isTooLarge = Self.crossTooMany(borders, items)
+        let regions = isTooLarge ? [] : Self.divide(items, at: borders)
         let parts = regions.flatMap { Self.cut($0, limits) }
-        guard parts.count > 1 else { return nil }
+        // With borders and a single part, the record of the outcome is in another region.
+        guard parts.count > 1 || needsLocks || !borders.isEmpty else { return nil }
         self.transaction = transaction
         alias = transaction.alias
         byteCount = items.reduce(0) { $0 + $1.range.start.bytes.count + $1.valueBytes }
@@ -181,12 +193,28 @@ package struct CommitPlan: Sendable {
         return items
     }
 
+    /// Each crossing makes two more bounds, so ranges × regions would need gigabytes.
+    private static func crossTooMany(_ borders: [Key], _ items: [Item]) -> Bool {
+        guard !borders.isEmpty else { return false }
+        var sizes = [0]
+        for border in borders { sizes.append(sizes[sizes.count - 1] + border.bytes.count) }
+        var (count, byteCount) = (0, 0)
+        for item in items {
+            let first = borders.partitionPoint { $0 <= item.range.start }
+            let end = item.range.end.map { end in borders.partitionPoint { $0 < end } }
+            let crossed = first..<max(first, end ?? borders.count)
+            count += crossed.count
+            byteCount += sizes[crossed.upperBound] - sizes[first]
+        }
+        return count > Limits.bordersPerCommit || byteCount > Limits.borderBytesPerCommit
+    }
+
     /// The items of each region that has any.
     private static func divide(_ items: [Item], at borders: [Key]) -> [[Item]] {
         guard !borders.isEmpty else { return [items] }
         var regions: [Int: [Item]] = [:]
         for var item in items {
-            var region = borders.count(upTo: item.range.start)
+            var region = borders.partitionPoint { $0 <= item.range.start }
             while region < borders.count, item.range.contains(borders[region]) {
                 var piece = item
                 piece.range.end = borders[region]
@@ -218,17 +246,5 @@ package struct CommitPlan: Sendable {
             end = end.flatMap { known in item.range.end.map { max(known, $0) } }
         }
         return parts
-    }
-}
-
-extension [Key] {
-    /// The number of these sorted keys that are not above `key`, by a binary search.
-    fileprivate func count(upTo key: Key) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self[middle] <= key { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }

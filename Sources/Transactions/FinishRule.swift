@@ -3,6 +3,9 @@
 /// The first verdict of a part is final, so the rule may run any number of times. History that
 /// this prevents: (1) a coordinator is paused, (2) its primary lock expires, and one part is rolled
 /// back, (3) the coordinator resumes and commits the other parts.
+///
+/// Earlier programs did not limit the writes of a part. Such a part is committed in slices, each of
+/// which answers `undecided`, and the last one records the verdict. The first slice decides.
 package import Base
 package import Storage
 
@@ -10,7 +13,7 @@ package enum FinishRule {
     /// - Parameter outcome: The record for the request's `Idempotency-Key`; empty if it has none.
     package static func decide(
         _ id: LockID, _ verdict: Verdict, outcome: Bytes, in view: any EngineView,
-        records: RegionRecords = .first
+        records: RegionRecords = .first, limits: RuleLimits = RuleLimits()
     ) throws(StorageError) -> StepDecision {
         if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
         guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
@@ -20,13 +23,21 @@ package enum FinishRule {
             return isOld ? StepDecision(.undecided) : rollBackUnlocked(id)
         }
         let lock = try PartLock.stored(record)
+        let done = try committedCount(of: lock, in: view, limits)
+        let verdict = done == 0 ? verdict : .committed(try version(of: lock.written[0], in: view))
+        var keys = lock.written[done...]
         var decision = StepDecision(.finished(verdict))
         if case .committed(let version) = verdict {
-            let writes = try intents(of: lock, in: view)
+            if isOversize(lock, limits) { keys = slice(of: keys, limits) }
+            let writes = try intents(of: keys, in: view)
             writes.store(at: version, in: records, into: &decision.batch)
             decision.expiries = writes.expiries(from: version.wall)
         }
-        for key in lock.written { decision.batch.delete(.raw, Intent.key(of: key)) }
+        for key in keys { decision.batch.delete(.raw, Intent.key(of: key)) }
+        guard keys.endIndex == lock.written.count else {
+            decision.outcome = .undecided
+            return decision
+        }
         if let name = lock.name, let version = verdict.version, !outcome.isEmpty {
             decision.batch.put(.raw, VersionedSpace.key(name.bytes, at: version), outcome)
         }
@@ -39,11 +50,12 @@ package enum FinishRule {
     /// the exception prevents: (1) all parts have a `minCommit`, and the client gets its response,
     /// (2) the coordinator dies, (3) the lock expires and is rolled back (docs/bugs.md row 88).
     package static func status(
-        of id: LockID, in view: any EngineView, records: RegionRecords? = nil
+        of id: LockID, in view: any EngineView, records: RegionRecords = .first,
+        limits: RuleLimits = RuleLimits()
     ) throws(StorageError) -> StepDecision {
         let found = try check(id, in: view, records: records)
         guard case .locked(minCommit: nil, _) = found.outcome else { return found }
-        return try decide(id, .rolledBack, outcome: [], in: view)
+        return try decide(id, .rolledBack, outcome: [], in: view, records: records, limits: limits)
     }
 
     /// The answer to `CommitStep.check`. A lock is left as it is, also one without a `minCommit`:
@@ -51,13 +63,13 @@ package enum FinishRule {
     /// prewrite is delayed, (2) a resolver misses its lock and rolls the primary back, (3) the
     /// prewrite succeeds, and the coordinator reports a commit.
     package static func check(
-        _ id: LockID, in view: any EngineView, records: RegionRecords? = nil
+        _ id: LockID, in view: any EngineView, records: RegionRecords = .first
     ) throws(StorageError) -> StepDecision {
         guard case .found(let record) = try view.get(.raw, id.lockKey, tier: .disk) else {
             if let recorded = try id.verdict(in: view) { return StepDecision(.finished(recorded)) }
             // The verdict of a commit outlives its locks, so a resolver with a lock can conclude
             // what a coordinator cannot. The safe point refuses the prewrite.
-            if let records, try isBelowSafePoint(id, in: view, records) {
+            if try isBelowSafePoint(id, in: view, records) {
                 return StepDecision(.finished(.rolledBack))
             }
             return rollBackUnlocked(id)
@@ -81,13 +93,57 @@ package enum FinishRule {
         return id.start < safePoint ?? .zero
     }
 
+    // MARK: Parts that exceed the limits
+
+    private static func isOversize(_ lock: PartLock, _ limits: RuleLimits) -> Bool {
+        lock.written.count > limits.keysPerPart
+            || lock.written.reduce(0) { $0 + $1.bytes.count } > limits.keyBytesPerPart
+    }
+
+    /// The number of keys that earlier slices have committed, which have no intent any more.
+    private static func committedCount(
+        of lock: PartLock, in view: any EngineView, _ limits: RuleLimits
+    ) throws(StorageError) -> Int {
+        guard isOversize(lock, limits) else { return 0 }
+        var (low, high) = (0, lock.written.count)
+        while low < high {
+            let middle = (low + high) / 2
+            let intent = try view.get(.raw, Intent.key(of: lock.written[middle]), tier: .disk)
+            if intent == .missing { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+
+    /// The lock keeps other writes away, so the newest version is that of the first slice.
+    private static func version(
+        of key: Key, in view: any EngineView
+    ) throws(StorageError) -> Timestamp {
+        let reader = VersionReader(view, at: .newest, wall: Timestamp.zero.wall, tier: .disk)
+        guard let version = try reader.newestVersion(of: key) else { throw hasNoIntent(key) }
+        return version
+    }
+
+    private static func slice(of keys: ArraySlice<Key>, _ limits: RuleLimits) -> ArraySlice<Key> {
+        var byteCount = 0
+        return keys.prefix(limits.keysPerRangeDelete).prefix { key in
+            defer { byteCount += key.bytes.count }
+            return byteCount < limits.keyBytesPerRangeDelete
+        }
+    }
+
+    // MARK: Intents
+
+    private static func hasNoIntent(_ key: Key) -> StorageError {
+        .corrupt("the locked key \(Fingerprint(of: key.bytes)) has no intent")
+    }
+
     private static func intents(
-        of lock: PartLock, in view: any EngineView
+        of keys: ArraySlice<Key>, in view: any EngineView
     ) throws(StorageError) -> PendingWrites {
         var writes = PendingWrites()
-        for key in lock.written {
+        for key in keys {
             guard case .found(let record) = try view.get(.raw, Intent.key(of: key), tier: .disk)
-            else { throw .corrupt("the locked key \(Fingerprint(of: key.bytes)) has no intent") }
+            else { throw hasNoIntent(key) }
             do throws(DecodeError) {
                 writes.write(key, try Intent.decode(record))
             } catch {

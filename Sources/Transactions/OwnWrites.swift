@@ -2,25 +2,46 @@
 internal import Base
 internal import Storage
 
+/// The written keys in order. Only scans need it, so it catches up when one begins.
+struct WrittenKeys {
+    private var sorted: [Key] = []
+
+    /// Number of sorted keys for each new one, from which on inserting is cheaper than sorting.
+    private static let keysPerInsertion = 64
+
+    mutating func keys(of writes: PendingWrites, in range: KeyRange) -> ArraySlice<Key> {
+        let added = writes.order[sorted.count...]
+        if added.count * Self.keysPerInsertion > sorted.count {
+            sorted = (sorted + added).sorted()
+        } else {
+            for key in added { sorted.insert(key, at: sorted.partitionPoint { $0 < key }) }
+        }
+        let start = sorted.partitionPoint { $0 < range.start }
+        let end = range.end.map { end in sorted.partitionPoint { $0 < end } } ?? sorted.count
+        return sorted[start..<max(start, end)]
+    }
+}
+
 /// The writes of a transaction in a range, merged into a scan of what is stored.
 struct OwnWrites {
     private let writes: PendingWrites
-    /// The next one last.
-    private var keys: [Key]
+    /// The keys that were not visited yet, ascending.
+    private var keys: ArraySlice<Key>
     private let reverse: Bool
 
-    init(_ writes: PendingWrites, in range: KeyRange, reverse: Bool) {
+    init(_ writes: PendingWrites, keys: ArraySlice<Key>, reverse: Bool) {
         self.writes = writes
+        self.keys = keys
         self.reverse = reverse
-        keys = writes.isEmpty ? [] : writes.keys(in: range)
-        if !reverse { keys.reverse() }
     }
+
+    private var next: Key? { reverse ? keys.last : keys.first }
 
     mutating func visitThose(
         before key: UnsafeRawBufferPointer,
         _ body: (UnsafeRawBufferPointer, VersionReader.Entry) -> ScanStep
     ) -> ScanStep {
-        while let next = keys.last {
+        while let next {
             let order = next.bytes.withUnsafeBytes { compareBytes($0, key) }
             guard reverse ? order > 0 : order < 0 else { return .more }
             guard visitFirst(body) == .more else { return .stop }
@@ -29,13 +50,14 @@ struct OwnWrites {
     }
 
     func replaces(_ key: UnsafeRawBufferPointer) -> Bool {
-        keys.last?.bytes.withUnsafeBytes { compareBytes($0, key) == 0 } ?? false
+        next?.bytes.withUnsafeBytes { compareBytes($0, key) == 0 } ?? false
     }
 
     mutating func visitFirst(
         _ body: (UnsafeRawBufferPointer, VersionReader.Entry) -> ScanStep
     ) -> ScanStep {
-        guard let key = keys.popLast(), case .put(let value, _)? = writes[key] else { return .more }
+        let key = reverse ? keys.popLast() : keys.popFirst()
+        guard let key, case .put(let value, _)? = writes[key] else { return .more }
         return key.bytes.withUnsafeBytes { key in
             value.withUnsafeBytes { value in
                 body(key, VersionReader.Entry(value: value, version: .newest, expiresAt: nil))

@@ -9,13 +9,15 @@ struct PageBuilder {
     private(set) var page = VersionedPage()
     /// What the next walk has to visit; nil once the page is complete.
     private(set) var rest: KeyRange?
+    private let byteLimit: Int
     private var isFull = false
-    /// The key or the folder at which the present walk stopped.
-    private var last: Key?
-    private var isFolder = false
+    /// The keys of the entry or the folder at which the present walk stopped, and whether the page
+    /// has taken it.
+    private var stop: (keys: KeyRange, isTaken: Bool)?
 
-    init(_ scan: Transaction.Scan) {
+    init(_ scan: Transaction.Scan, byteLimit: Int = Limits.bytesPerPage) {
         self.scan = scan
+        self.byteLimit = byteLimit
         search = scan.delimiter.map { PatternSearch($0) }
         rest = scan.range.isEmpty ? nil : scan.range
     }
@@ -25,50 +27,40 @@ struct PageBuilder {
     ) -> ScanStep {
         if let end = search?.firstEnd(in: key, from: scan.prefixCount) {
             let folder = Key(Bytes(key[..<end]))
-            page.append(commonPrefix: folder)
-            last = folder
-            isFolder = true
-            isFull = page.count >= scan.limit
+            let isTaken = hasRoom(for: end)
+            if isTaken { page.append(commonPrefix: folder) }
+            stop = (KeyRange(prefix: folder), isTaken)
+            isFull = !isTaken || page.count >= scan.limit
             return .stop
         }
         let value = scan.keysOnly ? UnsafeRawBufferPointer(start: nil, count: 0) : entry.value
-        if page.count > 0, page.byteCount + key.count + value.count > Limits.bytesPerPage {
-            // The next page begins with this key.
-            isFull = true
-            last = nil
-            next = Key(Bytes(key))
-            return .stop
+        let isTaken = hasRoom(for: key.count + value.count)
+        if isTaken {
+            page.append(key: key, value: value, version: entry.version, expiresAt: entry.expiresAt)
+            guard page.count >= scan.limit else { return .more }
         }
-        page.append(
-            key: key, value: value, version: entry.version, expiresAt: entry.expiresAt)
-        guard page.count >= scan.limit else { return .more }
+        stop = (KeyRange(only: Key(Bytes(key))), isTaken)
         isFull = true
-        isFolder = false
-        last = Key(Bytes(key))
         return .stop
     }
 
-    /// The first key that did not fit.
-    private var next: Key?
+    private func hasRoom(for byteCount: Int) -> Bool {
+        page.count == 0 || page.contentBytes + byteCount <= byteLimit
+    }
 
     /// Works out where the scan goes on after a walk over `range`.
     mutating func endWalk(of range: KeyRange, isComplete: Bool) {
-        defer { (last, next, isFolder) = (nil, nil, false) }
-        guard !isComplete else {
+        guard let (keys, isTaken) = stop.take(), !isComplete else {
             rest = nil
             return
         }
         var remaining = range
-        if let next {
-            if scan.reverse { remaining.end = next.successor } else { remaining.start = next }
-        } else if let last {
-            if scan.reverse {
-                remaining.end = last
-            } else if let start = isFolder ? last.prefixSuccessor : last.successor {
-                remaining.start = start
-            } else {
-                remaining.end = remaining.start
-            }
+        if scan.reverse {
+            remaining.end = isTaken ? keys.start : keys.end
+        } else if let start = isTaken ? keys.end : keys.start {
+            remaining.start = start
+        } else {
+            remaining.end = remaining.start
         }
         if isFull {
             page.rest = remaining.isEmpty ? nil : remaining

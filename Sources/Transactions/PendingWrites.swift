@@ -34,20 +34,60 @@ package struct PendingWrites: Hashable, Sendable {
     /// Changed settings, with those that stay as they are.
     package var settings: ClusterSettings?
 
+    /// The writes that `encodeInAdvance` has taken out of `writes` and `order`.
+    private var encoded: Encoded?
+    /// What all writes add to a log entry, approximately.
+    package private(set) var storedBytes = 0
+
+    private struct Encoded: Hashable, Sendable {
+        /// Every key ends with a version, which `store` replaces.
+        var batch = WriteBatch()
+        var count: Int
+        var areDeletions: Bool
+        var expiries: ClosedRange<WallTime>?
+    }
+
     package init() {}
 
-    package var isEmpty: Bool { order.isEmpty && processed.isEmpty && settings == nil }
-    package var count: Int { order.count }
+    package var isEmpty: Bool { count == 0 && processed.isEmpty && settings == nil }
+    package var count: Int { order.count + (encoded?.count ?? 0) }
 
     package mutating func write(_ key: Key, _ write: Write) {
-        if writes.updateValue(write, forKey: key) == nil { order.append(key) }
+        storedBytes += Self.storedBytes(of: key, write)
+        guard let replaced = writes.updateValue(write, forKey: key) else {
+            return order.append(key)
+        }
+        storedBytes -= Self.storedBytes(of: key, replaced)
+    }
+
+    /// Encodes the writes whose records do not depend on the version. A reader thread calls it for
+    /// a complete decision, because an event loop would need 50 ms for the largest range delete.
+    package mutating func encodeInAdvance(in records: RegionRecords) {
+        guard order.count > Limits.keysPerPart, encoded == nil else { return }
+        var (fixed, timed) = (PendingWrites(), PendingWrites())
+        for key in order {
+            guard let write = writes[key] else { continue }
+            if case .put(_, .after) = write {
+                timed.write(key, write)
+            } else {
+                fixed.write(key, write)
+            }
+        }
+        var made = Encoded(
+            count: fixed.count, areDeletions: fixed.areDeletions,
+            expiries: fixed.expiries(from: Timestamp.zero.wall))
+        fixed.store(at: .zero, in: records, into: &made.batch)
+        (encoded, writes, order) = (made, timed.writes, timed.order)
     }
 
     subscript(_ key: Key) -> Write? { writes[key] }
 
     /// Whether they free space. An undo that only deletes is such a transaction, which is known
     /// only after it has been decided.
-    package var areDeletions: Bool { writes.values.allSatisfy { $0 == .delete || $0 == .expire } }
+    package var areDeletions: Bool {
+        encoded?.areDeletions != false
+            && writes.values.allSatisfy { $0 == .delete || $0 == .expire }
+    }
 
     /// Removes an expired value's entry from the index.
     mutating func remove(_ entry: ExpiryIndex.Entry) { processed.append(entry) }
@@ -55,13 +95,10 @@ package struct PendingWrites: Hashable, Sendable {
     /// Bytes of a version beside the user's key and value: prefix, padding, timestamp, trailer.
     private static let bytesPerVersion = 32
 
-    /// What they add to a log entry, approximately.
-    package var storedBytes: Int {
-        order.reduce(0) { sum, key in
-            let keyCount = key.bytes.count * 9 / 8 + Self.bytesPerVersion
-            guard case .put(let value, let expiry)? = writes[key] else { return sum + keyCount }
-            return sum + (expiry == .never ? keyCount : 2 * keyCount) + value.count
-        }
+    private static func storedBytes(of key: Key, _ write: Write) -> Int {
+        let keyCount = key.bytes.count * 9 / 8 + bytesPerVersion
+        guard case .put(let value, let expiry) = write else { return keyCount }
+        return (expiry == .never ? keyCount : 2 * keyCount) + value.count
     }
 
     /// The expiry of a value that the transaction has written itself.
@@ -69,12 +106,9 @@ package struct PendingWrites: Hashable, Sendable {
         if case .put(_, let expiry)? = writes[key] { expiry } else { nil }
     }
 
-    /// The keys in that range that were written, sorted.
-    func keys(in range: KeyRange) -> [Key] { order.filter { range.contains($0) }.sorted() }
-
     /// When the first and the last of the written values expire; nil if none does.
     package func expiries(from commit: WallTime) -> ClosedRange<WallTime>? {
-        var range: ClosedRange<WallTime>?
+        var range = encoded?.expiries
         for case .put(_, let expiry) in writes.values {
             guard let time = expiry.time(from: commit) else { continue }
             range = min(range?.lowerBound ?? time, time)...max(range?.upperBound ?? time, time)
@@ -86,6 +120,7 @@ package struct PendingWrites: Hashable, Sendable {
     package func store(
         at version: Timestamp, in records: RegionRecords = .first, into batch: inout WriteBatch
     ) {
+        if let encoded { batch.append(encoded.batch.withKeys(at: version)) }
         for key in order {
             guard let write = writes[key] else { continue }
             let stored = VersionedSpace.key(key, at: version)
@@ -102,5 +137,21 @@ package struct PendingWrites: Hashable, Sendable {
         }
         for entry in processed { batch.delete(.raw, entry.stored(in: records)) }
         if let settings { batch.put(.raw, ClusterSettings.key, settings.encoded) }
+    }
+}
+
+extension WriteBatch {
+    /// The same operations, with this version at the end of each key.
+    fileprivate func withKeys(at version: Timestamp) -> WriteBatch {
+        var arena = arena
+        arena.withUnsafeMutableBytes { bytes in
+            for operation in operations {
+                bytes.storeBytes(
+                    of: (~version.rawValue).bigEndian,
+                    toByteOffset: operation.key.upperBound - VersionGroup.orderCount,
+                    as: UInt64.self)
+            }
+        }
+        return WriteBatch(operations: operations, arena: arena)
     }
 }

@@ -21,6 +21,13 @@ package struct Prewrite: Hashable, Sendable {
     package var isAsync = false
     /// The anchors of the parts from 1 on, in the primary part of an async commit.
     package var secondaries: [Key] = []
+    /// The commit timestamp, if the part is locked already and a value that it has read has expired
+    /// by then. The operations run again at this version, and replace the intents. History that
+    /// this prevents: (1) keys of a range expire every millisecond, (2) each attempt is outdated
+    /// when it gets its commit timestamp, (3) the transaction begins again until its timeout.
+    ///
+    /// An earlier program ignores the field and reports the lock, so the coordinator begins again.
+    package var revisedAt: Timestamp?
 
     package init(id: LockID, primary: LockID, work: Transaction, canWait: Bool) {
         self.id = id
@@ -50,6 +57,13 @@ package struct Prewrite: Hashable, Sendable {
         }
         guard id.start >= oldest else { return .stepped(StepDecision(.finished(.rolledBack))) }
 
+        var replaced: [Key] = []
+        if revisedAt != nil {
+            guard case .found(let record) = try reader.view.get(.raw, id.lockKey, tier: .disk)
+            else { return .stepped(StepDecision(.finished(.rolledBack))) }
+            replaced = try PartLock.stored(record).written
+        }
+
         let comparison = try Transaction(comparisons: work.comparisons, then: [])
             .decide(with: reader)
         guard case .decided(let compared) = comparison else { return comparison }
@@ -70,14 +84,20 @@ package struct Prewrite: Hashable, Sendable {
             part.outcome.failure = .notIncremented(number, key: key)
         case .rangeTooLarge: part.excess = .range
         case .answerTooLarge: part.excess = .answer
-        case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .stepped:
+        case .notCached, .unwanted, .versionExpired, .recorded, .garbage, .expiries, .stepped,
+            .locks:
             return ruling
         }
-        return .stepped(lock(part, writes))
+        return .stepped(lock(part, writes, replacing: replaced))
     }
 
-    private func lock(_ part: PreparedPart, _ writes: PendingWrites) -> StepDecision {
+    private func lock(
+        _ part: PreparedPart, _ writes: PendingWrites, replacing replaced: [Key]
+    ) -> StepDecision {
         var decision = StepDecision(.prepared(part))
+        for key in replaced where writes[key] == nil {
+            decision.batch.delete(.raw, Intent.key(of: key))
+        }
         var lock = claim
         lock.written = writes.order
         lock.commitBytes = writes.storedBytes + 2 * id.lockKey.bytes.count

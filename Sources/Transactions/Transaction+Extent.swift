@@ -62,6 +62,9 @@ extension CommitStep {
 
 extension KeyRange {
     package init(only key: Key) { self.init(start: key, end: key.successor) }
+
+    /// The size of its bounds.
+    package var byteCount: Int { start.bytes.count + (end?.bytes.count ?? 0) }
 }
 
 extension KeyRange? {

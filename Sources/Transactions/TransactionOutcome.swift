@@ -15,12 +15,18 @@ package struct VersionedPage: Hashable, Sendable {
     package private(set) var arena: Bytes = []
     /// What is left to scan; nil once the range was seen to its end.
     package var rest: KeyRange?
+    private var prefixBytes = 0
 
     package init() {}
 
     /// Entries and common prefixes, which share the limit.
     package var count: Int { entries.count + commonPrefixes.count }
-    package var byteCount: Int { arena.count }
+    /// The size of the keys, values and common prefixes, which `Limits.bytesPerPage` limits.
+    package var contentBytes: Int { arena.count + prefixBytes }
+    /// The size of everything that is sent.
+    package var byteCount: Int {
+        contentBytes + count * Limits.bytesPerPageEntry + (rest?.byteCount ?? 0)
+    }
 
     package mutating func append(
         key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: Timestamp,
@@ -36,7 +42,10 @@ package struct VersionedPage: Hashable, Sendable {
                 expiresAt: expiresAt))
     }
 
-    package mutating func append(commonPrefix: Key) { commonPrefixes.append(commonPrefix) }
+    package mutating func append(commonPrefix: Key) {
+        commonPrefixes.append(commonPrefix)
+        prefixBytes += commonPrefix.bytes.count
+    }
 
     /// Gives the transaction's own version to what it has written itself.
     mutating func settleOwn(at version: Timestamp) {

@@ -76,8 +76,6 @@ package struct UndoRule {
 private struct UndoWalk {
     /// Versions of one key that the walk steps over before it seeks. A seek costs about as much.
     private static let versionsSteppedOver = 32
-    /// Versions between two checks whether a client still waits.
-    private static let versionsPerCheck = 256
 
     private let undo: Transaction.Undo
     private let target: Timestamp
@@ -140,7 +138,7 @@ private struct UndoWalk {
                 steppedOver = 0
             }
             visits += 1
-            if visits.isMultiple(of: Self.versionsPerCheck), !isWanted() {
+            if visits.isMultiple(of: Limits.visitsPerLook), !isWanted() {
                 isUnwanted = true
                 return .stop
             }

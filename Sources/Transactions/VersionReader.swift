@@ -23,26 +23,27 @@ package struct VersionReader {
     package let wall: WallTime
     package let tier: ReadTier
     package let records: RegionRecords
-    /// Asked now and then; once it is false a long read ends.
+    package let limits: RuleLimits
+    /// Asked once for each unit of work (`Limits.visitsPerLook`); once it is false a read ends.
     package let isWanted: () -> Bool
 
     /// Versions of one key that a scan steps over before it seeks to the next key. A seek costs
     /// about as much.
     private static let versionsSteppedOver = 32
-    /// Visits between two looks at whether the answer is still wanted: tens of microseconds.
-    private static let visitsPerLook = 256
     /// Seeks of one scan on an event loop, each of some microseconds.
     private static let seeksInline = 16
 
     package init(
         _ view: any EngineView, at version: Timestamp, wall: WallTime, tier: ReadTier,
-        records: RegionRecords = .first, isWanted: @escaping () -> Bool = { true }
+        records: RegionRecords = .first, limits: RuleLimits = RuleLimits(),
+        isWanted: @escaping () -> Bool = { true }
     ) {
         self.view = view
         self.version = version
         self.wall = wall
         self.tier = tier
         self.records = records
+        self.limits = limits
         self.isWanted = isWanted
     }
 
@@ -141,7 +142,7 @@ package struct VersionReader {
             var isUnwanted = false
             let outcome = try view.scan(.raw, stored, reverse: reverse, tier: tier) { key, record in
                 visits += 1
-                if visits.isMultiple(of: Self.visitsPerLook), !isWanted() {
+                if visits.isMultiple(of: Limits.visitsPerLook), !isWanted() {
                     isUnwanted = true
                     return .stop
                 }

@@ -138,7 +138,7 @@ struct RawNode {
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
-        case .notCached, .unwanted, .garbage, .expiries, .stepped:
+        case .notCached, .unwanted, .garbage, .expiries, .stepped, .locks:
             return .refused(.deadlineExceeded)
         }
     }

@@ -20,6 +20,8 @@ struct NodeHost: ~Copyable {
     var units: Units
     /// Whether a request comes as an event, as it does while a failpoint stands before the shard.
     var asksByEnvelope = false
+    /// Whether a second passes while a reader thread works.
+    var ticksBeforeReads = false
     var now = Now(instant: .origin + .seconds(1), wall: WallTime(milliseconds: 1_700_000_000_000))
     private var requests: [ExchangeID: Request] = [:]
     private(set) var responses: [ExchangeID: [Response]] = [:]
@@ -148,6 +150,10 @@ struct NodeHost: ~Copyable {
     mutating func finishReads() {
         while !reads.isEmpty {
             let (token, read, view, wall) = reads.removeFirst()
+            if ticksBeforeReads {
+                now.instant = now.instant + .seconds(1)
+                now.wall.milliseconds += 1_000
+            }
             do {
                 let outcome = try read.run(
                     on: engine, view, at: wall, tier: .disk,

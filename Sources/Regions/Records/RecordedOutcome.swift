@@ -33,8 +33,8 @@ package enum RecordedOutcome {
     /// A record counts until a round has deleted it, however old it seems. History that this
     /// prevents: (1) a payment is recorded, and its response is lost; (2) all nodes restart, one of
     /// them with a clock that is years ahead, and it leads; (3) the client repeats the payment, the
-    /// record seems to be too old, and the payment is carried out again. A leader begins its first
-    /// round only after `Limits.outcomeRoundPause`.
+    /// record seems to be too old, and the payment is carried out again. The cleanup follows such a
+    /// jump only after `Limits.outcomeRoundPause`.
     package static func find(
         _ identity: TransactionIdentity, _ view: any EngineView, tier: ReadTier
     ) throws(StorageError) -> Lookup {

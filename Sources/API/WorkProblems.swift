@@ -1,0 +1,28 @@
+/// The problems of requests that would write too much, or that have waited too long for a lock.
+internal import Base
+internal import Transactions
+
+extension Problem {
+    /// The first bytes of a key that a message shows.
+    private static let keyBytesShown = 200
+
+    static let rangeTooLarge = Problem(
+        .requestTooLarge,
+        "The ranges to delete hold more than \(Limits.keysPerRangeDelete) keys together, or "
+            + "\(Limits.keyBytesPerRangeDelete) bytes of them; expired ones may count. Or the "
+            + "ranges of a transaction cross more than \(Limits.bordersPerCommit) borders of "
+            + "regions. Nothing was written: one request does all or nothing. Send the ranges in "
+            + "parts: a part can end at the last key of a scan with keys_only.",
+        limit: Limits.keysPerRangeDelete)
+
+    static func timeout(at lock: LockID) -> Problem {
+        let shown = PercentCoding.encode(Bytes(lock.anchor.bytes.prefix(keyBytesShown)))
+        let key = String(decoding: shown, as: UTF8.self)
+        return Problem(
+            .deadlineExceeded,
+            "The request waited until its timeout for the lock that begins at the key \"\(key)\", "
+                + "of the transaction with the start version \(lock.start.rawValue). Nothing was "
+                + "written. GET /v1/locks shows the lock. Repeat the request, or give it a longer "
+                + "Request-Timeout.")
+    }
+}

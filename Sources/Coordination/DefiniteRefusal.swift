@@ -1,0 +1,11 @@
+/// Tells a step that has had no effect from one whose outcome is unknown.
+internal import Regions
+
+extension RawOutcome {
+    /// The reason why a step has certainly had no effect.
+    var definiteRefusal: Refusal? {
+        guard case .refused(let refusal) = self else { return nil }
+        if case .outcomeUnknown = refusal { return nil }
+        return refusal
+    }
+}

@@ -1,0 +1,148 @@
+/// Reads one page of raw keys. With a delimiter each common prefix costs one seek, independent of
+/// the number of its keys.
+internal import Base
+internal import Storage
+internal import Transactions
+
+extension RawRead {
+    static func page(
+        _ scan: RawScan, of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier,
+        _ limits: RuleLimits, _ isWanted: () -> Bool
+    ) throws(StorageError) -> RawOutcome? {
+        var range = scan.range
+        var walk = PageWalk(
+            scan: scan, expiry: expiry, byteLimit: limits.bytesPerPage,
+            visitsLeft: tier == .cached ? Limits.entriesVisitedInline : .max)
+        while !range.isEmpty {
+            // A common prefix is one visit, so the regular check between visits may never happen.
+            guard isWanted() else { return .refused(.deadlineExceeded) }
+            let outcome = try RawRead.scan(
+                view, range, reverse: scan.reverse, tier: tier, isWanted
+            ) { key, record in walk.visit(RawSpace.userKey(key), record) }
+            guard let outcome else { return .refused(.deadlineExceeded) }
+            if let error = walk.error { throw error }
+            if walk.isSpent { return nil }
+            if walk.isUnrecorded { return .expiryUnrecorded }
+            switch outcome {
+            case .notCached: return nil
+            case .complete: return .page(walk.page)
+            case .stopped: break
+            }
+            range = walk.takeRest(of: range)
+            if walk.isFull {
+                walk.page.rest = range.isEmpty ? nil : range
+                break
+            }
+        }
+        return .page(walk.page)
+    }
+}
+
+/// Collects a page. It stops a seek when the page is full, and after each common prefix, which the
+/// next seek skips.
+private struct PageWalk {
+    let scan: RawScan
+    /// Searches for the delimiter.
+    let search: PatternSearch?
+    var page = RawPage()
+    let expiry: ExpiryRule
+    let byteLimit: Int
+    private(set) var isFull = false
+    /// Whether a value has expired by the clock but not by the record.
+    private(set) var isUnrecorded = false
+    private(set) var error: StorageError?
+    /// The number of entries that may still be read, over all seeks of the page, including expired
+    /// ones.
+    private(set) var visitsLeft: Int
+    /// Whether this limit ended the walk.
+    private(set) var isSpent = false
+    private var last: Key?
+    private var folder: Key?
+
+    init(scan: RawScan, expiry: ExpiryRule, byteLimit: Int, visitsLeft: Int) {
+        self.scan = scan
+        search = scan.delimiter.map { PatternSearch($0) }
+        self.byteLimit = byteLimit
+        self.expiry = expiry
+        self.visitsLeft = visitsLeft
+    }
+
+    mutating func visit(
+        _ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer
+    ) -> ScanStep {
+        guard visitsLeft > 0 else {
+            isSpent = true
+            return .stop
+        }
+        visitsLeft -= 1
+        let valueCount: Int
+        let expiresAt: WallTime?
+        do {
+            (valueCount, expiresAt) = try RawRecord.decode(record)
+        } catch {
+            self.error = .corrupt("raw key \(Fingerprint(of: key)): \(error)")
+            return .stop
+        }
+        switch expiry.state(expiresAt) {
+        case .valid: break
+        case .expired: return .more
+        case .unrecorded:
+            isUnrecorded = true
+            return .stop
+        }
+        let folder = folder(of: key)
+        let bytes = folder?.bytes.count ?? key.count + (scan.keysOnly ? 0 : valueCount)
+        guard page.hasRoom(for: bytes, limit: byteLimit) else {
+            isFull = true
+            return .stop
+        }
+        if let folder {
+            self.folder = folder
+            page.append(commonPrefix: folder)
+            isFull = page.count >= scan.limit
+            return .stop
+        }
+        let value = UnsafeRawBufferPointer(rebasing: record[..<(scan.keysOnly ? 0 : valueCount)])
+        page.append(key: key, value: value, expiresAt: expiresAt)
+        guard page.count >= scan.limit else {
+            last = nil
+            return .more
+        }
+        isFull = true
+        last = Key(Bytes(key))
+        return .stop
+    }
+
+    /// The rest of the range after a stop: after the common prefix or after the last entry of the
+    /// page.
+    mutating func takeRest(of range: KeyRange) -> KeyRange {
+        var rest = range
+        if let folder = folder.take() {
+            if scan.reverse {
+                rest.end = folder
+            } else if let next = folder.prefixSuccessor {
+                rest.start = max(range.start, next)
+            } else {
+                rest = KeyRange(start: folder, end: folder)
+            }
+        } else if let last = last ?? lastOnPage {
+            // Limited to the range, because the last entry of the page may be before a common
+            // prefix that this seek has skipped.
+            if scan.reverse {
+                rest.end = rest.end.map { min($0, last) } ?? last
+            } else {
+                rest.start = max(range.start, last.successor)
+            }
+        }
+        return rest
+    }
+
+    private var lastOnPage: Key? {
+        page.entries.last.map { Key(Bytes(page.arena[$0.key])) }
+    }
+
+    private func folder(of key: UnsafeRawBufferPointer) -> Key? {
+        let end = search?.firstEnd(in: key, from: scan.prefixCount)
+        return end.map { Key(Bytes(key[..<$0])) }
+    }
+}

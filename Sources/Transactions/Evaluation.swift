@@ -1,0 +1,304 @@
+/// Carries out the comparisons and operations of one transaction, within the limits of its reader.
+internal import Base
+internal import Storage
+
+/// Why a decision ends before its last operation.
+enum Interruption: Error {
+    case ruling(TransactionRuling)
+    case storage(StorageError)
+}
+
+struct Evaluation {
+    let reader: VersionReader
+    let snapshot: Transaction.Snapshot
+    var results: [OperationResult] = []
+    var resultBytes = 0
+    var writes = PendingWrites()
+    var validUntil: WallTime?
+    private var writtenKeys = WrittenKeys()
+    /// What the range deletes have removed so far. They share one limit and one log entry.
+    private var deleted = RangeWeight.none
+
+    init(reader: VersionReader, snapshot: Transaction.Snapshot) {
+        self.reader = reader
+        self.snapshot = snapshot
+    }
+
+    // MARK: Conflicts
+
+    mutating func refuseConflicts(
+        in footprint: Transaction.Footprint, since version: Timestamp
+    ) throws(Interruption) {
+        var search = ConflictSearch(reader, since: version)
+        let ending: VersionReader.Ending
+        do throws(StorageError) {
+            ending = try search.run(over: footprint)
+        } catch {
+            throw .storage(error)
+        }
+        note(search.validUntil)
+        switch ending {
+        case .notCached: throw .ruling(.notCached)
+        case .unwanted: throw .ruling(.unwanted)
+        case .complete, .stopped:
+            guard search.conflicts.isEmpty else { throw .ruling(.conflicting(search.conflicts)) }
+        }
+    }
+
+    // MARK: Comparisons
+
+    mutating func firstMismatch(
+        of comparisons: [Transaction.Comparison]
+    ) throws(Interruption) -> TransactionOutcome.Mismatch? {
+        for (index, comparison) in comparisons.enumerated() {
+            try look()
+            let current = try value(of: comparison.key)
+            guard comparison.expectation.holds(for: current) else {
+                return TransactionOutcome.Mismatch(index: index, actual: current?.version)
+            }
+        }
+        return nil
+    }
+
+    // MARK: Operations
+
+    mutating func carryOut(_ operation: Transaction.Operation) throws(Interruption) {
+        try look()
+        let result = try result(of: operation)
+        resultBytes += result.byteCount
+        guard resultBytes <= reader.limits.answerBytes else { throw .ruling(.answerTooLarge) }
+        results.append(result)
+    }
+
+    /// Accounts for units of work (`Limits.visitsPerLook`), and ends an unwanted decision.
+    private func look(times: Int = 1) throws(Interruption) {
+        for _ in 0..<times where !reader.isWanted() { throw .ruling(.unwanted) }
+    }
+
+    private mutating func result(
+        of operation: Transaction.Operation
+    ) throws(Interruption) -> OperationResult {
+        switch operation {
+        case .get(let key): return try value(of: key).map { .found($0) } ?? .missing
+        case .put(let key, let value, let timeToLive, let returnPrevious):
+            let previous = returnPrevious ? try self.value(of: key) : nil
+            writes.write(key, .put(value, timeToLive.map { .after($0) } ?? .never))
+            return .written(previous: previous)
+        case .delete(let key, let returnPrevious):
+            let previous = returnPrevious ? try value(of: key) : nil
+            writes.write(key, .delete)
+            return .deleted(previous: previous)
+        case .scan(let scan): return .page(try page(scan))
+        case .count(let range): return .counted(try count(range))
+        case .deleteRange(let range, dryRun: true):
+            return .rangeDeleted(count: try count(range), dryRun: true)
+        case .deleteRange(let range, dryRun: false):
+            let keys = try keysToDelete(range)
+            for key in keys { writes.write(key, .delete) }
+            return .rangeDeleted(count: keys.count, dryRun: false)
+        case .increment(let key, let delta, let timeToLive):
+            return try increment(key, by: delta, timeToLive)
+        case .touch(let key, let timeToLive):
+            guard let current = try value(of: key) else { return .missing }
+            let expiry = timeToLive.map { PendingWrites.Expiry.after($0) } ?? .never
+            writes.write(key, .put(current.value, expiry))
+            // The request is short, and the log entry contains the whole value.
+            resultBytes += current.value.count
+            return .touched(expiry)
+        case .undo(let undo): return .undone(try restore(undo))
+        case .configure(let change): return .settings(try configure(change))
+        case .expire(let entry):
+            return try expire(entry) ? .expired : .missing
+        case .inspect(let inspection):
+            do throws(StorageError) {
+                return .inspected(try inspection.report(of: reader.view))
+            } catch {
+                throw .storage(error)
+            }
+        }
+    }
+
+    private mutating func configure(
+        _ change: ClusterSettings
+    ) throws(Interruption) -> SettingsReport {
+        let found: (settings: ClusterSettings?, oldest: Timestamp?)
+        do throws(StorageError) {
+            found = (
+                try ClusterSettings(reader.view.get(.raw, ClusterSettings.key, tier: reader.tier)),
+                try SafePoint.read(reader.view.get(.raw, SafePoint.key, tier: reader.tier))
+            )
+        } catch {
+            throw .storage(error)
+        }
+        guard var settings = found.settings, let oldest = found.oldest else {
+            throw .ruling(.notCached)
+        }
+        settings.apply(change)
+        if change != ClusterSettings() { writes.settings = settings }
+        return SettingsReport(settings: settings, oldest: oldest)
+    }
+
+    /// - Returns: false if the key was written since.
+    private mutating func expire(_ entry: ExpiryIndex.Entry) throws(Interruption) -> Bool {
+        guard entry.expiresAt <= reader.wall else { return false }
+        let newest: Timestamp?
+        do throws(StorageError) {
+            newest = try reader.newestVersion(of: entry.key)
+        } catch {
+            throw .storage(error)
+        }
+        writes.remove(entry)
+        guard newest == entry.version else { return false }
+        writes.write(entry.key, .expire)
+        return true
+    }
+
+    private mutating func restore(_ undo: Transaction.Undo) throws(Interruption) -> UndoResult {
+        guard case .version(let version) = snapshot else {
+            invariant(false, "the leader knows the version of every time")
+            return UndoResult(target: .newest)
+        }
+        let finding: UndoRule.Finding
+        do throws(StorageError) {
+            finding = try UndoRule(undo, to: version).compare(with: reader)
+        } catch {
+            throw .storage(error)
+        }
+        switch finding {
+        case .changes(let result, let writes):
+            self.writes = writes
+            return result
+        case .expired(let oldest): throw .ruling(.versionExpired(oldest: oldest))
+        case .unwanted: throw .ruling(.unwanted)
+        }
+    }
+
+    private mutating func increment(
+        _ key: Key, by delta: Int64, _ timeToLive: UInt64?
+    ) throws(Interruption) -> OperationResult {
+        var number: Int64 = 0
+        var expiry = timeToLive.map { PendingWrites.Expiry.after($0) } ?? .never
+        if let current = try value(of: key) {
+            guard let found = Int64(canonical: current.value) else {
+                throw .ruling(.notIncremented(nil, key: key))
+            }
+            number = found
+            expiry = writes.expiry(of: key) ?? current.expiresAt.map { .at($0) } ?? .never
+        }
+        let (sum, overflows) = number.addingReportingOverflow(delta)
+        guard !overflows else { throw .ruling(.notIncremented(number, key: key)) }
+        writes.write(key, .put(Bytes("\(sum)".utf8), expiry))
+        return .incremented(sum, expiry)
+    }
+
+    // MARK: Reads, which see the writes before them
+
+    private mutating func value(of key: Key) throws(Interruption) -> VersionedValue? {
+        if let write = writes[key] {
+            guard case .put(let value, _) = write else { return nil }
+            return VersionedValue(value: value, version: .newest)
+        }
+        let lookup: VersionLookup
+        do throws(StorageError) {
+            lookup = try reader.get(key)
+        } catch {
+            throw .storage(error)
+        }
+        switch lookup {
+        case .found(let value):
+            note(value.expiresAt)
+            try look(times: value.value.count / Limits.bytesPerLook)
+            return value
+        case .missing: return nil
+        // A leader decides only about keys without locks, so this one has been replaced.
+        case .locked: throw .ruling(.unwanted)
+        case .notCached: throw .ruling(.notCached)
+        }
+    }
+
+    private mutating func note(_ expiresAt: WallTime?) {
+        guard let expiresAt else { return }
+        validUntil = min(validUntil ?? expiresAt, expiresAt)
+    }
+
+    private mutating func page(_ scan: Transaction.Scan) throws(Interruption) -> VersionedPage {
+        var builder = PageBuilder(scan, byteLimit: reader.limits.bytesPerPage)
+        while let range = builder.rest {
+            let ending = try visit(range, reverse: scan.reverse) { builder.add($0, $1) }
+            builder.endWalk(of: range, isComplete: ending == .complete)
+        }
+        try look(times: builder.page.contentBytes / Limits.bytesPerLook)
+        return builder.page
+    }
+
+    private mutating func count(_ range: KeyRange) throws(Interruption) -> Int {
+        var count = 0
+        _ = try visit(range, reverse: false) { _, _ in
+            count += 1
+            return .more
+        }
+        return count
+    }
+
+    private mutating func keysToDelete(_ range: KeyRange) throws(Interruption) -> [Key] {
+        var keys: [Key] = []
+        var sum = deleted
+        let limits = reader.limits
+        let ending = try visit(range, reverse: false) { key, _ in
+            keys.append(Key(Bytes(key)))
+            sum.keys += 1
+            sum.keyBytes += key.count
+            let isTooMuch =
+                sum.keys > limits.keysPerRangeDelete || sum.keyBytes > limits.keyBytesPerRangeDelete
+            return isTooMuch ? .stop : .more
+        }
+        deleted = sum
+        guard ending == .complete else { throw .ruling(.rangeTooLarge) }
+        return keys
+    }
+
+    /// Visits what is stored, with the transaction's own writes in their places.
+    private mutating func visit(
+        _ range: KeyRange, reverse: Bool,
+        _ body: (UnsafeRawBufferPointer, VersionReader.Entry) -> ScanStep
+    ) throws(Interruption) -> VersionReader.Ending {
+        let written = writtenKeys.keys(of: writes, in: range)
+        var own = OwnWrites(writes, keys: written, reverse: reverse)
+        var firstExpiry: WallTime?
+        let ending: VersionReader.Ending
+        do throws(StorageError) {
+            ending = try reader.scan(range, reverse: reverse) { key, entry in
+                guard own.visitThose(before: key, body) == .more else { return .stop }
+                if own.replaces(key) { return own.visitFirst(body) }
+                if let expiresAt = entry.expiresAt {
+                    firstExpiry = min(firstExpiry ?? expiresAt, expiresAt)
+                }
+                return body(key, entry)
+            }
+        } catch {
+            throw .storage(error)
+        }
+        note(firstExpiry)
+        switch ending {
+        case .notCached: throw .ruling(.notCached)
+        case .unwanted: throw .ruling(.unwanted)
+        case .stopped: return .stopped
+        case .complete: return own.visitAll(body) == .more ? .complete : .stopped
+        }
+    }
+}
+
+extension Transaction.Comparison.Expectation {
+    package func holds(for current: VersionedValue?) -> Bool {
+        switch self {
+        case .present: current != nil
+        case .absent: current == nil
+        case .value(let expected): current?.value == expected
+        case .anyVersion(of: let versions): current.map { versions.contains($0.version) } ?? false
+        case .noVersion(of: let versions):
+            current.map { !versions.contains($0.version) } ?? true
+        case .otherValue(than: let other): current?.value != other
+        case .number(let order, let bound): order.holds(for: current, bound: bound)
+        }
+    }
+}

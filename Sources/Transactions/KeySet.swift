@@ -1,0 +1,75 @@
+/// Keys and ranges in order, so that two sets are compared with binary searches.
+package import Base
+
+package struct KeySet: Hashable, Sendable {
+    /// Ascending; a key may occur twice.
+    package let keys: [Key]
+    /// Ascending and disjoint; none is empty.
+    package let ranges: [KeyRange]
+
+    // Hot path: every versioned write. Most have one key, and need no copy.
+    package init(_ footprint: Transaction.Footprint) {
+        keys = footprint.keys.count > 1 ? footprint.keys.sorted() : footprint.keys
+        ranges = footprint.ranges.isEmpty ? [] : Self.merge(footprint.ranges)
+    }
+
+    package var count: Int { keys.count + ranges.count }
+
+    package func contains(_ key: Key) -> Bool {
+        let place = keys.partitionPoint { $0 < key }
+        if place < keys.count, keys[place] == key { return true }
+        let after = ranges.partitionPoint { $0.start <= key }
+        return after > 0 && ranges[after - 1].contains(key)
+    }
+
+    package func overlaps(_ range: KeyRange) -> Bool {
+        let key = keys.partitionPoint { $0 < range.start }
+        if key < keys.count, range.contains(keys[key]) { return true }
+        let first = ranges.partitionPoint { own in own.end.map { $0 <= range.start } ?? false }
+        return first < ranges.count && ranges[first].overlaps(range)
+    }
+
+    /// Searches the larger set for each element of the smaller one. The parts of a transaction are
+    /// intervals, so that their bounds already decide.
+    package func overlaps(_ other: KeySet) -> Bool {
+        guard count <= other.count else { return other.overlaps(self) }
+        guard count == 1 || !precedes(other) && !other.precedes(self) else { return false }
+        return keys.contains { other.contains($0) } || ranges.contains { other.overlaps($0) }
+    }
+
+    /// Whether all its keys are below all keys of the other set.
+    private func precedes(_ other: KeySet) -> Bool {
+        func isBelow(_ bound: Key?) -> Bool {
+            guard let bound else { return true }
+            if let key = keys.last, key >= bound { return false }
+            guard let range = ranges.last else { return true }
+            return range.end.map { $0 <= bound } ?? false
+        }
+        return isBelow(other.keys.first) && isBelow(other.ranges.first?.start)
+    }
+
+    private static func merge(_ ranges: [KeyRange]) -> [KeyRange] {
+        var merged: [KeyRange] = []
+        for range in ranges.sorted(by: { $0.start < $1.start }) where !range.isEmpty {
+            guard let last = merged.last, last.end.map({ range.start <= $0 }) ?? true else {
+                merged.append(range)
+                continue
+            }
+            merged[merged.count - 1].end = last.end.flatMap { end in range.end.map { max(end, $0) }
+            }
+        }
+        return merged
+    }
+}
+
+extension Array {
+    /// The number of elements at the start that meet the condition, if no later one does.
+    func partitionPoint(_ isBefore: (Element) -> Bool) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if isBefore(self[middle]) { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}

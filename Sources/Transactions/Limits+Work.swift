@@ -1,0 +1,54 @@
+/// Limits of the work, the log entries and the responses that one request can cause.
+///
+/// The work of a read is counted in *looks*: it asks whether its result is still wanted before each
+/// seek, and after every `visitsPerLook` records or `bytesPerLook` bytes. In memory a look stands
+/// for about four microseconds.
+package import Base
+
+extension Limits {
+    package static let visitsPerLook = 16
+    package static let bytesPerLook = 16 << 10
+    /// Maximum work of a decision on an event loop: about four milliseconds. A longer one is
+    /// repeated on a reader thread.
+    package static let looksInline = 1_024
+    /// Work from which on a read counts as long. A full page, the prewrite of a part and a step of
+    /// the cleanup need less.
+    package static let looksOfShortRead = 4_096
+
+    /// Bytes that an entry or a common prefix of a page needs beside its key and value: version,
+    /// expiry and lengths.
+    package static let bytesPerPageEntry = 32
+    /// Size from which on a log entry takes no further write. Copying it takes a millisecond.
+    package static let entryBytes = 4 << 20
+    /// Maximum number of versioned writes of a batch that a leader decides in one step, which takes
+    /// about ten milliseconds.
+    package static let versionedWritesPerRun = 2_048
+    /// Maximum number of borders of regions that the ranges of one writing transaction cross, and
+    /// the size of those borders. One range may cross all regions of a store.
+    package static let bordersPerCommit = 20_000
+    package static let borderBytesPerCommit = 8 << 20
+    /// Maximum number of transactions in one region that name ranges or many keys. Every other
+    /// write of the region is compared with each of them.
+    package static let wideTransactions = 1_024
+    /// Number of decisions after which a transaction that expiries have overtaken each time takes
+    /// locks. Outside region 1 the first decision uses the time of an earlier grant.
+    package static let decisionsWithoutLocks = 3
+    /// How long before its timeout a request stops waiting for a lock, so that the reply that names
+    /// the lock reaches the gateway in time. A short timeout loses a quarter at most.
+    package static let lockTimeoutNotice = Duration.milliseconds(100)
+}
+
+/// The limits that the rules check. A simulation sets them smaller than production does.
+package struct RuleLimits: Hashable, Sendable {
+    /// The keys that all range deletes of a transaction remove in one region, and their size.
+    package var keysPerRangeDelete = Limits.keysPerRangeDelete
+    package var keyBytesPerRangeDelete = Limits.keyBytesPerRangeDelete
+    package var bytesPerPage = Limits.bytesPerPage
+    package var answerBytes = Limits.batchAnswerBytes
+
+    package init() {}
+
+    /// The written keys of a part that keeps the limits above, and their size.
+    var keysPerPart: Int { keysPerRangeDelete + Limits.operationsPerBatch }
+    var keyBytesPerPart: Int { keyBytesPerRangeDelete + Limits.bodyBytes }
+}
