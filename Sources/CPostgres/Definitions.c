@@ -1,0 +1,174 @@
+// CREATE, DROP and TRUNCATE TABLE. PostgreSQL first runs the statement on a foreign table, without
+// the constraints that it refuses there. The description then takes its columns from the catalog.
+#include "extension.h"
+
+#include "executor/spi.h"
+#include "utils/snapmgr.h"
+
+static const char *send_change(const Table *table, MartletChange change) {
+    const char *text;
+    refuse_after_local_write();
+    require(martlet_change_table(table->description.id, &change, GetCurrentCommandId(true),
+                                 may_commit, &text));
+    CommandCounterIncrement();
+    return text;
+}
+
+void change_table(Oid relation, MartletChange change) {
+    Table *table = read_table(relation);
+    const char *text = send_change(table, change);
+    if (strcmp(text, table->text) != 0) store_description(relation, text);
+}
+
+const char *catalog_of(Oid relation) {
+    MemoryContext outer = CurrentMemoryContext;
+    Oid type = REGCLASSOID;
+    Datum argument = ObjectIdGetDatum(relation);
+    // A snapshot of REPEATABLE READ may be older than the catalog that the table was locked in.
+    SPI_connect();
+    SPIPlanPtr plan = SPI_prepare("SELECT martlet.catalog($1)", 1, &type);
+    if (!plan || SPI_execute_snapshot(plan, &argument, NULL, GetLatestSnapshot(), InvalidSnapshot,
+                                      true, false, 1) != SPI_OK_SELECT)
+        elog(ERROR, "cannot read the columns of table %u", relation);
+    const char *text =
+        MemoryContextStrdup(outer, SPI_getvalue(SPI_tuptable->vals[0], SPI_tuptable->tupdesc, 1));
+    SPI_finish();
+    return text;
+}
+
+void adopt_columns(Oid relation, const char *old_name, const char *new_name) {
+    exhaust_local_sequences(relation);
+    change_table(relation, (MartletChange){.kind = CHANGE_COLUMNS,
+                                           .catalog = catalog_of(relation),
+                                           .name = old_name,
+                                           .new_name = new_name});
+}
+
+static bool is_kept_by_martlet(const Constraint *constraint) {
+    return constraint->contype == CONSTR_PRIMARY || constraint->contype == CONSTR_UNIQUE ||
+           constraint->contype == CONSTR_FOREIGN || constraint->contype == CONSTR_EXCLUSION;
+}
+
+static void make_not_null(ColumnDef *column) {
+    Constraint *constraint = makeNode(Constraint);
+    constraint->contype = CONSTR_NOTNULL;
+    constraint->location = -1;
+    column->constraints = lappend(column->constraints, constraint);
+}
+
+// Removes the keys from a column, and returns them in the form of table constraints.
+List *take_column_constraints(ColumnDef *column) {
+    List *all = column->constraints, *taken = NIL;
+    Constraint *previous = NULL;
+    ListCell *cell;
+    column->constraints = NIL;
+    foreach (cell, all) {
+        Constraint *constraint = lfirst(cell);
+        ConstrType type = constraint->contype;
+        if (previous && type >= CONSTR_ATTR_DEFERRABLE) {
+            previous->deferrable |= type == CONSTR_ATTR_DEFERRABLE || type == CONSTR_ATTR_DEFERRED;
+        } else if (is_kept_by_martlet(constraint)) {
+            constraint->keys = constraint->fk_attrs = list_make1(makeString(column->colname));
+            taken = lappend(taken, previous = constraint);
+            if (type == CONSTR_PRIMARY) make_not_null(column);
+        } else {
+            column->constraints = lappend(column->constraints, constraint);
+            previous = NULL;
+        }
+    }
+    return taken;
+}
+
+// Returns the primary key first, so that it finds the table without indexes.
+static List *take_constraints(CreateStmt *statement) {
+    List *taken = NIL, *sorted = NIL;
+    ListCell *cell, *other;
+    foreach (cell, statement->tableElts) {
+        Node *element = lfirst(cell);
+        if (IsA(element, TableLikeClause)) refuse("CREATE TABLE LIKE", "List the columns.");
+        if (IsA(element, ColumnDef))
+            taken = list_concat(taken, take_column_constraints((ColumnDef *)element));
+        if (IsA(element, Constraint) && is_kept_by_martlet((Constraint *)element)) {
+            taken = lappend(taken, element);
+            statement->tableElts = foreach_delete_current(statement->tableElts, cell);
+        }
+    }
+    foreach (cell, taken) {
+        Constraint *constraint = lfirst(cell);
+        bool is_primary = constraint->contype == CONSTR_PRIMARY;
+        sorted = is_primary ? lcons(constraint, sorted) : lappend(sorted, constraint);
+        foreach (other, statement->tableElts) {
+            ColumnDef *column = lfirst(other);
+            if (is_primary && IsA(column, ColumnDef) &&
+                list_member(constraint->keys, makeString(column->colname)))
+                make_not_null(column);
+        }
+    }
+    return sorted;
+}
+
+bool handle_create_table(const Command *command, CreateStmt *statement) {
+    ListCell *cell;
+    RangeVar *name = statement->relation;
+    Oid schema = name->relpersistence == RELPERSISTENCE_TEMP ? InvalidOid
+                                                             : RangeVarGetCreationNamespace(name);
+    const char *urls = schema_urls(schema);
+    foreach (cell, statement->inhRelations)
+        if (urls || is_martlet_table(RangeVarGetRelid(lfirst(cell), NoLock, true)))
+            refuse("inheritance and partitions", "Use one table. Martlet splits it into regions.");
+    // PostgreSQL reports an existing table, or skips it.
+    if (!urls || OidIsValid(get_relname_relid(name->relname, schema))) return false;
+    if (statement->partspec)
+        refuse("inheritance and partitions", "Use one table. Martlet splits it into regions.");
+    if (statement->ofTypename) refuse("typed tables", "List the columns.");
+    refuse_after_local_write();
+    List *constraints = take_constraints(statement);
+    CreateForeignTableStmt *foreign = makeNode(CreateForeignTableStmt);
+    name->schemaname = foreign->servername = get_namespace_name(schema);
+    name->relpersistence = RELPERSISTENCE_PERMANENT;
+    // Storage parameters, tablespaces and access methods describe local files.
+    foreign->base.relation = name;
+    foreign->base.tableElts = statement->tableElts;
+    foreign->base.oncommit = statement->oncommit;
+    run_locally(command, foreign);
+
+    Oid relation = get_relname_relid(name->relname, schema);
+    const char *text;
+    exhaust_local_sequences(relation);
+    require(martlet_create_table(urls, name->schemaname, name->relname, catalog_of(relation),
+                                 GetCurrentCommandId(true), &text));
+    store_description(relation, text);
+    foreach (cell, constraints) add_constraint(relation, lfirst(cell));
+    return true;
+}
+
+bool handle_drop_table(const Command *command, DropStmt *statement) {
+    if (statement->removeType != OBJECT_TABLE && statement->removeType != OBJECT_FOREIGN_TABLE)
+        return false;
+    DropStmt *foreign = copyObject(statement);
+    List *tables = NIL, *seen = NIL;
+    ListCell *cell;
+    foreign->removeType = OBJECT_FOREIGN_TABLE;
+    foreign->objects = NIL;
+    foreach (cell, statement->objects) {
+        Oid relation = lock_martlet_table(makeRangeVarFromNameList(lfirst(cell)));
+        if (!OidIsValid(relation)) continue;
+        if (!list_member_oid(seen, relation)) tables = lappend(tables, read_table(relation));
+        seen = lappend_oid(seen, relation);
+        foreign->objects = lappend(foreign->objects, lfirst(cell));
+        statement->objects = foreach_delete_current(statement->objects, cell);
+    }
+    if (tables == NIL) return false;
+    // Everything that PostgreSQL may refuse comes before a deletion in batches.
+    if (statement->objects != NIL) run_locally(command, statement);
+    run_locally(command, foreign);
+    foreach (cell, tables) send_change(lfirst(cell), (MartletChange){.kind = CHANGE_DROP});
+    return true;
+}
+
+void truncate_tables(List *relations, DropBehavior behavior UNUSED, bool restarts_sequences) {
+    MartletChange change = {
+        .kind = restarts_sequences ? CHANGE_TRUNCATE_AND_RESTART : CHANGE_TRUNCATE};
+    ListCell *cell;
+    foreach (cell, relations) change_table(RelationGetRelid((Relation)lfirst(cell)), change);
+}

@@ -1,0 +1,243 @@
+// Indexes, and the constraints that only a description knows: primary, unique and foreign keys.
+#include "extension.h"
+
+#include "commands/defrem.h"
+#include "funcapi.h"
+
+typedef struct {
+    Oid relation;
+    const MartletPath *path;
+} NamedIndex;
+
+static const MartletPath *path_named(const Table *table, const char *name) {
+    for (int i = 0; i < table->description.path_count; i++)
+        if (strcmp(table->description.paths[i].name, name) == 0)
+            return &table->description.paths[i];
+    return NULL;
+}
+
+static bool has_foreign_key(const Table *table, const char *name) {
+    for (int i = 0; i < table->description.foreign_key_count; i++)
+        if (strcmp(table->description.foreign_keys[i], name) == 0) return true;
+    return false;
+}
+
+static NamedIndex index_in_schema(Oid schema, const char *name) {
+    ListCell *cell;
+    foreach (cell, tables_in_schema(schema)) {
+        const MartletPath *path = path_named(read_table(lfirst_oid(cell)), name);
+        if (path) return (NamedIndex){lfirst_oid(cell), path};
+    }
+    return (NamedIndex){0};
+}
+
+static List *schemas_for(RangeVar *name) {
+    if (!name->schemaname) return fetch_search_path(true);
+    return list_make1_oid(LookupExplicitNamespace(name->schemaname, true));
+}
+
+// Finds an index like a relation, and locks its table.
+static NamedIndex lock_index(RangeVar *name) {
+    ListCell *cell;
+    foreach (cell, schemas_for(name)) {
+        Oid schema = lfirst_oid(cell);
+        if (OidIsValid(get_relname_relid(name->relname, schema))) break;
+        Oid relation = index_in_schema(schema, name->relname).relation;
+        if (!OidIsValid(relation)) continue;
+        lock_martlet_table(makeRangeVar(get_namespace_name(schema), get_rel_name(relation), -1));
+        // The index may have been dropped during the wait.
+        return (NamedIndex){relation, path_named(read_table(relation), name->relname)};
+    }
+    return (NamedIndex){0};
+}
+
+static bool is_taken(Oid relation, const char *name) {
+    Oid schema = get_rel_namespace(relation);
+    return OidIsValid(get_relname_relid(name, schema)) || index_in_schema(schema, name).path ||
+           has_foreign_key(read_table(relation), name);
+}
+
+// The name that PostgreSQL would choose, such as users_email_key.
+static char *choose_name(Oid relation, List *columns, const char *label) {
+    StringInfo joined = makeStringInfo();
+    ListCell *cell;
+    foreach (cell, columns)
+        appendStringInfo(joined, "%s%s", joined->len ? "_" : "", strVal(lfirst(cell)));
+    for (int number = 0;; number++) {
+        CHECK_FOR_INTERRUPTS();
+        char *name = makeObjectName(get_rel_name(relation), columns ? joined->data : NULL,
+                                    number ? psprintf("%s%d", label, number) : label);
+        if (!is_taken(relation, name)) return name;
+    }
+}
+
+static void add_index(Oid relation, const char *name, List *columns, bool is_unique,
+                      MartletConstraint constraint) {
+    if (name && is_taken(relation, name))
+        ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+                errmsg("relation \"%s\" already exists", name));
+    if (list_length(columns) > INDEX_MAX_KEYS)
+        ereport(ERROR, errcode(ERRCODE_TOO_MANY_COLUMNS),
+                errmsg("cannot use more than %d columns in an index", INDEX_MAX_KEYS));
+    if (!name && constraint == CONSTRAINT_PRIMARY) name = choose_name(relation, NIL, "pkey");
+    if (!name) name = choose_name(relation, columns, constraint == CONSTRAINT_NONE ? "idx" : "key");
+    const char **names = palloc(sizeof(char *) * list_length(columns));
+    ListCell *cell;
+    foreach (cell, columns) names[foreach_current_index(cell)] = strVal(lfirst(cell));
+    change_table(relation, (MartletChange){.kind = CHANGE_ADD_INDEX,
+                                           .name = name,
+                                           .columns = names,
+                                           .column_count = list_length(columns),
+                                           .is_unique = is_unique,
+                                           .constraint = constraint});
+}
+
+static void add_foreign_key(Oid relation, Constraint *constraint) {
+    const char *name = constraint->conname ? constraint->conname
+                                           : choose_name(relation, constraint->fk_attrs, "fkey");
+    // Reports a table that does not exist.
+    RangeVarGetRelid(constraint->pktable, NoLock, false);
+    if (has_foreign_key(read_table(relation), name))
+        ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
+                errmsg("constraint \"%s\" already exists", name));
+    change_table(relation, (MartletChange){.kind = CHANGE_ADD_FOREIGN_KEY, .name = name});
+    ereport(WARNING, errcode(ERRCODE_WARNING), errmsg("foreign key \"%s\" is not enforced", name),
+            errhint("Martlet neither checks references nor cascades changes. The application has "
+                    "to do both."));
+}
+
+void add_constraint(Oid relation, Constraint *constraint) {
+    if (constraint->contype == CONSTR_FOREIGN) {
+        add_foreign_key(relation, constraint);
+        return;
+    }
+    if (constraint->contype == CONSTR_EXCLUSION)
+        refuse("exclusion constraints", "Check the condition in a SERIALIZABLE transaction.");
+    if (constraint->deferrable) refuse("deferrable unique constraints", "Omit DEFERRABLE.");
+    if (constraint->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
+    if (constraint->indexname) refuse("USING INDEX", "List the columns of the constraint.");
+    add_index(relation, constraint->conname, constraint->keys, true,
+              constraint->contype == CONSTR_PRIMARY ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE);
+}
+
+bool drop_constraint(Oid relation, const char *name) {
+    Table *table = read_table(relation);
+    const MartletPath *path = path_named(table, name);
+    bool is_index = path && path->constraint != CONSTRAINT_NONE;
+    if (!is_index && !has_foreign_key(table, name)) return false;
+    change_table(relation, (MartletChange){
+                               .kind = is_index ? CHANGE_DROP_INDEX : CHANGE_DROP_FOREIGN_KEY,
+                               .name = name});
+    return true;
+}
+
+// Directions, operator classes and included columns only affect speed, so they are ignored. In a
+// unique index, a collation or an operator class could change what is equal.
+static List *columns_of(IndexStmt *statement) {
+    List *columns = NIL;
+    ListCell *cell;
+    foreach (cell, statement->indexParams) {
+        IndexElem *element = lfirst(cell);
+        if (!element->name) refuse("indexes on expressions", "Index a generated column instead.");
+        if (statement->unique && (element->collation || element->opclass))
+            refuse("a collation or operator class in a unique index", "Omit it.");
+        columns = lappend(columns, makeString(element->name));
+    }
+    return columns;
+}
+
+bool handle_create_index(IndexStmt *statement) {
+    Oid relation = lock_martlet_table(statement->relation);
+    if (!OidIsValid(relation)) return false;
+    if (strcmp(statement->accessMethod, "btree") != 0 && strcmp(statement->accessMethod,
+        "hash") != 0)
+        refuse("this index method", "Omit USING.");
+    if (statement->whereClause) refuse("partial indexes", "Index a generated column instead.");
+    if (statement->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
+    if (statement->if_not_exists && is_taken(relation, statement->idxname))
+        ereport(NOTICE, errcode(ERRCODE_DUPLICATE_TABLE),
+                errmsg("relation \"%s\" already exists, skipping", statement->idxname));
+    else
+        add_index(relation, statement->idxname, columns_of(statement), statement->unique,
+                  CONSTRAINT_NONE);
+    return true;
+}
+
+bool handle_drop_index(const Command *command, DropStmt *statement) {
+    if (statement->removeType != OBJECT_INDEX) return false;
+    int count = list_length(statement->objects);
+    ListCell *cell;
+    if (count > 1) may_commit = false;
+    foreach (cell, statement->objects) {
+        NamedIndex index = lock_index(makeRangeVarFromNameList(lfirst(cell)));
+        if (!index.path) continue;
+        if (index.path->constraint != CONSTRAINT_NONE)
+            ereport(ERROR, errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
+                    errmsg("cannot drop index %s because a constraint requires it",
+                        index.path->name),
+                    errhint("Use ALTER TABLE ... DROP CONSTRAINT."));
+        change_table(index.relation,
+                     (MartletChange){.kind = CHANGE_DROP_INDEX, .name = index.path->name});
+        statement->objects = foreach_delete_current(statement->objects, cell);
+    }
+    if (list_length(statement->objects) == count) return false;
+    if (statement->objects != NIL) run_locally(command, statement);
+    return true;
+}
+
+bool handle_reindex(ReindexStmt *statement) {
+    NamedIndex index = {0};
+    if (statement->kind == REINDEX_OBJECT_SCHEMA && is_martlet_server(statement->name))
+        refuse("REINDEX SCHEMA", "Run REINDEX TABLE for each table.");
+    if (statement->kind == REINDEX_OBJECT_TABLE)
+        index.relation = lock_martlet_table(statement->relation);
+    if (statement->kind == REINDEX_OBJECT_INDEX) {
+        index = lock_index(statement->relation);
+        if (!index.path) return false;
+    }
+    if (!OidIsValid(index.relation)) return false;
+    change_table(index.relation, (MartletChange){.kind = CHANGE_REINDEX,
+                                                 .name = index.path ? index.path->name : NULL});
+    return true;
+}
+
+static bool is_foreign_key(RangeVar *name) {
+    ListCell *schema, *table;
+    foreach (schema, schemas_for(name))
+        foreach (table, tables_in_schema(lfirst_oid(schema)))
+            if (has_foreign_key(read_table(lfirst_oid(table)), name->relname)) return true;
+    return false;
+}
+
+// A foreign key that is not enforced has no time of checking.
+bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement) {
+    if (statement->constraints == NIL) return false;
+    ListCell *cell;
+    foreach (cell, statement->constraints)
+        if (is_foreign_key(lfirst(cell)))
+            statement->constraints = foreach_delete_current(statement->constraints, cell);
+    if (statement->constraints != NIL) run_locally(command, statement);
+    return true;
+}
+
+PG_FUNCTION_INFO_V1(martlet_check);
+Datum martlet_check(PG_FUNCTION_ARGS) {
+    Oid relation = PG_GETARG_OID(0);
+    table_close(table_open(relation, AccessShareLock), NoLock);
+    if (!is_martlet_table(relation))
+        ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+                errmsg("\"%s\" is not a table in Martlet", get_rel_name(relation)),
+                errhint("Name a table of an attached schema."));
+    if (pg_class_aclcheck(relation, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+        aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_TABLE, get_rel_name(relation));
+    MartletTexts differences;
+    require(martlet_check_table(read_table(relation)->description.id, &differences));
+    InitMaterializedSRF(fcinfo, 0);
+    ReturnSetInfo *result = (ReturnSetInfo *)fcinfo->resultinfo;
+    for (int i = 0; i + 1 < differences.count; i += 2) {
+        Datum values[] = {CStringGetTextDatum(differences.texts[i]),
+                          CStringGetTextDatum(differences.texts[i + 1])};
+        tuplestore_putvalues(result->setResult, result->setDesc, values, (bool[]){false, false});
+    }
+    return (Datum)0;
+}

@@ -1,0 +1,106 @@
+// The entry points of the library, its settings, and the way from an error in Swift to an ereport.
+#include "extension.h"
+
+#include "access/reloptions.h"
+#include "catalog/pg_foreign_server.h"
+#include "catalog/pg_foreign_table.h"
+#include "commands/defrem.h"
+#include "commands/extension.h"
+#include "utils/guc.h"
+
+PG_MODULE_MAGIC;
+
+int batch_rows;
+static int timeout_milliseconds;
+
+void _PG_init(void) {
+    DefineCustomIntVariable("martlet.timeout", "How long a request to Martlet is repeated.", NULL,
+                            &timeout_milliseconds, 30 * 1000, 100, 3600 * 1000, PGC_USERSET,
+                            GUC_UNIT_MS, NULL, NULL, NULL);
+    DefineCustomIntVariable("martlet.batch_rows", "Rows after which COPY commits, or 0 for never.",
+                            "A rollback does not undo what has been committed in this way.",
+                            &batch_rows, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
+    MarkGUCPrefixReserved("martlet");
+    install_transaction_hooks();
+    install_query_hooks();
+    install_utility_hook();
+}
+
+PG_FUNCTION_INFO_V1(martlet_handler);
+Datum martlet_handler(PG_FUNCTION_ARGS UNUSED) {
+    FdwRoutine *routine = makeNode(FdwRoutine);
+    add_planner_callbacks(routine);
+    add_scan_callbacks(routine);
+    add_write_callbacks(routine);
+    routine->ExecForeignTruncate = truncate_tables;
+    PG_RETURN_POINTER(routine);
+}
+
+PG_FUNCTION_INFO_V1(martlet_validator);
+Datum martlet_validator(PG_FUNCTION_ARGS) {
+    Oid catalog = PG_GETARG_OID(1);
+    ListCell *cell;
+    foreach (cell, untransformRelOptions(PG_GETARG_DATUM(0))) {
+        DefElem *option = lfirst_node(DefElem, cell);
+        if (catalog == ForeignServerRelationId && strcmp(option->defname, "url") == 0)
+            require(martlet_check_urls(defGetString(option)));
+        else if (catalog != ForeignTableRelationId || strcmp(option->defname, "description") != 0)
+            ereport(ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
+                    errmsg("invalid option \"%s\"", option->defname),
+                    errhint("Use CALL martlet.attach(schema, url)."));
+    }
+    PG_RETURN_VOID();
+}
+
+// An event trigger calls this before all DDL. If that has only just loaded the library, the
+// statement has passed the hook, and CREATE TABLE would make a local table in an attached schema.
+PG_FUNCTION_INFO_V1(martlet_require_hooks);
+Datum martlet_require_hooks(PG_FUNCTION_ARGS UNUSED) {
+    if (!is_inside_utility_hook() && !creating_extension)
+        ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                errmsg("the library of the extension martlet was not loaded with the session"),
+                errhint("Add martlet to session_preload_libraries and reload the configuration."));
+    PG_RETURN_VOID();
+}
+
+void require(bool succeeded) {
+    if (succeeded) return;
+    MartletError error;
+    martlet_last_error(&error);
+    const char *state = error.state ? error.state : "53200";
+    int code = MAKE_SQLSTATE(state[0], state[1], state[2], state[3], state[4]);
+    // PostgreSQL knows why the statement was cancelled. But its message would tell the client that
+    // a commit has failed whose outcome is unknown.
+    if (code == ERRCODE_QUERY_CANCELED) CHECK_FOR_INTERRUPTS();
+    if (code == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) QueryCancelPending = false;
+    if (error.stale_schema && error.stale_table)
+        refresh_in_background(error.stale_schema, error.stale_table);
+    ereport(ERROR, errcode(code),
+            errmsg_internal("%s", error.message ? error.message : "out of memory"),
+            error.detail && *error.detail ? errdetail_internal("%s", error.detail) : 0,
+            error.hint ? errhint("%s", error.hint) : 0,
+            error.constraint ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, error.constraint) : 0);
+}
+
+void refuse(const char *what, const char *hint) {
+    ereport(ERROR, errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+            errmsg("Martlet does not support %s", what), errhint("%s", hint));
+    pg_unreachable();
+}
+
+void *martlet_host_allocate(size_t size) {
+    if (!AllocSizeIsValid(size)) return NULL;
+    return MemoryContextAllocExtended(CurrentMemoryContext, size, MCXT_ALLOC_NO_OOM);
+}
+
+bool martlet_host_is_interrupted(void) {
+    return (QueryCancelPending || ProcDiePending) && INTERRUPTS_CAN_BE_PROCESSED();
+}
+
+int martlet_host_timeout_milliseconds(void) { return timeout_milliseconds; }
+
+int martlet_host_isolation(void) {
+    return IsolationIsSerializable() ? 2 : IsolationUsesXactSnapshot() ? 1 : 0;
+}
+
+uint32_t martlet_host_subtransaction(void) { return GetCurrentSubTransactionId(); }

@@ -1,0 +1,359 @@
+// Chooses how a table is read: by key, by a range of keys, or through an index, in either
+// direction, and for joins also once for each outer row. All conditions stay in the plan, so a path
+// only has to select at least the right rows. Only a count relies on it being exact.
+#include "extension.h"
+
+#include "access/stratnum.h"
+#include "access/sysattr.h"
+#include "optimizer/clauses.h"
+#include "optimizer/cost.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/paths.h"
+#include "optimizer/planmain.h"
+#include "optimizer/restrictinfo.h"
+#include "optimizer/tlist.h"
+#include "utils/fmgroids.h"
+#include "utils/selfuncs.h"
+#include "utils/typcache.h"
+
+// Costs in PostgreSQL's unit, in which handling a local row costs 0.01.
+#define REQUEST_COST 25.0
+#define LOOKUP_COST 5.0 // a further key in the same round trip
+#define ROW_COST 0.2
+// The assumed size of a table without statistics: large enough to prefer its indexes.
+#define DEFAULT_ROWS 10000
+
+// The conditions that one path can use; see PLAN_PATH.
+typedef struct {
+    int path, list_position, lower_strategy, upper_strategy;
+    List *values;
+    Expr *lower, *upper;
+    List *clauses;
+    bool is_reverse;
+} Access;
+
+typedef struct {
+    Expr *value;
+    int strategy;
+    bool is_list;
+} Condition;
+
+static bool is_ordered(const Column *column) {
+    return column->encoding == AS_INTEGER || column->encoding == AS_DATE ||
+           column->encoding == AS_TIMESTAMP;
+}
+
+static bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
+    while (IsA(node, RelabelType)) node = (Node *)((RelabelType *)node)->arg;
+    return IsA(node, Var) && (Index)((Var *)node)->varno == rel->relid &&
+           ((Var *)node)->varattno == column->number && ((Var *)node)->varlevelsup == 0;
+}
+
+// Whether a clause compares a column, with the operators of its type, with a value that is fixed
+// during a scan and has the same key segments.
+static bool match(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
+                  Condition *result) {
+    List *arguments;
+    Oid operator, collation;
+    result->is_list = IsA(clause->clause, ScalarArrayOpExpr);
+    if (result->is_list) {
+        ScalarArrayOpExpr *any = (ScalarArrayOpExpr *)clause->clause;
+        if (!any->useOr) return false;
+        arguments = any->args, operator = any->opno, collation = any->inputcollid;
+    } else if (IsA(clause->clause, OpExpr)) {
+        OpExpr *comparison = (OpExpr *)clause->clause;
+        arguments = comparison->args, operator = comparison->opno;
+        collation = comparison->inputcollid;
+    } else {
+        return false;
+    }
+    if (clause->pseudoconstant || list_length(arguments) != 2) return false;
+    bool is_left = is_column(linitial(arguments), rel, column);
+    if (!is_left && (result->is_list || !is_column(lsecond(arguments), rel, column))) return false;
+    Node *value = is_left ? lsecond(arguments) : linitial(arguments);
+    if (bms_is_member(rel->relid, pull_varnos(root, value)) || contain_volatile_functions(value) ||
+        contain_subplans(value))
+        return false;
+    Oid type = result->is_list ? get_base_element_type(exprType(value)) : exprType(value);
+    if (!OidIsValid(type)) return false;
+    type = getBaseType(type);
+    if (encoding_of(type, collation) != column->encoding ||
+        (type != column->type && column->encoding != AS_INTEGER && column->encoding != AS_TEXT))
+        return false;
+    Oid family = lookup_type_cache(column->type, TYPECACHE_BTREE_OPFAMILY)->btree_opf;
+    int strategy = get_op_opfamily_strategy(operator, family);
+    if (strategy == InvalidStrategy) return false;
+    result->value = (Expr *)value;
+    result->strategy = is_left ? strategy : BTMaxStrategyNumber + 1 - strategy;
+    return result->strategy == BTEqualStrategyNumber || (!result->is_list && is_ordered(column));
+}
+
+// Adds the conditions on the next column. Returns whether a further column can follow.
+static bool extend(PlannerInfo *root, RelOptInfo *rel, List *clauses, const Column *column,
+                   Access *access) {
+    RestrictInfo *list = NULL, *lower = NULL, *upper = NULL;
+    Condition found, alternatives = {0}, from = {0}, to = {0};
+    ListCell *cell;
+    foreach (cell, clauses) {
+        RestrictInfo *clause = lfirst(cell);
+        if (!match(root, rel, clause, column, &found)) continue;
+        if (found.is_list) {
+            list = clause, alternatives = found;
+        } else if (found.strategy > BTEqualStrategyNumber) {
+            lower = clause, from = found;
+        } else if (found.strategy < BTEqualStrategyNumber) {
+            upper = clause, to = found;
+        } else {
+            access->values = lappend(access->values, found.value);
+            access->clauses = lappend(access->clauses, clause);
+            return true;
+        }
+    }
+    if (list && access->list_position < 0) {
+        access->list_position = list_length(access->values);
+        access->values = lappend(access->values, alternatives.value);
+        access->clauses = lappend(access->clauses, list);
+        return true;
+    }
+    if (lower) access->clauses = lappend(access->clauses, lower);
+    if (upper) access->clauses = lappend(access->clauses, upper);
+    access->lower = from.value, access->lower_strategy = from.strategy;
+    access->upper = to.value, access->upper_strategy = to.strategy;
+    return false;
+}
+
+// Returns NULL if the path may lack a selected row.
+static Access *choose(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
+    Table *table = rel->fdw_private;
+    const MartletPath *path = &table->description.paths[number];
+    Access *access = palloc0(sizeof(Access));
+    access->path = number;
+    access->list_position = -1;
+    for (int i = 0; i < path->column_count; i++)
+        if (!extend(root, rel, clauses, &table->columns[path->columns[i]], access)) break;
+    // A unique index has no entry for a row with a NULL.
+    int restricted = list_length(access->values) + (access->lower || access->upper);
+    for (int i = restricted; path->is_unique && i < path->column_count; i++)
+        if (!table->columns[path->columns[i]].is_not_null) return NULL;
+    return path->is_ready ? access : NULL;
+}
+
+static bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
+    Table *table = rel->fdw_private;
+    ListCell *cell;
+    foreach (cell, clauses) {
+        NullTest *test = (NullTest *)((RestrictInfo *)lfirst(cell))->clause;
+        bool is_implied = list_member_ptr(access->clauses, lfirst(cell));
+        // PostgreSQL adds this condition to find a minimum or maximum by reading one row.
+        if (IsA(test, NullTest) && test->nulltesttype == IS_NOT_NULL && !test->argisrow)
+            for (int i = 0; i < table->description.column_count; i++)
+                is_implied |= table->columns[i].is_not_null &&
+                              is_column((Node *)test->arg, rel, &table->columns[i]);
+        if (!is_implied) return false;
+    }
+    return true;
+}
+
+static List *order_of(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
+    Table *table = rel->fdw_private;
+    const MartletPath *path = &table->description.paths[access->path];
+    List *keys = NIL;
+    for (int i = 0; i < path->column_count; i++) {
+        const Column *column = &table->columns[path->columns[i]];
+        if (i < list_length(access->values) && i != access->list_position) continue;
+        if (!is_ordered(column)) break;
+        Oid type, collation;
+        int32 modifier;
+        get_atttypetypmodcoll(table->oid, column->number, &type, &modifier, &collation);
+        Var *var = makeVar(rel->relid, column->number, type, modifier, collation, 0);
+        TypeCacheEntry *cache = lookup_type_cache(column->type,
+            TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);
+        Oid operator = access->is_reverse ? cache->gt_opr : cache->lt_opr;
+        List *key = build_expression_pathkey(root, (Expr *)var, NULL, operator, rel->relids, false);
+        if (key == NIL) break;
+        if (!EC_MUST_BE_REDUNDANT(((PathKey *)linitial(key))->pk_eclass))
+            keys = list_concat_unique_ptr(keys, key);
+    }
+    return truncate_useless_pathkeys(root, rel, keys);
+}
+
+// How many entries a scan reads.
+static double estimate(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
+                       Cost *total) {
+    const MartletPath *path = &((Table *)rel->fdw_private)->description.paths[access->path];
+    bool is_lookup = path->is_unique && list_length(access->values) == path->column_count;
+    double probes = access->list_position < 0
+                        ? 1
+                        : estimate_array_length(list_nth(access->values, access->list_position));
+    Selectivity share = clauselist_selectivity(root, access->clauses, rel->relid, JOIN_INNER, NULL);
+    double rows = clamp_row_est(is_lookup ? probes : rel->tuples * share);
+    // A lookup also wins in a tiny table, because a scan causes more conflicts.
+    *startup = REQUEST_COST * (is_lookup ? 1 : 2) + (access->path > 0 ? REQUEST_COST : 0);
+    *total = *startup + Max(probes - 1, 0) * (is_lookup ? LOOKUP_COST : REQUEST_COST) +
+             rows * (ROW_COST + rel->baserestrictcost.per_tuple + (access->path ? LOOKUP_COST : 0));
+    return rows;
+}
+
+static void add_paths(PlannerInfo *root, RelOptInfo *rel, Relids outer) {
+    ParamPathInfo *parameters = get_baserel_parampathinfo(root, rel, outer);
+    List *clauses = list_concat_copy(rel->baserestrictinfo,
+                                     parameters ? parameters->ppi_clauses : NIL);
+    for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
+        for (int is_reverse = 0; is_reverse < 2; is_reverse++) {
+            Access *access = choose(root, rel, number, clauses);
+            if (!access) break;
+            access->is_reverse = is_reverse;
+            List *order = order_of(root, rel, access);
+            if (order == NIL && (is_reverse || (number > 0 && access->clauses == NIL))) continue;
+            Cost startup, total;
+            double rows = estimate(root, rel, access, &startup, &total);
+            rows = Min(rows, parameters ? parameters->ppi_rows : rel->rows);
+            add_path(rel, (Path *)create_foreignscan_path(root, rel, NULL, rows, startup, total,
+                                                          order, outer, NULL, list_make1(access)));
+        }
+    }
+}
+
+static bool is_member_column(PlannerInfo *root UNUSED, RelOptInfo *rel,
+                             EquivalenceClass *class UNUSED, EquivalenceMember *member,
+                             void *column) {
+    return is_column((Node *)member->em_expr, rel, column);
+}
+
+static List *add_distinct(List *sets, Relids set) {
+    ListCell *cell;
+    foreach (cell, sets)
+        if (bms_equal(lfirst(cell), set)) return sets;
+    return lappend(sets, set);
+}
+
+// The sets of other tables whose rows can supply values for the columns of a path.
+static List *outer_candidates(PlannerInfo *root, RelOptInfo *rel) {
+    Table *table = rel->fdw_private;
+    List *sets = list_make1(rel->lateral_relids);
+    for (int number = 0; number < table->description.path_count; number++) {
+        const MartletPath *path = &table->description.paths[number];
+        Relids all = rel->lateral_relids;
+        for (int i = 0; i < path->column_count; i++) {
+            Column *column = &table->columns[path->columns[i]];
+            List *clauses = list_concat_copy(
+                rel->joininfo, !rel->has_eclass_joins ? NIL
+                                                      : generate_implied_equalities_for_column(
+                                                            root, rel, is_member_column, column,
+                                                            rel->lateral_referencers));
+            ListCell *cell;
+            foreach (cell, clauses) {
+                RestrictInfo *clause = lfirst(cell);
+                Condition condition;
+                if (!join_clause_is_movable_to(clause, rel) ||
+                    !match(root, rel, clause, column, &condition))
+                    continue;
+                Relids others = bms_difference(clause->clause_relids, rel->relids);
+                sets = add_distinct(sets, bms_union(others, rel->lateral_relids));
+                all = bms_union(all, others);
+            }
+            sets = add_distinct(sets, all);
+        }
+    }
+    return sets;
+}
+
+static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
+    Relation relation = table_open(oid, NoLock);
+    Table *table = rel->fdw_private = open_table(relation);
+    table_close(relation, NoLock);
+    if (rel->tuples <= 0) rel->tuples = DEFAULT_ROWS;
+    set_baserel_size_estimates(root, rel);
+    for (int number = 0; number < table->description.path_count; number++) {
+        Access *access = choose(root, rel, number, rel->baserestrictinfo);
+        Cost startup, total;
+        if (!access) continue;
+        double rows = estimate(root, rel, access, &startup, &total);
+        rel->rows = Min(rel->rows, rows);
+    }
+}
+
+static void get_paths(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED) {
+    ListCell *cell;
+    foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
+}
+
+static List *aggregates_of(RelOptInfo *rel) {
+    return pull_var_clause((Node *)rel->reltarget->exprs,
+                           PVC_INCLUDE_AGGREGATES | PVC_INCLUDE_WINDOWFUNCS |
+                               PVC_INCLUDE_PLACEHOLDERS);
+}
+
+// Lets the cluster answer count(*) over a range of row keys.
+static void get_count_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+                           RelOptInfo *output, void *extra UNUSED) {
+    Query *query = root->parse;
+    if (stage != UPPERREL_GROUP_AGG || input->reloptkind != RELOPT_BASEREL || !input->fdw_private ||
+        IS_DUMMY_REL(input) || input->lateral_relids || query->groupClause || query->groupingSets ||
+        root->hasHavingQual || root->hasPseudoConstantQuals || aggregates_of(output) == NIL)
+        return;
+    // The recheck of a changed row would take a scan without a table for a join.
+    for (PlannerInfo *level = root; level; level = level->parent_root)
+        if (level->parse->commandType != CMD_SELECT || level->parse->rowMarks) return;
+    ListCell *cell;
+    foreach (cell, aggregates_of(output)) {
+        Aggref *aggregate = lfirst(cell);
+        if (!IsA(aggregate, Aggref) || aggregate->aggfnoid != F_COUNT_ || aggregate->aggfilter)
+            return;
+    }
+    Access *access = choose(root, input, 0, input->baserestrictinfo);
+    if (!access || !is_exact(input, access, input->baserestrictinfo)) return;
+    output->fdw_private = input->fdw_private;
+    add_path(output, (Path *)create_foreign_upper_path(root, output, output->reltarget, 1, ROW_COST,
+                                                       ROW_COST, NIL, NULL, list_make1(access)));
+}
+
+static List *needed_attributes(RelOptInfo *rel, List *conditions) {
+    Bitmapset *used = NULL;
+    List *numbers = NIL;
+    pull_varattnos((Node *)rel->reltarget->exprs, rel->relid, &used);
+    pull_varattnos((Node *)conditions, rel->relid, &used);
+    for (int member = -1; (member = bms_next_member(used, member)) >= 0;)
+        numbers = lappend_int(numbers, member + FirstLowInvalidHeapAttributeNumber);
+    return numbers;
+}
+
+static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED, ForeignPath *path,
+                             List *targets, List *clauses, Plan *outer) {
+    Access *access = linitial(path->fdw_private);
+    bool is_count = IS_UPPER_REL(rel);
+    bool exact = is_count || is_exact(rel, access, clauses);
+    bool is_limited = !is_count && exact && root->limit_tuples > 0 &&
+                      bms_membership(root->all_baserels) == BMS_SINGLETON &&
+                      pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
+    int members[PLAN_FIRST_COLUMN] = {
+        [PLAN_RELATION] = ((Table *)rel->fdw_private)->oid,
+        [PLAN_PATH] = access->path,
+        [PLAN_EQUAL_COUNT] = list_length(access->values),
+        [PLAN_LIST_POSITION] = access->list_position,
+        [PLAN_LOWER_STRATEGY] = access->lower_strategy,
+        [PLAN_UPPER_STRATEGY] = access->upper_strategy,
+        [PLAN_IS_REVERSE] = access->is_reverse,
+        [PLAN_LIMIT] = is_limited ? (int)Min(root->limit_tuples, INT_MAX) : 0,
+        [PLAN_IS_EXACT] = exact,
+    };
+    List *private = NIL, *values = list_copy(access->values);
+    for (int i = 0; i < PLAN_FIRST_COLUMN; i++) private = lappend_int(private, members[i]);
+    if (access->lower) values = lappend(values, access->lower);
+    if (access->upper) values = lappend(values, access->upper);
+    values = copyObject(values);
+    if (is_count)
+        return make_foreignscan(targets, NIL, 0, values, private,
+                                add_to_flat_tlist(NIL, aggregates_of(rel)), NIL, outer);
+    List *conditions = extract_actual_clauses(clauses, false);
+    private = list_concat(private, needed_attributes(rel, conditions));
+    return make_foreignscan(targets, conditions, rel->relid, values, private, NIL, NIL, outer);
+}
+
+void add_planner_callbacks(FdwRoutine *routine) {
+    routine->GetForeignRelSize = get_size;
+    routine->GetForeignPaths = get_paths;
+    routine->GetForeignUpperPaths = get_count_path;
+    routine->GetForeignPlan = get_plan;
+}

@@ -1,0 +1,88 @@
+// The planner hooks: they give ON CONFLICT its indexes, redirect sequence functions, and refuse
+// system columns, which would have no meaning.
+#include "extension.h"
+
+#include "access/sysattr.h"
+#include "foreign/foreign.h"
+#include "optimizer/planner.h"
+#include "parser/parsetree.h"
+
+static planner_hook_type next_planner;
+static create_upper_paths_hook_type next_upper_paths;
+
+// `queries` contains the enclosing queries, the innermost first.
+static bool refuse_system_columns(Node *node, List *queries) {
+    if (!node) return false;
+    if (IsA(node, Query))
+        return query_tree_walker((Query *)node, refuse_system_columns,
+                                 lcons(node, list_copy(queries)), 0);
+    if (!IsA(node, Var)) return expression_tree_walker(node, refuse_system_columns, queries);
+    Var *var = (Var *)node;
+    if (var->varattno >= 0 || var->varattno == TableOidAttributeNumber) return false;
+    RangeTblEntry *entry =
+        rt_fetch(var->varno, ((Query *)list_nth(queries, var->varlevelsup))->rtable);
+    if (entry->rtekind == RTE_RELATION && is_martlet_table(entry->relid))
+        refuse("system columns such as ctid and xmax", "Identify a row by its primary key.");
+    return false;
+}
+
+static PlannedStmt *plan_query(Query *query, const char *text, int options,
+                               ParamListInfo parameters) {
+    if (OidIsValid(get_foreign_data_wrapper_oid("martlet", true))) {
+        refuse_system_columns((Node *)query, NIL);
+        query = (Query *)redirect_sequences((Node *)query);
+    }
+    return (next_planner ? next_planner : standard_planner)(query, text, options, parameters);
+}
+
+static bool has_columns(const Table *table, const MartletPath *path, List *elements) {
+    Bitmapset *wanted = NULL, *indexed = NULL;
+    ListCell *cell;
+    foreach (cell, elements) {
+        InferenceElem *element = lfirst(cell);
+        if (!IsA(element->expr, Var) || ((Var *)element->expr)->varattno <= 0 ||
+            OidIsValid(element->infercollid) || OidIsValid(element->inferopclass))
+            return false;
+        wanted = bms_add_member(wanted, ((Var *)element->expr)->varattno);
+    }
+    for (int i = 0; i < path->column_count; i++)
+        indexed = bms_add_member(indexed, table->columns[path->columns[i]].number);
+    return bms_equal(wanted, indexed);
+}
+
+// PostgreSQL would look for the conflict target among the local indexes, and a foreign table has
+// none. So the target is removed, and the numbers of its paths take the place of its predicate,
+// which only partial indexes need.
+static void resolve_conflict_target(OnConflictExpr *clause, Oid oid) {
+    Relation relation = table_open(oid, NoLock);
+    Table *table = open_table(relation);
+    table_close(relation, NoLock);
+    List *arbiters = NIL;
+    for (int number = 0; number < table->description.path_count; number++) {
+        const MartletPath *path = &table->description.paths[number];
+        if (!path->is_unique || !path->is_ready) continue;
+        if (clause->arbiterElems == NIL || has_columns(table, path, clause->arbiterElems))
+            arbiters = lappend_int(arbiters, number);
+    }
+    if (arbiters == NIL && (clause->arbiterElems != NIL || OidIsValid(clause->constraint)))
+        ereport(ERROR, errcode(ERRCODE_INVALID_COLUMN_REFERENCE),
+                errmsg("there is no unique or exclusion constraint matching the ON CONFLICT "
+                       "specification"));
+    clause->arbiterElems = NIL;
+    clause->arbiterWhere = (Node *)arbiters;
+}
+
+static void finish_paths(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+                         RelOptInfo *output, void *extra) {
+    if (next_upper_paths) next_upper_paths(root, stage, input, output, extra);
+    if (stage != UPPERREL_FINAL || !root->parse->onConflict) return;
+    Oid relation = rt_fetch(root->parse->resultRelation, root->parse->rtable)->relid;
+    if (is_martlet_table(relation)) resolve_conflict_target(root->parse->onConflict, relation);
+}
+
+void install_query_hooks(void) {
+    next_planner = planner_hook;
+    planner_hook = plan_query;
+    next_upper_paths = create_upper_paths_hook;
+    create_upper_paths_hook = finish_paths;
+}

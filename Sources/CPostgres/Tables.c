@@ -1,0 +1,125 @@
+// The local catalog. An attached schema has a foreign server of the same name. Each table is a
+// foreign table whose only option is a copy of its description, which is thereby as transactional
+// as its columns.
+#include "extension.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "catalog/indexing.h"
+#include "catalog/pg_foreign_table.h"
+#include "commands/defrem.h"
+#include "foreign/foreign.h"
+#include "parser/parse_relation.h"
+#include "utils/array.h"
+#include "utils/inval.h"
+#include "utils/syscache.h"
+
+static const char *option_named(List *options, const char *name) {
+    ListCell *cell;
+    foreach (cell, options) {
+        DefElem *option = lfirst_node(DefElem, cell);
+        if (strcmp(option->defname, name) == 0) return defGetString(option);
+    }
+    return "";
+}
+
+static ForeignServer *if_martlet(ForeignServer *server) {
+    return server && server->fdwid == get_foreign_data_wrapper_oid("martlet", true) ? server : NULL;
+}
+
+bool is_martlet_server(const char *name) { return if_martlet(GetForeignServerByName(name, true)); }
+
+const char *schema_urls(Oid schema) {
+    const char *name = get_namespace_name(schema);
+    ForeignServer *server = name ? if_martlet(GetForeignServerByName(name, true)) : NULL;
+    return server ? option_named(server->options, "url") : NULL;
+}
+
+bool is_martlet_table(Oid relation) {
+    return get_rel_relkind(relation) == RELKIND_FOREIGN_TABLE &&
+           if_martlet(GetForeignServer(GetForeignServerIdByRelId(relation)));
+}
+
+List *tables_in_schema(Oid schema) {
+    List *tables = NIL;
+    Relation catalog = table_open(ForeignTableRelationId, AccessShareLock);
+    SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+    for (HeapTuple tuple; HeapTupleIsValid(tuple = systable_getnext(scan));) {
+        Oid relation = ((Form_pg_foreign_table)GETSTRUCT(tuple))->ftrelid;
+        if (get_rel_namespace(relation) == schema && is_martlet_table(relation))
+            tables = lappend_oid(tables, relation);
+    }
+    systable_endscan(scan);
+    table_close(catalog, AccessShareLock);
+    return tables;
+}
+
+const char *stored_description(Oid relation) {
+    return option_named(GetForeignTable(relation)->options, "description");
+}
+
+// The caller holds an AccessExclusiveLock. ALTER FOREIGN TABLE would refuse a table that is open.
+void store_description(Oid relation, const char *text) {
+    Datum option = CStringGetTextDatum(psprintf("description=%s", text));
+    Datum options = PointerGetDatum(construct_array(&option, 1, TEXTOID, -1, false, TYPALIGN_INT));
+    int column = Anum_pg_foreign_table_ftoptions;
+    bool is_null = false;
+    Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
+    HeapTuple tuple = SearchSysCacheCopy1(FOREIGNTABLEREL, ObjectIdGetDatum(relation));
+    if (!HeapTupleIsValid(tuple)) elog(ERROR, "cache lookup failed for table %u", relation);
+    tuple = heap_modify_tuple_by_cols(tuple, RelationGetDescr(catalog), 1, &column, &options,
+                                      &is_null);
+    CatalogTupleUpdate(catalog, &tuple->t_self, tuple);
+    table_close(catalog, RowExclusiveLock);
+    // Prepared statements contain the numbers of indexes.
+    CacheInvalidateRelcacheByRelid(relation);
+    CommandCounterIncrement();
+}
+
+static pg_attribute_noreturn() void report_mismatch(Oid relation) {
+    ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+            errmsg("table \"%s\" does not match its description", get_rel_name(relation)),
+            errhint("Run CALL martlet.refresh()."));
+    pg_unreachable();
+}
+
+Table *read_table(Oid relation) {
+    Table *table = palloc0(sizeof(Table));
+    ForeignTable *foreign = GetForeignTable(relation);
+    ForeignServer *server = GetForeignServer(foreign->serverid);
+    table->oid = relation;
+    table->text = option_named(foreign->options, "description");
+    require(martlet_describe(option_named(server->options, "url"), server->servername, table->text,
+                             &table->description));
+    return table;
+}
+
+Table *open_table(Relation relation) {
+    Table *table = read_table(RelationGetRelid(relation));
+    TupleDesc tuple = RelationGetDescr(relation);
+    int count = 0;
+    table->columns = palloc(sizeof(Column) * tuple->natts);
+    for (int i = 0; i < tuple->natts; i++) {
+        Form_pg_attribute attribute = TupleDescAttr(tuple, i);
+        if (attribute->attisdropped) continue;
+        if (count == table->description.column_count) report_mismatch(table->oid);
+        const MartletColumn *described = &table->description.columns[count];
+        Column *column = &table->columns[count++];
+        column->number = attribute->attnum;
+        column->modifier = attribute->atttypmod;
+        column->type = getBaseTypeAndTypmod(attribute->atttypid, &column->modifier);
+        column->encoding = encoding_of(column->type, attribute->attcollation);
+        column->is_not_null = attribute->attnotnull;
+        if (strcmp(described->name, NameStr(attribute->attname)) != 0 ||
+            strcmp(described->encoding, encoding_names[column->encoding]) != 0)
+            report_mismatch(table->oid);
+    }
+    if (count != table->description.column_count) report_mismatch(table->oid);
+    return table;
+}
+
+int *all_columns(const Table *table) {
+    int *positions = palloc(sizeof(int) * table->description.column_count);
+    for (int i = 0; i < table->description.column_count; i++) positions[i] = i;
+    return positions;
+}

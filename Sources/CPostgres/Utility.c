@@ -1,0 +1,192 @@
+// The hook for all statements that are not queries. It passes those that concern an attached schema
+// to their handlers, and refuses those that would leave local objects in place of shared ones.
+#include "extension.h"
+
+#include "commands/tablecmds.h"
+#include "storage/lmgr.h"
+
+bool may_commit, is_declaring_cursor;
+static ProcessUtility_hook_type next_utility;
+static bool is_inside;
+
+bool is_inside_utility_hook(void) { return is_inside; }
+
+static void pass_on(const Command *command, PlannedStmt *planned, bool is_read_only) {
+    (next_utility ? next_utility : standard_ProcessUtility)(
+        planned, command->text, is_read_only, command->context, command->parameters,
+        command->environment, command->destination, command->completion);
+}
+
+void run_locally(const Command *command, void *statement) {
+    PlannedStmt planned = *command->planned;
+    planned.utilityStmt = statement;
+    pass_on(command, &planned, true);
+    CommandCounterIncrement();
+}
+
+static Oid martlet_table_named(RangeVar *name) {
+    Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
+    return OidIsValid(relation) && is_martlet_table(relation) ? relation : InvalidOid;
+}
+
+Oid lock_martlet_table(RangeVar *name) {
+    if (!OidIsValid(martlet_table_named(name))) return InvalidOid;
+    PreventCommandIfReadOnly("a change of a table");
+    PreventCommandDuringRecovery("a change of a table");
+    Oid oid = RangeVarGetRelidExtended(name, AccessExclusiveLock, RVR_MISSING_OK,
+                                       RangeVarCallbackOwnsRelation, NULL);
+    if (!OidIsValid(oid) || !is_martlet_table(oid)) return InvalidOid;
+    Relation relation = table_open(oid, NoLock);
+    CheckTableNotInUse(relation, "change");
+    table_close(relation, NoLock);
+    return oid;
+}
+
+static bool is_created_in_martlet(RangeVar *name) {
+    return name->relpersistence != RELPERSISTENCE_TEMP &&
+           schema_urls(RangeVarGetCreationNamespace(name));
+}
+
+// A table or a sequence.
+static bool is_in_martlet(RangeVar *name) {
+    Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
+    return OidIsValid(relation) &&
+           (is_martlet_table(relation) || (get_rel_relkind(relation) == RELKIND_SEQUENCE &&
+                                           schema_urls(get_rel_namespace(relation))));
+}
+
+static void refuse_local_table(Node *statement) {
+    if (IsA(statement, ExplainStmt)) statement = ((ExplainStmt *)statement)->query;
+    if (IsA(statement, Query)) statement = ((Query *)statement)->utilityStmt;
+    if (!statement || !IsA(statement, CreateTableAsStmt)) return;
+    CreateTableAsStmt *create = (CreateTableAsStmt *)statement;
+    if (create->objtype == OBJECT_TABLE && is_created_in_martlet(create->into->rel))
+        refuse("CREATE TABLE AS and SELECT INTO", "Use CREATE TABLE, then INSERT ... SELECT.");
+}
+
+static void refuse_move(AlterObjectSchemaStmt *move) {
+    Oid relation = move->relation ? RangeVarGetRelid(move->relation, NoLock, true) : InvalidOid;
+    char kind = get_rel_relkind(relation);
+    bool is_local_data = OidIsValid(relation) && kind != RELKIND_VIEW && kind != RELKIND_MATVIEW;
+    if (is_in_martlet(move->relation) || (is_local_data && is_martlet_server(move->newschema)))
+        refuse("SET SCHEMA", "Create a new table, and copy the rows with INSERT ... SELECT.");
+}
+
+static void refuse_drop(DropStmt *drop) {
+    ListCell *cell;
+    foreach (cell, drop->objects) {
+        if (drop->removeType == OBJECT_SCHEMA && is_martlet_server(strVal(lfirst(cell))))
+            refuse("DROP SCHEMA", "Delete its data with DROP TABLE, or keep it. Then run "
+                                  "CALL martlet.detach(schema), and drop the schema.");
+        if (drop->removeType == OBJECT_SEQUENCE &&
+            is_in_martlet(makeRangeVarFromNameList(lfirst(cell))))
+            refuse("DROP SEQUENCE", "Drop the column that owns the sequence, or its default.");
+    }
+}
+
+static void refuse_unsupported(Node *statement) {
+    switch (nodeTag(statement)) {
+    case T_CreateTableAsStmt:
+    case T_ExplainStmt: refuse_local_table(statement); break;
+    case T_AlterObjectSchemaStmt: refuse_move((AlterObjectSchemaStmt *)statement); break;
+    case T_DropStmt: refuse_drop((DropStmt *)statement); break;
+    case T_CreateSeqStmt:
+        if (is_created_in_martlet(((CreateSeqStmt *)statement)->sequence))
+            refuse("CREATE SEQUENCE", "Use a serial or identity column.");
+        break;
+    case T_AlterSeqStmt:
+        if (is_in_martlet(((AlterSeqStmt *)statement)->sequence))
+            refuse("ALTER SEQUENCE", "Use setval to choose the next value.");
+        break;
+    case T_CreateForeignTableStmt:
+        if (is_martlet_server(((CreateForeignTableStmt *)statement)->servername))
+            refuse("CREATE FOREIGN TABLE", "Use CREATE TABLE in an attached schema.");
+        break;
+    case T_RenameStmt: {
+        RenameStmt *rename = (RenameStmt *)statement;
+        bool is_schema = rename->renameType == OBJECT_SCHEMA;
+        if ((is_schema && (is_martlet_server(rename->subname) ||
+            is_martlet_server(rename->newname))) ||
+            (rename->renameType == OBJECT_FOREIGN_SERVER &&
+                is_martlet_server(strVal(rename->object))))
+            refuse("renaming an attached schema", "Its name is the prefix of its keys.");
+        if (rename->renameType != OBJECT_COLUMN && rename->renameType != OBJECT_TRIGGER &&
+            is_in_martlet(rename->relation))
+            refuse("renaming a table, sequence or constraint",
+                   "Create a new one. Copy rows with INSERT ... SELECT.");
+        break;
+    }
+    case T_LockStmt: {
+        ListCell *cell;
+        foreach (cell, ((LockStmt *)statement)->relations)
+            if (is_in_martlet(lfirst(cell)))
+                refuse("LOCK TABLE", "Use SERIALIZABLE, which also covers other servers.");
+        break;
+    }
+    default: break;
+    }
+}
+
+static void handle_truncate(const Command *command, TruncateStmt *statement) {
+    ListCell *cell;
+    foreach (cell, statement->relations) {
+        Oid relation = RangeVarGetRelid(lfirst(cell), NoLock, true);
+        if (OidIsValid(relation)) note_local_write(relation);
+    }
+    run_locally(command, statement);
+    foreach (cell, statement->relations) {
+        Oid relation = martlet_table_named(lfirst(cell));
+        if (statement->restart_seqs && OidIsValid(relation)) exhaust_local_sequences(relation);
+    }
+}
+
+// The handlers change a copy, because a prepared statement keeps its tree.
+static bool handle(const Command *command, Node *statement) {
+    switch (nodeTag(statement)) {
+    case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
+    case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
+    case T_RenameStmt: return handle_rename(command, (void *)copyObject(statement));
+    case T_IndexStmt: return handle_create_index((void *)copyObject(statement));
+    case T_ReindexStmt: return handle_reindex((void *)copyObject(statement));
+    case T_CopyStmt: return handle_copy(command, (void *)copyObject(statement));
+    case T_ConstraintsSetStmt: return handle_set_constraints(command,
+        (void *)copyObject(statement));
+    case T_TruncateStmt: handle_truncate(command, (void *)statement); return true;
+    case T_DropStmt:
+        return handle_drop_table(command, (void *)copyObject(statement)) ||
+               handle_drop_index(command, (void *)copyObject(statement));
+    default: return false;
+    }
+}
+
+static void process_utility(PlannedStmt *planned, const char *text, bool is_read_only,
+                            ProcessUtilityContext context, ParamListInfo parameters,
+                            QueryEnvironment *environment, DestReceiver *destination,
+                            QueryCompletion *completion) {
+    Command command = {planned, text, context, parameters, environment, destination, completion};
+    Node *statement = planned->utilityStmt;
+    const bool was_inside = is_inside, could_commit = may_commit;
+    const bool was_declaring = is_declaring_cursor;
+    is_inside = true;
+    may_commit = !IsInTransactionBlock(context == PROCESS_UTILITY_TOPLEVEL);
+    is_declaring_cursor = IsA(statement, DeclareCursorStmt);
+    PG_TRY();
+    {
+        // A subcommand, such as the sequence of a serial column, belongs to a handled statement.
+        bool is_local = context == PROCESS_UTILITY_SUBCOMMAND || is_importing || IsBinaryUpgrade;
+        if (!is_local) refuse_unsupported(statement);
+        if (is_local || !handle(&command, statement)) pass_on(&command, planned, is_read_only);
+    }
+    PG_FINALLY();
+    {
+        is_inside = was_inside;
+        may_commit = could_commit;
+        is_declaring_cursor = was_declaring;
+    }
+    PG_END_TRY();
+}
+
+void install_utility_hook(void) {
+    next_utility = ProcessUtility_hook;
+    ProcessUtility_hook = process_utility;
+}

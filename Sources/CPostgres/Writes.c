@@ -1,0 +1,358 @@
+// INSERT, UPDATE, DELETE, COPY FROM and row locks.
+//
+// A row is locked in PostgreSQL and then read again, so the sessions of one server wait for each
+// other as with a local table. If it has changed, PostgreSQL's own recheck (EvalPlanQual) evaluates
+// the statement on the new row. The ctid of a row is its handle in the statement.
+#include "extension.h"
+
+#include "access/sysattr.h"
+#include "commands/trigger.h"
+#include "executor/nodeModifyTable.h"
+#include "optimizer/appendinfo.h"
+#include "rewrite/rewriteHandler.h"
+#include "utils/snapmgr.h"
+
+// How often ON CONFLICT starts again because other transactions have changed the conflicting row.
+#define UPSERT_ATTEMPTS 1000
+
+typedef struct {
+    Table *table;
+    Statement *statement;
+    MartletRef ref;
+    uint64_t *hashes;
+    ModifyTableState *node;
+    AttrNumber handle_column;
+    // The paths in which ON CONFLICT looks for a conflict.
+    int *arbiters, arbiter_count;
+    // The rows after which COPY commits, and how many it has written since.
+    int batch_size, batch_fill;
+} Writer;
+
+void set_handle(TupleTableSlot *slot, int64 handle) { ItemPointerSet(&slot->tts_tid, handle, 1); }
+
+static int64 handle_of(Datum ctid) {
+    return ItemPointerGetBlockNumberNoCheck((ItemPointer)DatumGetPointer(ctid));
+}
+
+static Writer *open_writer(Relation relation, EState *estate, CommandId command) {
+    MemoryContext outer = MemoryContextSwitchTo(estate->es_query_cxt);
+    Writer *writer = palloc0(sizeof(Writer));
+    writer->table = open_table(relation);
+    writer->statement = statement_of(estate);
+    writer->hashes = palloc(sizeof(uint64_t) * 2 * writer->table->description.path_count);
+    require(martlet_writer_open(writer->statement->id, writer->table->description.id, command,
+                                &writer->ref));
+    MemoryContextSwitchTo(outer);
+    return writer;
+}
+
+// The slot owns its values afterwards.
+static void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
+    MartletRow row;
+    require(martlet_row_read(writer->ref, handle, &row));
+    fill_slot(writer->table, &row, slot);
+    ExecMaterializeSlot(slot);
+    set_handle(slot, handle);
+}
+
+// A row that is skipped because it is locked counts as deleted.
+static MartletFreshness lock_row(Writer *writer, int64_t *handle, LOCKMODE mode,
+                                 LockWaitPolicy policy) {
+    uint64_t hash;
+    require(martlet_row_hash(writer->ref, *handle, &hash));
+    KeyLock lock = lock_key(hash, mode, policy == LockWaitBlock);
+    if (lock == KEY_BUSY && policy == LockWaitSkip) return ROW_DELETED;
+    if (lock == KEY_BUSY)
+        ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
+                errmsg("could not obtain lock on row in relation \"%s\"",
+                       writer->table->description.name));
+    MartletFreshness freshness;
+    require(martlet_row_refresh(writer->ref, handle,
+                                lock == KEY_LOCKED && hash != writer->statement->early_lock,
+                                &freshness));
+    return freshness;
+}
+
+// Prepares a change, and locks the unique keys that it takes or frees.
+static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
+    int count;
+    require(martlet_writer_prepare(writer->ref, slot ? cells_of(writer->table, slot) : NULL, handle,
+                                   writer->hashes, &count));
+    for (int i = 0; i < count; i++) lock_key(writer->hashes[i], ExclusiveLock, true);
+}
+
+// PostgreSQL leaves the constraints of a foreign table to its server.
+static void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate) {
+    slot->tts_tableOid = RelationGetRelid(target->ri_RelationDesc);
+    if (RelationGetDescr(target->ri_RelationDesc)->constr) ExecConstraints(target, slot, estate);
+}
+
+static void compute_generated(ResultRelInfo *target, TupleTableSlot *slot, EState *estate,
+                              CmdType command) {
+    TupleConstr *constraints = RelationGetDescr(target->ri_RelationDesc)->constr;
+    if (constraints && constraints->has_generated_stored)
+        ExecComputeStoredGenerated(target, estate, slot, command);
+}
+
+static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, EState *estate,
+                                       TupleTableSlot *excluded, int64 handle) {
+    OnConflictSetState *action = target->ri_onConflict;
+    ExprContext *context = writer->node->ps.ps_ExprContext;
+    read_row(writer, handle, action->oc_Existing);
+    context->ecxt_scantuple = action->oc_Existing;
+    context->ecxt_innertuple = excluded;
+    context->ecxt_outertuple = NULL;
+    if (!ExecQual(action->oc_WhereClause, context)) {
+        require(martlet_row_hold(writer->ref, handle, false));
+        return NULL;
+    }
+    TupleTableSlot *slot = ExecProject(action->oc_ProjInfo);
+    ExecMaterializeSlot(slot);
+    compute_generated(target, slot, estate, CMD_INSERT);
+    check_row(target, slot, estate);
+    prepare(writer, slot, handle);
+    require(martlet_writer_apply(writer->ref));
+    return slot;
+}
+
+static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *estate,
+                              TupleTableSlot *slot) {
+    for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {
+        int64_t handle;
+        prepare(writer, slot, NO_HANDLE);
+        require(martlet_writer_find_conflict(writer->ref, writer->arbiters, writer->arbiter_count,
+                                             &handle));
+        if (handle == NO_HANDLE) {
+            require(martlet_writer_apply(writer->ref));
+            return slot;
+        }
+        if (!target->ri_onConflict) return NULL;
+        MartletFreshness freshness = lock_row(writer, &handle, ExclusiveLock, LockWaitBlock);
+        if (freshness == ROW_UNCHANGED)
+            return update_conflict(writer, target, estate, slot, handle);
+        if (freshness != ROW_CHANGED && freshness != ROW_DELETED)
+            ereport(ERROR, errcode(ERRCODE_CARDINALITY_VIOLATION),
+                    errmsg("ON CONFLICT DO UPDATE command cannot affect row a second time"),
+                    errhint("Ensure that no rows proposed for insertion within the same command "
+                            "have duplicate constrained values."));
+    }
+    ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+            errmsg("could not serialize access due to concurrent update"),
+            errhint("Repeat the transaction."));
+}
+
+static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,
+                                  TupleTableSlot *plan_slot UNUSED) {
+    Writer *writer = target->ri_FdwState;
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+    check_row(target, slot, estate);
+    if (writer->arbiter_count > 0) {
+        slot = upsert(writer, target, estate, slot);
+        // The next row must not conflict with a row that turns out to be a duplicate.
+        require(martlet_writer_finish(writer->ref, false));
+    } else {
+        prepare(writer, slot, NO_HANDLE);
+        require(martlet_writer_apply(writer->ref));
+    }
+    if (writer->batch_size > 0 && ++writer->batch_fill == writer->batch_size) {
+        refuse_after_local_write();
+        require(martlet_writer_finish(writer->ref, true));
+        writer->batch_fill = 0;
+    }
+    MemoryContextSwitchTo(outer);
+    return slot;
+}
+
+static bool has_row_triggers(ResultRelInfo *target, CmdType command) {
+    TriggerDesc *triggers = target->ri_TrigDesc;
+    if (!triggers) return false;
+    return command == CMD_INSERT   ? triggers->trig_insert_after_row
+           : command == CMD_UPDATE ? triggers->trig_update_before_row ||
+               triggers->trig_update_after_row
+                                   : triggers->trig_delete_before_row ||
+                                       triggers->trig_delete_after_row;
+}
+
+// Locks the row of an UPDATE or DELETE. Returns false if the statement skips it. If the row has
+// changed, *slot becomes what an UPDATE makes of the new row.
+static bool claim_row(Writer *writer, ResultRelInfo *target, EState *estate, int64_t *handle,
+                      TupleTableSlot **slot) {
+    switch (lock_row(writer, handle, ExclusiveLock, LockWaitBlock)) {
+    case ROW_UNCHANGED: return true;
+    case ROW_DELETED:
+    case ROW_CHANGED_BY_THIS_COMMAND: return false;
+    case ROW_CHANGED_BY_LATER_COMMAND:
+        ereport(ERROR, errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
+                errmsg("the row was already modified by an operation triggered by this command"),
+                errhint("Use an AFTER trigger to propagate changes to other rows."));
+    case ROW_CHANGED: break;
+    }
+    // PostgreSQL has already chosen the old row for the triggers.
+    if (has_row_triggers(target, writer->node->operation))
+        ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
+                errmsg("could not serialize access due to concurrent update"),
+                errhint("Repeat the transaction."));
+    EPQState *recheck = &writer->node->mt_epqstate;
+    Relation relation = target->ri_RelationDesc;
+    TupleTableSlot *newest = EvalPlanQualSlot(recheck, relation, target->ri_RangeTableIndex);
+    read_row(writer, *handle, newest);
+    if (slot) ExecCopySlot(target->ri_oldTupleSlot, newest);
+    // The first recheck creates an executor inside the current context, which has to last.
+    MemoryContext row_context = MemoryContextSwitchTo(estate->es_query_cxt);
+    TupleTableSlot *result = EvalPlanQual(recheck, relation, target->ri_RangeTableIndex, newest);
+    MemoryContextSwitchTo(row_context);
+    if (TupIsNull(result)) return false;
+    if (slot) {
+        *slot = ExecGetUpdateNewTuple(target, result, target->ri_oldTupleSlot);
+        ExecMaterializeSlot(*slot);
+        compute_generated(target, *slot, estate, CMD_UPDATE);
+    }
+    return true;
+}
+
+static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,
+                                  TupleTableSlot *plan_slot) {
+    Writer *writer = target->ri_FdwState;
+    bool is_update = writer->node->operation == CMD_UPDATE, is_null;
+    Datum ctid = ExecGetJunkAttribute(plan_slot, writer->handle_column, &is_null);
+    if (is_null) elog(ERROR, "the row has no handle");
+    int64_t handle = handle_of(ctid);
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+    bool is_claimed = claim_row(writer, target, estate, &handle, is_update ? &slot : NULL);
+    if (is_claimed) {
+        if (is_update) check_row(target, slot, estate);
+        if (!is_update && target->ri_projectReturning) read_row(writer, handle, slot);
+        prepare(writer, is_update ? slot : NULL, handle);
+        require(martlet_writer_apply(writer->ref));
+    }
+    MemoryContextSwitchTo(outer);
+    return is_claimed ? slot : NULL;
+}
+
+static void add_handle_column(PlannerInfo *root, Index index, RangeTblEntry *entry UNUSED,
+                              Relation relation UNUSED) {
+    Var *ctid = makeVar(index, SelfItemPointerAttributeNumber, TIDOID, -1, InvalidOid, 0);
+    add_row_identity_var(root, ctid, index, "ctid");
+}
+
+// Queries.c has left the arbiters of ON CONFLICT in the query.
+static List *plan_modify(PlannerInfo *root, ModifyTable *plan UNUSED, Index index UNUSED,
+                         int subplan UNUSED) {
+    return root->parse->onConflict ? (List *)root->parse->onConflict->arbiterWhere : NIL;
+}
+
+static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *arbiters,
+                         int subplan UNUSED, int flags) {
+    if (flags & EXEC_FLAG_EXPLAIN_ONLY) return;
+    refuse_after_local_write();
+    EState *estate = node->ps.state;
+    Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
+    target->ri_FdwState = writer;
+    writer->node = node;
+    if (node->operation != CMD_INSERT)
+        writer->handle_column =
+            ExecFindJunkAttributeInTlist(outerPlanState(node)->plan->targetlist, "ctid");
+    writer->arbiters = palloc(sizeof(int) * list_length(arbiters));
+    ListCell *cell;
+    foreach (cell, arbiters) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
+    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
+        (has_row_triggers(target, CMD_INSERT) || has_row_triggers(target, CMD_UPDATE)))
+        refuse("ON CONFLICT DO UPDATE on a table with row triggers",
+               "Use UPDATE, and INSERT if it has changed no row.");
+}
+
+static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
+    refuse_after_local_write();
+    if (batch_rows > 0 && IsolationUsesXactSnapshot())
+        refuse("martlet.batch_rows above READ COMMITTED", "Use READ COMMITTED for the COPY.");
+    Writer *writer = open_writer(target->ri_RelationDesc, node->ps.state,
+        GetCurrentCommandId(true));
+    target->ri_FdwState = writer;
+    writer->batch_size = batch_rows;
+}
+
+static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
+    Writer *writer = target->ri_FdwState;
+    if (!writer) return;
+    require(martlet_writer_finish(writer->ref, false));
+    martlet_close(writer->ref);
+}
+
+static RowMarkType row_mark_type(RangeTblEntry *entry UNUSED, LockClauseStrength strength) {
+    return strength == LCS_NONE      ? ROW_MARK_COPY
+           : strength <= LCS_FORSHARE ? ROW_MARK_SHARE
+                                      : ROW_MARK_EXCLUSIVE;
+}
+
+static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, TupleTableSlot *slot,
+                              bool *is_changed) {
+    if (!mark->ermExtra)
+        mark->ermExtra = open_writer(mark->relation, estate, estate->es_output_cid);
+    Writer *writer = mark->ermExtra;
+    bool is_shared = mark->markType == ROW_MARK_SHARE;
+    int64_t handle = handle_of(ctid);
+    MartletFreshness freshness =
+        lock_row(writer, &handle, is_shared ? ShareLock : ExclusiveLock, mark->waitPolicy);
+    ExecClearTuple(slot);
+    *is_changed = freshness == ROW_CHANGED;
+    if (freshness != ROW_UNCHANGED && freshness != ROW_CHANGED) return;
+    require(martlet_row_hold(writer->ref, handle, is_shared));
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
+    read_row(writer, handle, slot);
+    MemoryContextSwitchTo(outer);
+}
+
+// Checks all rows against the constraints of their table, for ALTER TABLE. First gives a new column
+// its default or generated value, if it has one.
+void revisit_rows(Oid oid, AttrNumber new_column) {
+    change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
+    Relation relation = table_open(oid, NoLock);
+    EState *estate = CreateExecutorState();
+    estate->es_snapshot = GetActiveSnapshot();
+    Writer *writer = open_writer(relation, estate, GetCurrentCommandId(true));
+    ResultRelInfo *target = makeNode(ResultRelInfo);
+    InitResultRelInfo(target, relation, 0, NULL, 0);
+    Node *initial = new_column ? build_column_default(relation, new_column) : NULL;
+    ExprState *filler = ExecPrepareExpr((Expr *)redirect_sequences(initial), estate);
+    TupleTableSlot *slot = MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
+    // A new column is the last one.
+    MartletRef scan = scan_all_rows(writer->table, estate, all_columns(writer->table),
+                                    writer->table->description.column_count - (filler != NULL));
+    ExprContext *context = GetPerTupleExprContext(estate);
+    MemoryContext outer = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
+    for (MartletRow row;; ResetExprContext(context)) {
+        CHECK_FOR_INTERRUPTS();
+        require(martlet_scan_next(scan, &row));
+        if (!row.cells) break;
+        fill_slot(writer->table, &row, slot);
+        context->ecxt_scantuple = slot;
+        if (filler)
+            slot->tts_values[new_column - 1] =
+                ExecEvalExpr(filler, context, &slot->tts_isnull[new_column - 1]);
+        check_row(target, slot, estate);
+        if (!filler || slot->tts_isnull[new_column - 1]) continue;
+        int64_t handle;
+        require(martlet_scan_keep(scan, &handle));
+        prepare(writer, slot, handle);
+        require(martlet_writer_apply(writer->ref));
+    }
+    MemoryContextSwitchTo(outer);
+    ExecDropSingleTupleTableSlot(slot);
+    FreeExecutorState(estate);
+    table_close(relation, NoLock);
+    CommandCounterIncrement();
+}
+
+void add_write_callbacks(FdwRoutine *routine) {
+    routine->AddForeignUpdateTargets = add_handle_column;
+    routine->PlanForeignModify = plan_modify;
+    routine->BeginForeignModify = begin_modify;
+    routine->ExecForeignInsert = insert_row;
+    routine->ExecForeignUpdate = change_row;
+    routine->ExecForeignDelete = change_row;
+    routine->EndForeignModify = end_modify;
+    routine->BeginForeignInsert = begin_copy;
+    routine->EndForeignInsert = end_modify;
+    routine->GetForeignRowMarkType = row_mark_type;
+    routine->RefetchForeignRow = lock_selected_row;
+}

@@ -1,0 +1,194 @@
+// The interface between the C layer, which talks to PostgreSQL, and Swift, which talks to Martlet.
+//
+// An ereport must never cross a Swift frame. So Swift calls only the martlet_host functions, which
+// cannot fail, and reports its own errors by returning false. Objects are numbers, so a late use is
+// an error and no crash. Results are allocated in PostgreSQL's current memory context.
+#ifndef MARTLET_BRIDGE_H
+#define MARTLET_BRIDGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+// Only clang has these annotations, which tell Swift that a pointer is never null.
+#ifdef __swift__
+#pragma clang assume_nonnull begin
+#define NULLABLE _Nullable
+#define NONNULL _Nonnull
+#else
+#define NULLABLE
+#define NONNULL
+#endif
+
+typedef enum { CELL_NULL, CELL_INTEGER, CELL_BYTES } MartletCellKind;
+
+// Bytes that Swift returns are followed by a zero byte.
+typedef struct {
+    MartletCellKind kind;
+    int64_t integer;
+    const char *NULLABLE bytes;
+    size_t length;
+} MartletCell;
+
+typedef struct {
+    const char *NULLABLE state, *NULLABLE message, *NULLABLE detail, *NULLABLE hint;
+    const char *NULLABLE constraint;
+    // The table that has another description in the cluster.
+    const char *NULLABLE stale_schema, *NULLABLE stale_table;
+} MartletError;
+
+typedef enum { CONSTRAINT_NONE, CONSTRAINT_UNIQUE, CONSTRAINT_PRIMARY } MartletConstraint;
+
+// The row key, which may have no columns, or an index.
+typedef struct {
+    const char *name;
+    int column_count;
+    const int *columns;
+    bool is_unique, is_ready;
+    MartletConstraint constraint;
+} MartletPath;
+
+typedef struct {
+    const char *name, *encoding;
+} MartletColumn;
+
+// The id is valid until the end of the transaction. The first path is the row key.
+typedef struct {
+    int64_t id;
+    const char *name;
+    int column_count, path_count, foreign_key_count;
+    const MartletColumn *columns;
+    const MartletPath *paths;
+    const char *const NULLABLE *NONNULL foreign_keys;
+} MartletDescription;
+
+// A scan or a writer. It ends with its statement at the latest.
+typedef struct {
+    int64_t statement, number;
+} MartletRef;
+
+typedef struct {
+    MartletCell value;
+    bool is_present, is_inclusive;
+} MartletBound;
+
+typedef struct {
+    int path;
+    uint32_t command;
+    bool is_reverse;
+    // How many rows the query probably needs, or 0.
+    int limit;
+    // The positions of the columns that are decoded.
+    const int *columns;
+    int column_count;
+} MartletScanOptions;
+
+// The key is only for messages.
+typedef struct {
+    const char *NULLABLE key;
+    MartletCell *NULLABLE cells;
+} MartletRow;
+
+typedef enum {
+    ROW_UNCHANGED,
+    ROW_CHANGED,
+    ROW_DELETED,
+    ROW_CHANGED_BY_THIS_COMMAND,
+    ROW_CHANGED_BY_LATER_COMMAND,
+} MartletFreshness;
+
+typedef enum {
+    CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
+    CHANGE_ADD_INDEX,        // name, columns, is_unique, constraint
+    CHANGE_DROP_INDEX,       // name
+    CHANGE_REINDEX,          // name, or none for all
+    CHANGE_ADD_FOREIGN_KEY,  // name
+    CHANGE_DROP_FOREIGN_KEY, // name
+    CHANGE_WATCH_ROWS,
+    CHANGE_TRUNCATE,
+    CHANGE_TRUNCATE_AND_RESTART,
+    CHANGE_DROP,
+} MartletChangeKind;
+
+typedef struct {
+    MartletChangeKind kind;
+    const char *NULLABLE catalog, *NULLABLE name, *NULLABLE new_name;
+    const char *const NULLABLE *NULLABLE columns;
+    int column_count;
+    bool is_unique;
+    MartletConstraint constraint;
+} MartletChange;
+
+typedef struct {
+    const char *const NULLABLE *NULLABLE texts;
+    int count;
+} MartletTexts;
+
+#define NO_HANDLE (-1)
+
+// What Swift asks of PostgreSQL.
+void *NULLABLE martlet_host_allocate(size_t size);
+bool martlet_host_is_interrupted(void);
+int martlet_host_timeout_milliseconds(void);
+int martlet_host_isolation(void); // 0: read committed, 1: repeatable read, 2: serializable
+uint32_t martlet_host_subtransaction(void);
+
+// The session and its transaction.
+void martlet_last_error(MartletError *error);
+bool martlet_check_urls(const char *urls);
+bool martlet_has_writes(void);
+bool martlet_commit(void);
+void martlet_end_transaction(void);
+void martlet_roll_back_subtransaction(uint32_t subtransaction);
+bool martlet_fix_statement(int64_t statement, int64_t table);
+void martlet_end_statement(int64_t statement);
+
+// Tables. A change returns the new description.
+bool martlet_describe(const char *urls, const char *schema, const char *text,
+                      MartletDescription *description);
+bool martlet_list_tables(const char *urls, const char *schema, MartletTexts *descriptions);
+bool martlet_create_table(const char *urls, const char *schema, const char *name,
+                          const char *catalog, uint32_t command,
+                              const char *NULLABLE *NONNULL text);
+bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t command,
+                          bool may_commit, const char *NULLABLE *NONNULL text);
+// Returns a key and a problem for each difference.
+bool martlet_check_table(int64_t table, MartletTexts *differences);
+
+// Sequences count positions from 1.
+bool martlet_sequence_next(const char *urls, const char *schema, const char *name, uint32_t command,
+                           int64_t *position);
+bool martlet_sequence_set(const char *urls, const char *schema, const char *name, uint32_t command,
+                          int64_t count);
+
+// Scans. At the end, a row has no cells. A handle names a row within its statement.
+bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOptions *options,
+                       MartletRef *scan);
+bool martlet_scan_select(MartletRef scan, const MartletCell *values, int count, MartletBound lower,
+                         MartletBound upper);
+// Returns the hash of the key if the scan looks up one row as the statement's first read, or 0.
+uint64_t martlet_scan_first_lookup(MartletRef scan);
+bool martlet_scan_next(MartletRef scan, MartletRow *row);
+bool martlet_scan_keep(MartletRef scan, int64_t *handle);
+bool martlet_scan_count(MartletRef scan, int64_t *count);
+void martlet_close(MartletRef object);
+
+// Writers; see RowWriter. `hashes` has room for two keys of each path.
+bool martlet_writer_open(int64_t statement, int64_t table, uint32_t command, MartletRef *writer);
+bool martlet_writer_prepare(MartletRef writer, const MartletCell *NULLABLE cells, int64_t handle,
+                            uint64_t *hashes, int *hash_count);
+bool martlet_writer_find_conflict(MartletRef writer, const int *arbiters, int count,
+                                  int64_t *handle);
+bool martlet_writer_apply(MartletRef writer);
+bool martlet_writer_finish(MartletRef writer, bool commits);
+bool martlet_row_hash(MartletRef writer, int64_t handle, uint64_t *hash);
+// A newer row gets a new handle, because a join may offer the old one again.
+bool martlet_row_refresh(MartletRef writer, int64_t *handle, bool reads_again,
+                         MartletFreshness *freshness);
+bool martlet_row_hold(MartletRef writer, int64_t handle, bool is_shared);
+bool martlet_row_read(MartletRef writer, int64_t handle, MartletRow *row);
+
+#ifdef __swift__
+#pragma clang assume_nonnull end
+#endif
+#endif

@@ -1,0 +1,190 @@
+// What the files of the C layer share. The layer owns all callbacks of PostgreSQL, converts its
+// values and plans, and leaves everything that concerns Martlet to Swift (bridge.h).
+#ifndef MARTLET_EXTENSION_H
+#define MARTLET_EXTENSION_H
+
+#include "postgres.h"
+
+#include "access/table.h"
+#include "access/xact.h"
+#include "catalog/namespace.h"
+#include "catalog/pg_type.h"
+#include "executor/executor.h"
+#include "foreign/fdwapi.h"
+#include "miscadmin.h"
+#include "nodes/makefuncs.h"
+#include "nodes/nodeFuncs.h"
+#include "tcop/utility.h"
+#include "utils/acl.h"
+#include "utils/builtins.h"
+#include "utils/lsyscache.h"
+#include "utils/memutils.h"
+#include "utils/rel.h"
+
+#include "bridge.h"
+
+#if PG_VERSION_NUM / 10000 != 15
+#error "The extension is written for PostgreSQL 15."
+#endif
+
+#define UNUSED __attribute__((unused))
+
+// No name below may collide with one of PostgreSQL or of another extension.
+#pragma GCC visibility push(hidden)
+
+// Module.c
+extern int batch_rows;
+// Raises the error of a function of the bridge that has returned false.
+void require(bool succeeded);
+pg_attribute_noreturn() void refuse(const char *what, const char *hint);
+
+// Values.c. The order is that of `encoding_names`.
+typedef enum {
+    AS_INTEGER,
+    AS_BOOLEAN,
+    AS_DATE,
+    AS_TIMESTAMP,
+    AS_DECIMAL,
+    AS_FLOAT32,
+    AS_FLOAT64,
+    AS_TEXT,
+    AS_PADDED,
+    AS_BYTES,
+    AS_JSON,
+    AS_LABEL,
+    AS_OTHER,
+} Encoding;
+
+// The type of a column of a domain is the base type.
+typedef struct {
+    AttrNumber number;
+    Encoding encoding;
+    Oid type;
+    int32 modifier;
+    bool is_not_null;
+} Column;
+
+// Its columns are in the order of the description.
+typedef struct {
+    Oid oid;
+    const char *text;
+    MartletDescription description;
+    Column *columns;
+} Table;
+
+extern const char *const encoding_names[];
+Encoding encoding_of(Oid type, Oid collation);
+MartletCell cell_of(const Column *column, Datum value, bool is_null);
+MartletCell *cells_of(const Table *table, TupleTableSlot *slot);
+void fill_slot(const Table *table, const MartletRow *row, TupleTableSlot *slot);
+
+// Tables.c
+// The URLs of an attached schema, or NULL for another one.
+const char *schema_urls(Oid schema);
+bool is_martlet_server(const char *name);
+bool is_martlet_table(Oid relation);
+List *tables_in_schema(Oid schema);
+const char *stored_description(Oid relation);
+void store_description(Oid relation, const char *text);
+// Without columns, for a table whose catalog entry is being changed.
+Table *read_table(Oid relation);
+Table *open_table(Relation relation);
+int *all_columns(const Table *table);
+
+// Transactions.c
+typedef struct Statement {
+    int64 id;
+    // The lock that was taken before the statement's first read, or 0.
+    uint64 early_lock;
+    Snapshot snapshot;
+    SubTransactionId subtransaction;
+    int users;
+    struct Statement *next;
+} Statement;
+
+typedef enum { KEY_LOCKED, KEY_BUSY, KEY_OVER_BUDGET } KeyLock;
+
+void install_transaction_hooks(void);
+Statement *statement_of(EState *estate);
+KeyLock lock_key(uint64 hash, LOCKMODE mode, bool waits);
+// Returns the hash if the lock is new and needed no wait, and otherwise 0.
+uint64 lock_key_early(uint64 hash);
+void unlock_last_key(uint64 hash);
+void note_local_write(Oid relation);
+void refuse_after_local_write(void);
+
+// Planner.c and Scans.c. These are the members of a ForeignScan's fdw_private. Its fdw_exprs are
+// the values of the first columns of the path, and then the bounds of the next one.
+enum {
+    PLAN_RELATION,
+    PLAN_PATH,
+    PLAN_EQUAL_COUNT,
+    PLAN_LIST_POSITION,  // the value that is an array of alternatives, or -1
+    PLAN_LOWER_STRATEGY, // a B-tree strategy, or 0
+    PLAN_UPPER_STRATEGY,
+    PLAN_IS_REVERSE,
+    PLAN_LIMIT,
+    PLAN_IS_EXACT,    // the path selects exactly the rows that the conditions select
+    PLAN_FIRST_COLUMN // from here on the numbers of the needed attributes
+};
+
+void add_planner_callbacks(FdwRoutine *routine);
+void add_scan_callbacks(FdwRoutine *routine);
+MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns, int count);
+
+// Writes.c
+void add_write_callbacks(FdwRoutine *routine);
+void set_handle(TupleTableSlot *slot, int64 handle);
+void revisit_rows(Oid relation, AttrNumber new_column);
+
+// Queries.c and Sequences.c
+void install_query_hooks(void);
+// Makes an expression or a query use the sequences in Martlet.
+Node *redirect_sequences(Node *node);
+void exhaust_local_sequences(Oid relation);
+
+// Utility.c
+typedef struct {
+    PlannedStmt *planned;
+    const char *text;
+    ProcessUtilityContext context;
+    ParamListInfo parameters;
+    QueryEnvironment *environment;
+    DestReceiver *destination;
+    QueryCompletion *completion;
+} Command;
+
+// Whether the running utility statement is its whole transaction, or declares a cursor.
+extern bool may_commit, is_declaring_cursor;
+void install_utility_hook(void);
+bool is_inside_utility_hook(void);
+// Lets PostgreSQL run a statement in place of the command's.
+void run_locally(const Command *command, void *statement);
+// Locks a table that the user owns and that is not in use. InvalidOid unless it is in Martlet.
+Oid lock_martlet_table(RangeVar *name);
+
+// Definitions.c, Alterations.c, Indexes.c and Copy.c. A `handle` function returns false for a
+// statement that does not concern Martlet.
+void change_table(Oid relation, MartletChange change);
+const char *catalog_of(Oid relation);
+void adopt_columns(Oid relation, const char *old_name, const char *new_name);
+List *take_column_constraints(ColumnDef *column);
+bool handle_create_table(const Command *command, CreateStmt *statement);
+bool handle_drop_table(const Command *command, DropStmt *statement);
+void truncate_tables(List *relations, DropBehavior behavior, bool restarts_sequences);
+bool handle_alter_table(const Command *command, AlterTableStmt *statement);
+bool handle_rename(const Command *command, RenameStmt *statement);
+void add_constraint(Oid relation, Constraint *constraint);
+bool drop_constraint(Oid relation, const char *name);
+bool handle_create_index(IndexStmt *statement);
+bool handle_drop_index(const Command *command, DropStmt *statement);
+bool handle_reindex(ReindexStmt *statement);
+bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
+bool handle_copy(const Command *command, CopyStmt *statement);
+
+// Refresh.c
+extern bool is_importing;
+void refresh_in_background(const char *schema, const char *table);
+
+#pragma GCC visibility pop
+#endif

@@ -1,0 +1,147 @@
+/// The state of one PostgreSQL backend: the objects that the C layer knows by their numbers.
+internal import Base
+internal import CPostgres
+internal import SQLSession
+
+final class Backend {
+    /// A table, and the URLs of its cluster.
+    typealias Attached = (table: Table, urls: Bytes)
+
+    /// What the executors with one PostgreSQL snapshot share.
+    final class Statement {
+        let view: ReadView
+        var handles = RowHandles()
+        var scans: [Int64: Scan] = [:]
+        var writers: [Int64: RowWriter] = [:]
+
+        init(view: ReadView) { self.view = view }
+    }
+
+    final class Scan {
+        let rows: RowScan
+        let columns: [Int]
+        var last: StoredRow?
+
+        init(_ rows: RowScan, columns: [Int]) {
+            self.rows = rows
+            self.columns = columns
+        }
+    }
+
+    /// A backend has one thread, and no signal handler calls Swift.
+    nonisolated(unsafe) static let shared = Backend()
+    /// Parsed descriptions that are kept from one transaction to the next.
+    private static let cachedTablesMax = 1_000
+
+    var lastError: SQLError?
+    var sequences = Sequences()
+    var statements: [Int64: Statement] = [:]
+    private(set) var current: (urls: Bytes, transaction: SQLTransaction)?
+    private let sockets = Sockets()
+    private var cluster: (urls: Bytes, nodes: Cluster)?
+    private var tables: [Int64: Attached] = [:]
+    private var tableNumbers: [Fingerprint: Int64] = [:]
+    private var lastNumber: Int64 = 0
+    /// The cluster from which `sequences` has taken its numbers.
+    private var sequenceURLs = Bytes()
+
+    func newNumber() -> Int64 {
+        lastNumber += 1
+        return lastNumber
+    }
+
+    func number(ofTable text: Bytes, schema: Bytes, urls: Bytes) throws(SQLError) -> Int64 {
+        let fingerprint = Fingerprint(of: urls + [0] + schema + [0] + text)
+        if let number = tableNumbers[fingerprint], let known = tables[number],
+            known.table.text == text, known.table.schema == schema, known.urls == urls
+        {
+            return number
+        }
+        let number = newNumber()
+        tables[number] = (try Table(schema: schema, text: text), urls)
+        tableNumbers[fingerprint] = number
+        // The table may have new sequences with old names.
+        sequences.forget()
+        return number
+    }
+
+    func table(_ number: Int64) throws(SQLError) -> Attached { try Self.found(tables[number]) }
+
+    /// The transaction, which begins with its first use.
+    func transaction(on urls: Bytes) throws(SQLError) -> SQLTransaction {
+        if let current {
+            guard current.urls == urls else {
+                throw SQLError(
+                    .featureNotSupported, "a transaction cannot use two Martlet clusters",
+                    hint: "Attach all schemas of one cluster with the same list of URLs.")
+            }
+            return current.transaction
+        }
+        if sequenceURLs != urls { sequences.forget() }
+        sequenceURLs = urls
+        let transaction = try separateTransaction(on: urls)
+        current = (urls, transaction)
+        return transaction
+    }
+
+    func separateTransaction(on urls: Bytes) throws(SQLError) -> SQLTransaction {
+        // The cluster remembers which node has answered last.
+        let nodes =
+            if let cluster, cluster.urls == urls { cluster.nodes } else {
+                try Cluster(urls: urls, transport: sockets)
+            }
+        cluster = (urls, nodes)
+        let isolation: Isolation =
+            switch martlet_host_isolation() {
+            case 0: .readCommitted
+            case 1: .repeatableRead
+            default: .serializable
+            }
+        return SQLTransaction(cluster: nodes, isolation: isolation)
+    }
+
+    func statement(_ number: Int64, in transaction: SQLTransaction) -> Statement {
+        let statement = statements[number] ?? Statement(view: transaction.view())
+        statements[number] = statement
+        return statement
+    }
+
+    func scan(_ reference: MartletRef) throws(SQLError) -> (Statement, Scan) {
+        let statement = try Self.found(statements[reference.statement])
+        return (statement, try Self.found(statement.scans[reference.number]))
+    }
+
+    func writer(_ reference: MartletRef) throws(SQLError) -> (Statement, RowWriter) {
+        let statement = try Self.found(statements[reference.statement])
+        return (statement, try Self.found(statement.writers[reference.number]))
+    }
+
+    func endTransaction() {
+        (current, statements, lastError) = (nil, [:], nil)
+        if tables.count > Self.cachedTablesMax { (tables, tableNumbers) = ([:], [:]) }
+    }
+
+    private static func found<Object>(_ object: Object?) throws(SQLError) -> Object {
+        guard let object else {
+            throw SQLError(.internalError, "an object was used after the end of its statement")
+        }
+        return object
+    }
+}
+
+/// Runs an entry point, and keeps its error for `martlet_last_error`.
+func succeeds(_ body: (Backend) throws(SQLError) -> Void) -> Bool {
+    do {
+        try body(.shared)
+        return true
+    } catch {
+        Backend.shared.lastError = error
+        return false
+    }
+}
+
+extension Stamp {
+    init(current command: UInt32) {
+        self.init(command: command, subtransaction: martlet_host_subtransaction())
+    }
+}

@@ -1,0 +1,190 @@
+/// The functions of bridge.h for scans and writers.
+internal import Base
+internal import CPostgres
+internal import SQLSession
+
+@_cdecl("martlet_scan_open")
+func openScan(
+    _ owner: Int64, _ number: Int64, _ pointer: UnsafePointer<MartletScanOptions>,
+    _ result: UnsafeMutablePointer<MartletRef>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (options, (table, urls)) = (pointer.pointee, try backend.table(number))
+        let transaction = try backend.transaction(on: urls)
+        let statement = backend.statement(owner, in: transaction)
+        let rows = try RowScan(
+            table, path: Int(options.path), in: transaction, view: statement.view,
+            before: options.command, isReverse: options.is_reverse,
+            limit: options.limit > 0 ? Int(options.limit) : nil)
+        result.pointee = MartletRef(statement: owner, number: backend.newNumber())
+        statement.scans[result.pointee.number] = Backend.Scan(
+            rows, columns: positions(options.columns, count: options.column_count))
+    }
+}
+
+@_cdecl("martlet_scan_select")
+func select(
+    _ reference: MartletRef, _ values: UnsafePointer<MartletCell>, _ count: Int32,
+    _ lower: MartletBound, _ upper: MartletBound
+) -> Bool {
+    func bound(_ bound: MartletBound) -> RowScan.Bound? {
+        bound.is_present ? RowScan.Bound(Cell(bound.value), isInclusive: bound.is_inclusive) : nil
+    }
+    return succeeds { backend throws(SQLError) in
+        try backend.scan(reference).1.rows.select(
+            UnsafeBufferPointer(start: values, count: Int(count)).map(Cell.init),
+            lower: bound(lower), upper: bound(upper))
+    }
+}
+
+@_cdecl("martlet_scan_first_lookup")
+func firstLookup(_ reference: MartletRef) -> UInt64 {
+    guard let statement = Backend.shared.statements[reference.statement], !statement.view.hasVersion
+    else { return 0 }
+    return statement.scans[reference.number]?.rows.onlyRowKey.map(lockHash) ?? 0
+}
+
+@_cdecl("martlet_scan_next")
+func nextRow(_ reference: MartletRef, _ result: UnsafeMutablePointer<MartletRow>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let scan = try backend.scan(reference).1
+        scan.last = try scan.rows.next()
+        result.pointee = MartletRow()
+        guard let row = scan.last else { return }
+        result.pointee = try exported(row, of: scan.rows.table, columns: scan.columns)
+    }
+}
+
+@_cdecl("martlet_scan_keep")
+func keepRow(_ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (statement, scan) = try backend.scan(reference)
+        guard let row = scan.last else { throw SQLError(.internalError, "the scan has ended") }
+        handle.pointee = Int64(try statement.handles.add(row))
+    }
+}
+
+@_cdecl("martlet_scan_count")
+func countRows(_ reference: MartletRef, _ count: UnsafeMutablePointer<Int64>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        count.pointee = try backend.scan(reference).1.rows.count()
+    }
+}
+
+@_cdecl("martlet_close")
+func closeObject(_ reference: MartletRef) {
+    let statement = Backend.shared.statements[reference.statement]
+    statement?.scans[reference.number] = nil
+    statement?.writers[reference.number] = nil
+}
+
+@_cdecl("martlet_writer_open")
+func openWriter(
+    _ owner: Int64, _ number: Int64, _ command: UInt32, _ result: UnsafeMutablePointer<MartletRef>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, urls) = try backend.table(number)
+        let transaction = try backend.transaction(on: urls)
+        result.pointee = MartletRef(statement: owner, number: backend.newNumber())
+        backend.statement(owner, in: transaction).writers[result.pointee.number] =
+            try RowWriter(table, in: transaction, command: command)
+    }
+}
+
+@_cdecl("martlet_writer_prepare")
+func prepareChange(
+    _ reference: MartletRef, _ cells: UnsafePointer<MartletCell>?, _ handle: Int64,
+    _ hashes: UnsafeMutablePointer<UInt64>, _ hashCount: UnsafeMutablePointer<Int32>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (statement, writer) = try backend.writer(reference)
+        let count = writer.table.description.columns.count
+        let keys = try writer.prepare(
+            cells.map { UnsafeBufferPointer(start: $0, count: count).map(Cell.init) },
+            replacing: handle < 0 ? nil : try statement.handles.row(Int(handle)))
+        for (offset, key) in keys.enumerated() { hashes[offset] = lockHash(key) }
+        hashCount.pointee = Int32(keys.count)
+    }
+}
+
+@_cdecl("martlet_writer_find_conflict")
+func findConflict(
+    _ reference: MartletRef, _ arbiters: UnsafePointer<Int32>, _ count: Int32,
+    _ handle: UnsafeMutablePointer<Int64>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (statement, writer) = try backend.writer(reference)
+        handle.pointee = Int64(NO_HANDLE)
+        guard let row = try writer.findConflict(in: positions(arbiters, count: count)) else {
+            return
+        }
+        handle.pointee = Int64(try statement.handles.add(row))
+    }
+}
+
+@_cdecl("martlet_writer_apply")
+func applyChange(_ reference: MartletRef) -> Bool {
+    succeeds { backend throws(SQLError) in
+        try backend.writer(reference).1.apply(subtransaction: martlet_host_subtransaction())
+    }
+}
+
+@_cdecl("martlet_writer_finish")
+func finishChanges(_ reference: MartletRef, _ commits: Bool) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let writer = try backend.writer(reference).1
+        if commits { try writer.commitPart() } else { try writer.checkUniqueness() }
+    }
+}
+
+@_cdecl("martlet_row_hash")
+func hashOfRow(_ reference: MartletRef, _ handle: Int64, _ hash: UnsafeMutablePointer<UInt64>)
+    -> Bool
+{
+    succeeds { backend throws(SQLError) in
+        hash.pointee = lockHash(try backend.writer(reference).0.handles.row(Int(handle)).key)
+    }
+}
+
+@_cdecl("martlet_row_refresh")
+func refreshRow(
+    _ reference: MartletRef, _ handle: UnsafeMutablePointer<Int64>, _ readsAgain: Bool,
+    _ result: UnsafeMutablePointer<MartletFreshness>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (statement, writer) = try backend.writer(reference)
+        let old = try statement.handles.row(Int(handle.pointee))
+        var row = old
+        result.pointee =
+            switch try writer.refresh(&row, readsAgain: readsAgain) {
+            case .unchanged: ROW_UNCHANGED
+            case .changed: ROW_CHANGED
+            case .deleted: ROW_DELETED
+            case .changedByThisCommand: ROW_CHANGED_BY_THIS_COMMAND
+            case .changedByLaterCommand: ROW_CHANGED_BY_LATER_COMMAND
+            }
+        if row.version != old.version { handle.pointee = Int64(try statement.handles.add(row)) }
+    }
+}
+
+@_cdecl("martlet_row_hold")
+func holdRow(_ reference: MartletRef, _ handle: Int64, _ isShared: Bool) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (statement, writer) = try backend.writer(reference)
+        try writer.hold(
+            try statement.handles.row(Int(handle)), isShared: isShared,
+            subtransaction: martlet_host_subtransaction())
+    }
+}
+
+@_cdecl("martlet_row_read")
+func readRow(_ reference: MartletRef, _ handle: Int64, _ result: UnsafeMutablePointer<MartletRow>)
+    -> Bool
+{
+    succeeds { backend throws(SQLError) in
+        let (statement, writer) = try backend.writer(reference)
+        result.pointee = try exported(
+            try statement.handles.row(Int(handle)), of: writer.table,
+            columns: Array(writer.table.description.columns.indices))
+    }
+}

@@ -1,0 +1,177 @@
+/// The functions of bridge.h for transactions, tables and sequences.
+internal import Base
+internal import CPostgres
+internal import SQLSession
+
+@_cdecl("martlet_last_error")
+func lastError(_ result: UnsafeMutablePointer<MartletError>) {
+    let error = Backend.shared.lastError
+    // Without memory a text stays null, and the C layer reports that instead.
+    func text(_ bytes: Bytes?) -> UnsafePointer<CChar>? { bytes.flatMap { try? exported($0) } }
+    func string(_ value: String?) -> UnsafePointer<CChar>? { text(value.map { Bytes($0.utf8) }) }
+    result.pointee = MartletError(
+        state: string(error?.state.rawValue), message: string(error?.message),
+        detail: string(error?.detail), hint: string(error?.hint),
+        constraint: text(error?.constraint), stale_schema: text(error?.staleTable?.schema),
+        stale_table: text(error?.staleTable?.description.name))
+}
+
+@_cdecl("martlet_check_urls")
+func checkURLs(_ urls: UnsafePointer<CChar>) -> Bool {
+    succeeds { _ throws(SQLError) in _ = try NodeAddress.list(Bytes(c: urls)) }
+}
+
+@_cdecl("martlet_has_writes")
+func hasWrites() -> Bool { Backend.shared.current?.transaction.buffer.hasWrites == true }
+
+@_cdecl("martlet_commit")
+func commit() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.current?.transaction.commit() }
+}
+
+@_cdecl("martlet_end_transaction")
+func endTransaction() { Backend.shared.endTransaction() }
+
+@_cdecl("martlet_roll_back_subtransaction")
+func rollBack(_ subtransaction: UInt32) {
+    Backend.shared.current?.transaction.buffer.rollBack(subtransaction: subtransaction)
+}
+
+@_cdecl("martlet_fix_statement")
+func fixStatement(_ statement: Int64, _ table: Int64) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let transaction = try backend.transaction(on: try backend.table(table).urls)
+        try transaction.fix(backend.statement(statement, in: transaction).view)
+    }
+}
+
+@_cdecl("martlet_end_statement")
+func endStatement(_ statement: Int64) { Backend.shared.statements[statement] = nil }
+
+@_cdecl("martlet_describe")
+func describe(
+    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ text: UnsafePointer<CChar>,
+    _ result: UnsafeMutablePointer<MartletDescription>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let number = try backend.number(
+            ofTable: Bytes(c: text), schema: Bytes(c: schema), urls: Bytes(c: urls))
+        result.initialize(to: try exported(try backend.table(number).table, number: number))
+    }
+}
+
+@_cdecl("martlet_list_tables")
+func listTables(
+    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>,
+    _ result: UnsafeMutablePointer<MartletTexts>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let urls = Bytes(c: urls)
+        let transaction =
+            if let current = backend.current, current.urls == urls { current.transaction } else {
+                try backend.separateTransaction(on: urls)
+            }
+        result.pointee = try exported(
+            try transaction.descriptions(in: Bytes(c: schema)).map(\.text))
+    }
+}
+
+@_cdecl("martlet_create_table")
+func createTable(
+    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ catalog: UnsafePointer<CChar>, _ command: UInt32,
+    _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let change = SchemaChange(
+            in: try backend.transaction(on: Bytes(c: urls)), at: Stamp(current: command),
+            mayCommit: false)
+        let table = try change.create(
+            schema: Bytes(c: schema), name: Bytes(c: name), catalog: Bytes(c: catalog))
+        text.pointee = try exported(table.text)
+    }
+}
+
+@_cdecl("martlet_change_table")
+func changeTable(
+    _ number: Int64, _ request: UnsafePointer<MartletChange>, _ command: UInt32, _ mayCommit: Bool,
+    _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, urls) = try backend.table(number)
+        let change = SchemaChange(
+            in: try backend.transaction(on: urls), at: Stamp(current: command), mayCommit: mayCommit
+        )
+        text.pointee = try exported(try change.perform(request.pointee, on: table).text)
+    }
+}
+
+extension SchemaChange {
+    fileprivate func perform(_ request: MartletChange, on table: Table) throws(SQLError) -> Table {
+        let name = request.name.map(Bytes.init(c:))
+        switch request.kind {
+        case CHANGE_COLUMNS:
+            return try alter(
+                table, catalog: request.catalog.map(Bytes.init(c:)) ?? [],
+                renaming: request.new_name.map { (name ?? [], Bytes(c: $0)) })
+        case CHANGE_ADD_INDEX:
+            let columns = UnsafeBufferPointer(
+                start: request.columns, count: Int(request.column_count))
+            let index = TableDescription.Index(
+                name: name ?? [], columns: columns.compactMap { $0.map(Bytes.init(c:)) },
+                isUnique: request.is_unique,
+                constraint: request.constraint == CONSTRAINT_NONE
+                    ? nil : request.constraint == CONSTRAINT_PRIMARY ? .primary : .unique)
+            return try add(index, to: table)
+        case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
+        case CHANGE_REINDEX: return try reindex(name, of: table)
+        case CHANGE_ADD_FOREIGN_KEY: return try addForeignKey(name ?? [], to: table)
+        case CHANGE_DROP_FOREIGN_KEY: return try dropForeignKey(name ?? [], from: table)
+        case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
+        case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
+        case CHANGE_WATCH_ROWS: try watchRows(of: table)
+        case CHANGE_DROP: try drop(table)
+        default: throw SQLError(.internalError, "unknown change of a table")
+        }
+        return table
+    }
+}
+
+@_cdecl("martlet_check_table")
+func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, urls) = try backend.table(number)
+        let change = SchemaChange(
+            in: try backend.transaction(on: urls), at: Stamp(), mayCommit: false)
+        result.pointee = try exported(
+            try change.differences(in: table).flatMap {
+                [printable($0.key), Bytes($0.problem.utf8)]
+            })
+    }
+}
+
+@_cdecl("martlet_sequence_next")
+func nextInSequence(
+    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ command: UInt32, _ position: UnsafeMutablePointer<Int64>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let transaction = try backend.transaction(on: Bytes(c: urls))
+        position.pointee = try backend.sequences.next(
+            Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), in: transaction,
+            at: Stamp(current: command))
+    }
+}
+
+@_cdecl("martlet_sequence_set")
+func setSequence(
+    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ command: UInt32, _ count: Int64
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let transaction = try backend.transaction(on: Bytes(c: urls))
+        try backend.sequences.set(
+            Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), to: count,
+            in: transaction, at: Stamp(current: command))
+    }
+}

@@ -1,0 +1,153 @@
+/// The connections of one PostgreSQL backend to the nodes.
+///
+/// A backend has one thread, so these are plain sockets with `poll`. Every wait ends soon after the
+/// statement is cancelled.
+internal import Base
+internal import CPostgres
+private import Glibc
+internal import SQLSession
+
+final class Sockets: Transport {
+    /// How often a wait looks for a cancellation whose signal came just before it began.
+    private static let sliceMilliseconds = 100
+    /// Open connections. PostgreSQL leaves only a few descriptors to libraries.
+    private static let connectionsMax = 4
+
+    private var connections: [NodeAddress: Int32] = [:]
+    private var chunk = Bytes(repeating: 0, count: 64 << 10)
+
+    var milliseconds: Int { Self.microseconds(of: CLOCK_MONOTONIC) / 1000 }
+    var timeoutMilliseconds: Int { Int(martlet_host_timeout_milliseconds()) }
+    var isInterrupted: Bool { martlet_host_is_interrupted() }
+
+    func uniqueName() -> Bytes {
+        let time = UInt64(truncatingIfNeeded: Self.microseconds(of: CLOCK_REALTIME))
+        return Bytes((time.hex + UInt64.random(in: .min ... .max).hex).utf8)
+    }
+
+    func pause(milliseconds duration: Int) {
+        let end = milliseconds + duration
+        while !isInterrupted, milliseconds < end {
+            poll(nil, 0, Int32(max(0, min(end - milliseconds, Self.sliceMilliseconds))))
+        }
+    }
+
+    func exchange(
+        _ calls: [Call], with node: NodeAddress, until deadline: Int
+    ) throws(TransportFailure) -> [Reply] {
+        let socket = try connection(to: node, until: deadline)
+        var output = Bytes()
+        for call in calls { call.append(to: &output, for: node) }
+        do {
+            let replies = try transfer(output, on: socket, expecting: calls.count, until: deadline)
+            if connections.count == Self.connectionsMax, let other = connections.popFirst() {
+                close(other.value)
+            }
+            connections[node] = socket
+            return replies
+        } catch {
+            // A late response must not be taken for the answer to the next request.
+            close(socket)
+            throw error
+        }
+    }
+
+    /// Reads while it writes, because a node stops reading when its responses are not taken.
+    private func transfer(
+        _ output: Bytes, on socket: Int32, expecting count: Int, until deadline: Int
+    ) throws(TransportFailure) -> [Reply] {
+        var (sent, parser, replies) = (0, ReplyParser(), [Reply]())
+        while replies.count < count {
+            if sent < output.count {
+                let written = output[sent...].withUnsafeBytes {
+                    send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+                }
+                guard written >= 0 || Self.wouldBlock else { throw Self.failure(wasSent: sent > 0) }
+                sent += max(written, 0)
+            }
+            let events = sent < output.count ? POLLIN | POLLOUT : POLLIN
+            try wait(for: events, on: socket, until: deadline, wasSent: sent > 0)
+            let received = chunk.withUnsafeMutableBytes {
+                recv(socket, $0.baseAddress, $0.count, 0)
+            }
+            if received == 0 { throw TransportFailure("connection closed", wasSent: sent > 0) }
+            guard received > 0 || Self.wouldBlock else { throw Self.failure(wasSent: sent > 0) }
+            do { replies += try parser.feed(chunk[..<max(received, 0)]) } catch {
+                throw TransportFailure("the response is not Martlet's HTTP", wasSent: true)
+            }
+        }
+        guard replies.count == count else {
+            throw TransportFailure("more responses than requests", wasSent: true)
+        }
+        return replies
+    }
+
+    private func connection(
+        to node: NodeAddress, until deadline: Int
+    ) throws(TransportFailure) -> Int32 {
+        if let socket = connections.removeValue(forKey: node) {
+            // An idle connection is only readable after the node has closed it.
+            var state = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+            if poll(&state, 1, 0) == 0 { return socket }
+            close(socket)
+        }
+        var hints = addrinfo()
+        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+        var list: UnsafeMutablePointer<addrinfo>?
+        let status = getaddrinfo(node.host, "\(node.port)", &hints, &list)
+        guard status == 0, let first = list else {
+            throw TransportFailure(String(cString: gai_strerror(status)), wasSent: false)
+        }
+        defer { freeaddrinfo(first) }
+        var failure = TransportFailure("no address", wasSent: false)
+        for address in sequence(first: first, next: { $0.pointee.ai_next }) {
+            do { return try open(address.pointee, until: deadline) } catch { failure = error }
+        }
+        throw failure
+    }
+
+    private func open(_ address: addrinfo, until deadline: Int) throws(TransportFailure) -> Int32 {
+        let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
+        let socket = socket(address.ai_family, address.ai_socktype | flags, 0)
+        guard socket >= 0 else { throw Self.failure(wasSent: false) }
+        do throws(TransportFailure) {
+            var (value, size) = (Int32(1), socklen_t(MemoryLayout<Int32>.size))
+            guard setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &value, size) == 0,
+                connect(socket, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
+            else { throw Self.failure(wasSent: false) }
+            try wait(for: POLLOUT, on: socket, until: deadline, wasSent: false)
+            if getsockopt(socket, SOL_SOCKET, SO_ERROR, &value, &size) == 0 { errno = value }
+            guard errno == 0 else { throw Self.failure(wasSent: false) }
+            return socket
+        } catch {
+            close(socket)
+            throw error
+        }
+    }
+
+    private func wait(
+        for events: Int32, on socket: Int32, until deadline: Int, wasSent: Bool
+    ) throws(TransportFailure) {
+        var state = pollfd(fd: socket, events: Int16(events), revents: 0)
+        while !isInterrupted {
+            let left = deadline - milliseconds
+            guard left > 0 else { throw TransportFailure("no response in time", wasSent: wasSent) }
+            let ready = poll(&state, 1, Int32(min(left, Self.sliceMilliseconds)))
+            if ready > 0 { return }
+            guard ready == 0 || errno == EINTR else { throw Self.failure(wasSent: wasSent) }
+        }
+        throw TransportFailure("the statement was cancelled", wasSent: wasSent)
+    }
+
+    private static var wouldBlock: Bool { errno == EAGAIN || errno == EINTR }
+
+    private static func failure(wasSent: Bool) -> TransportFailure {
+        TransportFailure(String(cString: strerror(errno)), wasSent: wasSent)
+    }
+
+    private static func microseconds(of clock: clockid_t) -> Int {
+        var time = timespec()
+        clock_gettime(clock, &time)
+        return time.tv_sec * 1_000_000 + time.tv_nsec / 1000
+    }
+}

@@ -1,0 +1,134 @@
+/// The nodes of a cluster as one service: a request is repeated on any node until it has an answer.
+///
+/// A write has an `Idempotency-Key`, so it takes effect once. After a copy of it may have arrived,
+/// a refusal by another node says nothing, and only its recorded outcome ends the uncertainty.
+package import Base
+
+/// Sockets, time and randomness, which the host supplies.
+package protocol Transport: AnyObject {
+    /// A monotonic time.
+    var milliseconds: Int { get }
+    /// How long a request is repeated.
+    var timeoutMilliseconds: Int { get }
+    /// Whether the statement has been cancelled.
+    var isInterrupted: Bool { get }
+    /// Sends all calls on one connection, and waits for their replies until a deadline.
+    func exchange(
+        _ calls: [Call], with node: NodeAddress, until deadline: Int
+    ) throws(TransportFailure) -> [Reply]
+    func pause(milliseconds: Int)
+    /// Letters and digits that no session has used before. Later names mostly sort after earlier.
+    func uniqueName() -> Bytes
+}
+
+package struct TransportFailure: Error {
+    package var reason: String
+    /// Whether the node may have received a call.
+    package var wasSent: Bool
+
+    package init(_ reason: String, wasSent: Bool) {
+        self.reason = reason
+        self.wasSent = wasSent
+    }
+}
+
+package final class Cluster {
+    let transport: any Transport
+    private let nodes: [NodeAddress]
+    private var current = 0
+
+    package init(urls: Bytes, transport: any Transport) throws(SQLError) {
+        nodes = try NodeAddress.list(urls)
+        self.transport = transport
+    }
+
+    /// The body of a successful response.
+    func send(_ call: Call) throws(SQLError) -> JSONObject {
+        try Self.body(of: try exchange([call])[0])
+    }
+
+    /// Returns one reply for each call. None of them asks for a repetition.
+    package func exchange(_ calls: [Call]) throws(SQLError) -> [Reply] {
+        let deadline = transport.milliseconds + transport.timeoutMilliseconds
+        let isWrite = calls.contains { $0.idempotencyKey != nil }
+        var (isUncertain, isDiskFull, reason, attempt) = (false, false, "", 0)
+        while !transport.isInterrupted, attempt == 0 || transport.milliseconds < deadline {
+            let (node, round) = (nodes[current], min(attempt / nodes.count, 10))
+            let limit = transport.milliseconds + Limits.sqlFirstAttemptMilliseconds << round
+            do throws(TransportFailure) {
+                let replies = try transport.exchange(
+                    calls, with: node, until: nodes.count > 1 ? min(limit, deadline) : deadline)
+                guard let refusal = replies.first(where: { Self.isTemporary($0, isUncertain) })
+                else { return replies }
+                let code = Self.member("code", of: refusal)
+                let didNothing = refusal.status == 429 || Self.codesWithoutEffect(refusal, code)
+                if isWrite, !didNothing { isUncertain = true }
+                isDiskFull = refusal.status == 507
+                reason = "\(node.authority): \(Self.member("detail", of: refusal) ?? "an error")"
+                if isDiskFull, !isUncertain { break }
+            } catch {
+                if isWrite, error.wasSent { isUncertain = true }
+                reason = "\(node.authority): \(error.reason)."
+            }
+            current = (current + 1) % nodes.count
+            attempt += 1
+            if attempt >= nodes.count {
+                transport.pause(milliseconds: min(10 << round, Limits.sqlRetryPauseMilliseconds))
+            }
+        }
+        if isUncertain {
+            throw SQLError(
+                .transactionResolutionUnknown, "the transaction may or may not have committed",
+                detail: reason,
+                hint: "Read a row that it wrote before you repeat it. It may still commit.")
+        }
+        if transport.isInterrupted { throw SQLError(.queryCanceled, "canceling statement") }
+        if isDiskFull {
+            throw SQLError(
+                .diskFull, "the disks of Martlet are full", detail: reason,
+                hint: "Enlarge the disks, or delete data.")
+        }
+        throw SQLError(
+            .connectionFailure, "Martlet is not available", detail: reason,
+            hint: "Start its nodes, or correct their URLs with martlet.attach. "
+                + "martlet.timeout sets how long a request is repeated.")
+    }
+
+    /// A node that refuses the credentials or the host name has not looked for a recorded outcome.
+    private static func isTemporary(_ reply: Reply, _ isUncertain: Bool) -> Bool {
+        if isUncertain { return ![200, 409, 410, 413].contains(reply.status) }
+        return reply.status >= 500 || reply.status == 429 || reply.status == 408
+    }
+
+    /// A proxy's 503 or 504 has no code, and promises nothing.
+    private static func codesWithoutEffect(_ reply: Reply, _ code: String?) -> Bool {
+        code == "deadline_exceeded" || (code != nil && (reply.status == 503 || reply.status == 507))
+    }
+
+    static func member(_ name: StaticString, of reply: Reply) -> String? {
+        JSON(reply.body).object?[name]?.string.map {
+            String(decoding: $0.filter { $0 != 0 }, as: UTF8.self)
+        }
+    }
+
+    static func body(of reply: Reply) throws(SQLError) -> JSONObject {
+        if reply.status == 200, let object = JSON(reply.body).object { return object }
+        let detail = member("detail", of: reply)
+        var error: SQLError
+        switch reply.status {
+        case 410:
+            error = SQLError(
+                .serializationFailure, "the snapshot of the transaction has expired",
+                hint: "Repeat the transaction, or raise the cluster's history_seconds.")
+        case 401, 403:
+            error = SQLError(
+                .insufficientPrivilege, "Martlet has refused the request",
+                hint: "Check the access rules of the cluster.")
+        case _ where JSON(reply.body).object?["limit"] != nil, 413, 414:
+            error = WriteBuffer.tooLarge("exceeds a limit of Martlet")
+        default: error = .unexpectedResponse("status \(reply.status)")
+        }
+        error.detail = detail
+        throw error
+    }
+}

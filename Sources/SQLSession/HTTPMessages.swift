@@ -1,0 +1,154 @@
+/// The part of HTTP/1.1 that a session needs: requests as bytes, and responses from bytes.
+package import Base
+
+package struct NodeAddress: Hashable, Sendable {
+    /// A name or an address, without brackets.
+    package let host: String
+    package let port: UInt16
+    /// Host and port as they were written.
+    package let authority: String
+
+    /// Reads URLs that are separated by commas.
+    package static func list(_ urls: Bytes) throws(SQLError) -> [NodeAddress] {
+        let parts = urls.split { $0 == ascii(",") || $0 == ascii(" ") }
+        guard !parts.contains(where: { $0.starts(with: "https://".utf8) }) else {
+            throw SQLError(
+                .featureNotSupported, "the extension cannot connect with TLS",
+                hint: "Use http:// on a private network, or a TLS proxy on this machine.")
+        }
+        let nodes = parts.compactMap(NodeAddress.init)
+        guard !nodes.isEmpty, nodes.count == parts.count else {
+            throw SQLError(
+                .invalidParameterValue, "invalid Martlet URL \(quoted(urls))",
+                hint: "Write http://HOST:PORT, and separate several nodes with commas.")
+        }
+        return nodes
+    }
+
+    private init?(_ url: ArraySlice<UInt8>) {
+        guard url.starts(with: "http://".utf8) else { return nil }
+        let rest = url.dropFirst(7).dropLast(url.last == ascii("/") ? 1 : 0)
+        let colon = rest.last == ascii("]") ? nil : rest.lastIndex(of: ascii(":"))
+        var name = rest[..<(colon ?? rest.endIndex)]
+        let isBracketed = name.first == ascii("[") && name.last == ascii("]")
+        if isBracketed { name = name.dropFirst().dropLast() }
+        let signs = isBracketed ? ".:" : "-._"
+        let isName = name.allSatisfy {
+            isDigit($0) || (0x61...0x7A).contains($0 | 0x20) || signs.utf8.contains($0)
+        }
+        guard isName, !name.isEmpty,
+            let number = colon.map({ UInt64(decimal: rest[($0 + 1)...]) }) ?? 80,
+            let port = UInt16(exactly: number), port > 0
+        else { return nil }
+        self.port = port
+        host = String(decoding: name, as: UTF8.self)
+        authority = String(decoding: rest, as: UTF8.self)
+    }
+}
+
+package struct Call: Equatable, Sendable {
+    /// The path with its query.
+    package var target: Bytes
+    /// The JSON of a POST; nil for a GET.
+    package var body: Bytes?
+    /// Set for a write whose outcome matters.
+    package var idempotencyKey: Bytes?
+
+    static func get(_ path: String, _ query: [(String, Bytes)] = []) -> Call {
+        var target = Bytes(path.utf8)
+        for (number, (name, value)) in query.enumerated() {
+            target.append(ascii(number == 0 ? "?" : "&"))
+            target += name.utf8
+            target.append(ascii("="))
+            target += PercentCoding.encode(value)
+        }
+        return Call(target: target)
+    }
+
+    static func post(_ path: String, _ members: (inout JSONWriter) -> Void) -> Call {
+        var json = JSONWriter(reservingCapacity: 2048)
+        json.beginObject()
+        members(&json)
+        json.endObject()
+        return Call(target: Bytes(path.utf8), body: json.bytes)
+    }
+
+    package func append(to output: inout Bytes, for node: NodeAddress) {
+        output += (body == nil ? "GET " : "POST ").utf8
+        output += target
+        output += " HTTP/1.1\r\nHost: \(node.authority)\r\n".utf8
+        if let idempotencyKey { output += "Idempotency-Key: ".utf8 + idempotencyKey + "\r\n".utf8 }
+        if let body {
+            output += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n".utf8
+        }
+        output += "\r\n".utf8
+        output += body ?? []
+    }
+}
+
+package struct Reply: Equatable, Sendable {
+    package var status: Int
+    package var body: Bytes
+
+    package init(status: Int, body: Bytes) {
+        self.status = status
+        self.body = body
+    }
+}
+
+/// Reads the responses of one connection. A node sends the length of each, and never chunks.
+package struct ReplyParser: Sendable {
+    package struct NotHTTP: Error {}
+
+    private var input = Bytes()
+    /// The status and the length of the response whose body is incomplete.
+    private var head: (status: Int, length: Int)?
+
+    package init() {}
+
+    /// Returns the responses that these bytes complete.
+    package mutating func feed(_ bytes: some Collection<UInt8>) throws(NotHTTP) -> [Reply] {
+        input += bytes
+        var (replies, start) = ([Reply](), 0)
+        while start < input.count || head != nil {
+            if head == nil {
+                guard let end = endOfHead(from: start) else {
+                    if input.count - start > Self.headBytes { throw NotHTTP() }
+                    break
+                }
+                head = try Self.parseHead(input[start..<end])
+                start = end
+            }
+            guard let (status, length) = head, input.count - start >= length else { break }
+            replies.append(Reply(status: status, body: Bytes(input[start..<start + length])))
+            start += length
+            head = nil
+        }
+        input.removeFirst(start)
+        return replies
+    }
+
+    /// Far more than the header of any response of a node.
+    private static let headBytes = 64 << 10
+
+    private func endOfHead(from start: Int) -> Int? {
+        input.indices.dropFirst(start + 3).first {
+            input[$0] == 0x0A && input[$0 - 2] == 0x0A && input[$0 - 1] == 0x0D
+        }.map { $0 + 1 }
+    }
+
+    private static func parseHead(
+        _ head: ArraySlice<UInt8>
+    ) throws(NotHTTP) -> (status: Int, length: Int) {
+        let name = "content-length:".utf8
+        let field = head.split(separator: 0x0A).first {
+            $0.lazy.map { $0 | 0x20 }.starts(with: name)
+        }
+        guard head.starts(with: "HTTP/1.".utf8),
+            let status = UInt64(decimal: head.dropFirst(9).prefix(3)),
+            let digits = field?.dropFirst(name.count).filter({ $0 > 0x20 }),
+            let length = UInt64(decimal: digits), length <= Limits.sqlResponseBytes
+        else { throw NotHTTP() }
+        return (Int(status), Int(length))
+    }
+}

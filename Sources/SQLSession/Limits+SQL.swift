@@ -1,0 +1,40 @@
+/// The limits of a SQL session. Those that mirror a limit of the cluster are derived from it.
+package import Base
+
+extension Limits {
+    /// Keys that one SQL transaction writes, index entries included: its commit is one request.
+    package static let sqlKeysPerTransaction = operationsPerBatch
+    /// Bytes of the write buffer, and of the rows that one statement has read in order to change
+    /// them. Swift ends the process when memory runs out, and PostgreSQL then ends all sessions.
+    static let sqlBufferBytes = 256 << 20
+    /// Bytes that an entry of such a buffer needs beside its key and value.
+    static let sqlBytesPerEntry = 128
+    /// Entries of the first page of a scan. Each further page is four times as large, so a query
+    /// that stops early reads little and a full scan needs few requests.
+    static let sqlFirstPageEntries = 256
+    /// Lookups that are sent before the first response is awaited.
+    static let sqlLookupsAtOnce = 64
+    /// New keys whose uniqueness is checked with one request.
+    static let sqlUniqueChecksAtOnce = 500
+    /// Rows of a table that is indexed inside a transaction: half of what that may write.
+    static let sqlRowsIndexedAtOnce = sqlKeysPerTransaction / 2
+    /// Rows in a batch of a larger index. A concurrent write to one of them repeats the batch.
+    static let sqlRowsPerIndexBatch = 1_000
+    /// Conflicts in a row after which an index is given up. Each halves the batch.
+    static let sqlIndexBatchAttempts = 100
+    /// Keys of a table that is emptied inside a transaction, which may empty several.
+    static let sqlKeysClearedAtOnce = keysPerRangeDelete / 5
+    /// Keys in a batch that empties a larger table. Even the longest keys fit into one request.
+    static let sqlKeysPerClearBatch = keyBytesPerRangeDelete / keyBytes / 2
+    /// Numbers that a session takes from a sequence at once. It begins with one and doubles, so
+    /// short sessions leave no gaps.
+    static let sqlSequenceBlock: Int64 = 100
+    /// Milliseconds after which a silent node is left for another one. Each attempt doubles them.
+    static let sqlFirstAttemptMilliseconds = 3_000
+    /// The longest pause between two attempts, in milliseconds: about one election.
+    static let sqlRetryPauseMilliseconds = 500
+    /// Bytes of a response: a full page whose every byte is escaped, with room for its members.
+    static let sqlResponseBytes = 128 << 20
+    /// Differences that a check of a table reports. More would not change the remedy.
+    static let sqlReportedDifferences = 10_000
+}

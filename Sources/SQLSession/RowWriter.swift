@@ -1,0 +1,261 @@
+/// The writes of one command to one table: rows, their index entries, and the checks for
+/// duplicates.
+///
+/// A change has two steps, because the caller takes PostgreSQL's locks between them, and may wait.
+/// The locks only spare the sessions of one server a conflict. Correctness rests on the
+/// expectations, which the commit checks.
+package import Base
+
+package final class RowWriter {
+    /// A row that is about to be changed or locked, compared with what the command has read.
+    package enum Freshness: Equatable, Sendable {
+        case unchanged
+        /// Another transaction has changed it: the command evaluates its conditions again.
+        case changed
+        case deleted
+        case changedByThisCommand
+        /// A trigger or function that this command has called has changed it.
+        case changedByLaterCommand
+    }
+
+    /// A change of the key that a row has in one path.
+    private struct Move {
+        var path: Table.Path
+        var from: Key?
+        var to: Key?
+    }
+
+    private struct Change {
+        var old: StoredRow?
+        var cells: [Cell]
+        /// The new row; nil for a deletion.
+        var new: (key: Key, value: Bytes)?
+        var moves: [Move]
+    }
+
+    package let table: Table
+    private let transaction: SQLTransaction
+    private let command: UInt32
+    private var prepared: Change?
+    /// New unique keys that the cluster has not been asked about.
+    private var unchecked: [(key: Key, path: Table.Path, cells: [Cell])] = []
+    /// The keys of the prepared change that `findConflict` has found free.
+    private var free: Set<Key> = []
+    private var reliesOnDescription = false
+    /// Generated keys are a unique name and a number, so they keep the order of insertion.
+    private lazy var keyStem = transaction.cluster.transport.uniqueName()
+    private var generatedKeys: UInt64 = 0
+
+    package init(_ table: Table, in transaction: SQLTransaction, command: UInt32) throws(SQLError) {
+        try table.checkIsUsable()
+        self.table = table
+        self.transaction = transaction
+        self.command = command
+    }
+
+    /// Prepares an insertion, an update, or without cells a deletion.
+    /// - Returns: the unique keys that the change takes or frees, which the caller locks.
+    package func prepare(_ cells: [Cell]?, replacing old: StoredRow?) throws(SQLError) -> [Key] {
+        var change = Change(old: old, cells: cells ?? [], moves: [])
+        if let cells {
+            let key =
+                table.paths[0].isUnique
+                ? table.key(table.paths[0], of: cells) : old?.key ?? generateKey()
+            change.new = (key, try table.encode(cells, replacing: old))
+        }
+        change.moves = [Move(path: table.paths[0], from: old?.key, to: change.new?.key)]
+        let oldCells = try old.map { row throws(SQLError) in
+            table.indexes.isEmpty
+                ? [] : try table.decode(row, columns: table.indexes.flatMap(\.columns))
+        }
+        for index in table.indexes {
+            var move = Move(path: index)
+            if let old, let oldCells {
+                move.from = table.entry(in: index, of: oldCells, rowKey: old.key)
+            }
+            if let new = change.new {
+                move.to = table.entry(in: index, of: change.cells, rowKey: new.key)
+            }
+            // An entry contains the row key, so it is written again when that changes.
+            if move.from != move.to || old?.key != change.new?.key { change.moves.append(move) }
+        }
+        for key in change.moves.compactMap(\.to) { try WriteBuffer.checkSize(key, nil) }
+        (prepared, free) = (change, [])
+        return change.moves.filter { $0.path.isUnique && $0.from != $0.to }
+            .flatMap { [$0.from, $0.to] }.compactMap { $0 }
+    }
+
+    /// The existing row with which the prepared insertion conflicts in one of the given paths.
+    package func findConflict(in arbiters: [Int]) throws(SQLError) -> StoredRow? {
+        let prefixes = table.paths.indices.filter(arbiters.contains).map { table.paths[$0].prefix }
+        let moves = (prepared?.moves ?? []).filter { $0.path.isUnique && $0.to != nil }
+        let keys = moves.compactMap(\.to)
+        let found = try transaction.newest(keys, of: table)
+        free = Set(zip(keys, found).filter { $1 == nil }.map(\.0))
+        for case (let move, let entry?) in zip(moves, found)
+        where prefixes.contains(move.path.prefix) {
+            var row = entry
+            if move.path.prefix != table.rowPrefix {
+                guard entry.value.starts(with: table.rowPrefix.bytes),
+                    let owner = try transaction.newest([Key(entry.value)], of: table)[0],
+                    try table.entry(in: move.path, of: owner) == entry.key
+                else { continue }
+                row = owner
+            }
+            guard !transaction.isHidden(row) else { throw .conflict(on: row.key) }
+            transaction.noteRead(.get(row.key), of: table)
+            return row
+        }
+        return nil
+    }
+
+    /// Writes the prepared change into the buffer.
+    package func apply(subtransaction: UInt32) throws(SQLError) {
+        guard let change = prepared else { return }
+        prepared = nil
+        let stamp = try stamp(subtransaction)
+        if let old = change.old, let version = old.version {
+            try transaction.buffer.append(.expect(old.key, .version(version)), at: stamp)
+        }
+        for (number, move) in change.moves.enumerated() {
+            if let from = move.from, from != move.to,
+                try isOwned(from, in: move.path, change, stamp)
+            {
+                try transaction.buffer.append(.write(from, nil), at: stamp)
+            }
+            guard let to = move.to, let new = change.new else { continue }
+            let isKept = move.from == to ? try isOwned(to, in: move.path, change, stamp) : false
+            if move.path.isUnique, !isKept {
+                try claim(to, in: move.path, for: change.cells, at: stamp)
+            }
+            try transaction.buffer.append(
+                .write(to, number == 0 ? new.value : new.key.bytes), at: stamp)
+        }
+        if unchecked.count >= Limits.sqlUniqueChecksAtOnce { try checkUniqueness() }
+    }
+
+    /// Asks the cluster about the new unique keys. Every command ends with this.
+    package func checkUniqueness() throws(SQLError) {
+        guard !unchecked.isEmpty else { return }
+        let checks = unchecked
+        unchecked = []
+        let comparisons = checks.map { Comparison(key: $0.key, expectation: .absent) }
+        guard let failure = try transaction.askNewest(comparisons, [], of: table).failure else {
+            return
+        }
+        let (key, path, cells) = checks[failure]
+        if transaction.isolation == .serializable {
+            // No serial order explains a duplicate that the snapshot does not contain.
+            let result = try transaction.askNewest([], [.get(key)], of: table).results[0]
+            guard let row = try StoredRow(result: result), !transaction.isHidden(row) else {
+                throw .conflict(on: key)
+            }
+            transaction.noteRead(.get(key), of: table)
+        }
+        throw table.duplicate(in: path, cells)
+    }
+
+    /// Finds out what has happened to a row since it was read, and updates its version.
+    /// - Parameter readsAgain: false leaves a change by another transaction to the commit.
+    package func refresh(_ row: inout StoredRow, readsAgain: Bool) throws(SQLError) -> Freshness {
+        if let change = transaction.buffer.change(of: row.key) {
+            if change.command == command { return .changedByThisCommand }
+            return change.command > command ? .changedByLaterCommand : .unchanged
+        }
+        guard readsAgain else { return .unchanged }
+        let newest = try transaction.newest([row.key], of: table)[0]
+        if newest == row { return .unchanged }
+        guard transaction.isolation == .readCommitted else { throw .conflict(on: row.key) }
+        guard let newest else { return .deleted }
+        let isEqual = newest.value == row.value
+        row = newest
+        return isEqual ? .unchanged : .changed
+    }
+
+    /// Records `FOR UPDATE` or `FOR SHARE`. Shared holders compare values instead of versions, so
+    /// that they do not conflict with each other.
+    package func hold(_ row: StoredRow, isShared: Bool, subtransaction: UInt32) throws(SQLError) {
+        guard let version = row.version else { return }
+        let stamp = try stamp(subtransaction)
+        try transaction.buffer.append(
+            .expect(row.key, isShared ? .value(row.value) : .version(version)), at: stamp)
+        try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
+    }
+
+    /// Commits what has been written so far, for a `COPY` in parts.
+    package func commitPart() throws(SQLError) {
+        try checkUniqueness()
+        try transaction.commit()
+        reliesOnDescription = false
+    }
+
+    private func stamp(_ subtransaction: UInt32) throws(SQLError) -> Stamp {
+        let stamp = Stamp(command: command, subtransaction: subtransaction)
+        if !reliesOnDescription { try transaction.rely(on: table, at: stamp) }
+        reliesOnDescription = true
+        return stamp
+    }
+
+    private func claim(
+        _ key: Key, in path: Table.Path, for cells: [Cell], at stamp: Stamp
+    ) throws(SQLError) {
+        if let change = transaction.buffer.change(of: key) {
+            guard change.value == nil else { throw table.duplicate(in: path, cells) }
+            return
+        }
+        try transaction.buffer.append(.expect(key, .absent), at: stamp)
+        if !free.contains(key) { unchecked.append((key, path, cells)) }
+    }
+
+    /// Whether the old row may remove or replace its key in a path.
+    ///
+    /// History: (1) a unique index is being filled, and has reached row A but not its duplicate B;
+    /// (2) a client deletes B, and with it the entry of A; (3) the index becomes ready without A.
+    private func isOwned(
+        _ key: Key, in path: Table.Path, _ change: Change, _ stamp: Stamp
+    ) throws(SQLError) -> Bool {
+        guard path.isUnique, !path.isReady else { return true }
+        let entry = try transaction.newest([key], of: table)[0]
+        if transaction.buffer.change(of: key) == nil {
+            let expectation = entry?.version.map(Expectation.version) ?? .absent
+            try transaction.buffer.append(.expect(key, expectation), at: stamp)
+        }
+        return entry?.value == change.old?.key.bytes
+    }
+
+    private func generateKey() -> Key {
+        var key = table.rowPrefix.bytes + keyStem
+        key.append(generatedKeys, digits: 10)
+        generatedKeys += 1
+        return Key(key)
+    }
+}
+
+/// The rows that a statement has read in order to change or lock them. PostgreSQL passes only a
+/// number from the scan to the change.
+package struct RowHandles: Sendable {
+    private var rows: [StoredRow] = []
+    private var bytes = 0
+
+    package init() {}
+
+    package mutating func add(_ row: StoredRow) throws(SQLError) -> Int {
+        bytes += row.key.bytes.count + row.value.count + Limits.sqlBytesPerEntry
+        guard bytes <= Limits.sqlBufferBytes else {
+            throw SQLError(
+                .programLimitExceeded,
+                "the statement reads more than \(Limits.sqlBufferBytes >> 20) MiB of rows "
+                    + "that it may change or lock",
+                hint: "Add a condition that selects fewer rows of the table.")
+        }
+        rows.append(row)
+        return rows.count - 1
+    }
+
+    package func row(_ handle: Int) throws(SQLError) -> StoredRow {
+        guard rows.indices.contains(handle) else {
+            throw SQLError(.internalError, "the statement has not read row \(handle)")
+        }
+        return rows[handle]
+    }
+}

@@ -1,0 +1,76 @@
+/// An error as PostgreSQL reports it. It is a value, because PostgreSQL's own errors are long jumps
+/// that must never cross a Swift frame.
+package import Base
+
+package struct SQLError: Error, Sendable {
+    /// The SQLSTATE codes in use, named as in PostgreSQL's list.
+    package enum State: String, Sendable {
+        case connectionFailure = "08006"
+        case transactionResolutionUnknown = "08007"
+        case protocolViolation = "08P01"
+        case featureNotSupported = "0A000"
+        case dataException = "22000"
+        case invalidParameterValue = "22023"
+        case notNullViolation = "23502"
+        case uniqueViolation = "23505"
+        case serializationFailure = "40001"
+        case insufficientPrivilege = "42501"
+        case undefinedColumn = "42703"
+        case duplicateTable = "42P07"
+        case invalidTableDefinition = "42P16"
+        case diskFull = "53100"
+        case outOfMemory = "53200"
+        case programLimitExceeded = "54000"
+        case objectNotInPrerequisiteState = "55000"
+        case queryCanceled = "57014"
+        case internalError = "XX000"
+        case dataCorrupted = "XX001"
+    }
+
+    package var state: State
+    package var message: String
+    package var detail: String?
+    package var hint: String?
+    /// The name of the violated constraint.
+    package var constraint: Bytes?
+    /// The table whose description has changed in the cluster, and has to be loaded again.
+    package var staleTable: Table?
+
+    package init(_ state: State, _ message: String, detail: String? = nil, hint: String? = nil) {
+        self.state = state
+        self.message = message
+        self.detail = detail
+        self.hint = hint
+    }
+
+    static func conflict(on key: Key?) -> SQLError {
+        SQLError(
+            .serializationFailure, "could not serialize access due to concurrent update",
+            detail: key.map { "Another transaction has changed the key \(quoted($0.bytes))." },
+            hint: "Repeat the transaction.")
+    }
+
+    static func stale(_ table: Table) -> SQLError {
+        var error = SQLError(
+            .serializationFailure,
+            "the definition of table \(quoted(table.description.name)) has changed in Martlet",
+            hint: "Repeat the transaction. If this error persists, run CALL martlet.refresh().")
+        error.staleTable = table
+        return error
+    }
+
+    static func unexpectedResponse(_ problem: String) -> SQLError {
+        SQLError(
+            .protocolViolation, "unexpected response from Martlet: \(problem)",
+            hint: "Check that the URL of martlet.attach names a Martlet node.")
+    }
+}
+
+/// A name or key for a message. Bytes that are not text become replacement characters.
+func quoted(_ bytes: Bytes) -> String {
+    "\"\(String(decoding: bytes.map { $0 == 0 ? 0xFF : $0 }, as: UTF8.self))\""
+}
+
+func ascii(_ character: Unicode.Scalar) -> UInt8 { UInt8(ascii: character) }
+
+func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }

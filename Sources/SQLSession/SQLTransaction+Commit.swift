@@ -1,0 +1,130 @@
+/// The commit: the buffer as one request.
+///
+/// READ COMMITTED reads at many versions, so it sends `/v1/txn` and compares each key with what it
+/// has read. The other levels send `/v1/commit` with their snapshot. READ COMMITTED does so too if
+/// it depends on a whole range, which a comparison cannot express.
+internal import Base
+
+private struct CommitPlan {
+    var clears: [Key] = []
+    var writes: [(key: Key, value: Bytes?)] = []
+    var comparisons: [Comparison] = []
+    var watched: Set<KeyRange> = []
+
+    init(_ buffer: WriteBuffer) {
+        writes = buffer.changes(in: .all, before: .max)
+        var (compared, held, prefixes) = (Set<Comparison>(), Set<Key>(), Set<Key>())
+        for entry in buffer.entries {
+            switch entry {
+            case .write: break
+            case .clear(let prefix): prefixes.insert(prefix)
+            case .watch(let prefix): watched.insert(KeyRange(prefix: prefix))
+            case .expect(let key, let expectation):
+                let comparison = Comparison(key: key, expectation: expectation)
+                if compared.insert(comparison).inserted { comparisons.append(comparison) }
+            case .hold(let key, let value):
+                guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
+                writes.append((key, value))
+            }
+        }
+        for prefix in prefixes.sorted() {
+            if let last = clears.last, prefix.bytes.starts(with: last.bytes) { continue }
+            clears.append(prefix)
+        }
+        writes.removeAll { $0.value == nil && buffer.isCleared($0.key) }
+    }
+
+    /// A write after a `clear` is in `writes` with its value, so the ranges are deleted first.
+    func writeOperations(_ name: StaticString, to json: inout JSONWriter) {
+        let operations = clears.map { ($0, Bytes?.none, true) } + writes.map { ($0, $1, false) }
+        json.objects(name, operations) { operation, json in
+            let (key, value, isRange) = operation
+            json.member("op", isRange ? "delete_range" : value == nil ? "delete" : "put")
+            if isRange { json.twin("prefix", "prefix_base64", key.bytes) } else { json.key(key) }
+            if let value { json.twin("value", "value_base64", value) }
+        }
+    }
+}
+
+extension SQLTransaction {
+    /// Commits the buffer. The transaction then continues as a new one.
+    package func commit() throws(SQLError) {
+        if buffer.hasWrites {
+            let plan = CommitPlan(buffer)
+            guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
+                throw WriteBuffer.tooManyKeys
+            }
+            if isolation == .readCommitted, plan.watched.isEmpty,
+                plan.comparisons.count <= Limits.operationsPerBatch
+            {
+                try commitByComparison(plan)
+            } else {
+                try commitAtFirstVersion(plan)
+            }
+        }
+        reset()
+    }
+
+    private func commitByComparison(_ plan: CommitPlan) throws(SQLError) {
+        let reply = try sendOnce("/v1/txn") { json in
+            json.objects("compare", plan.comparisons) { $0.write(to: &$1) }
+            plan.writeOperations("then", to: &json)
+        }
+        let verdict = try Verdict(
+            try Cluster.body(of: reply), comparisons: plan.comparisons.count, reads: 0)
+        if let failure = verdict.failure { throw conflict(on: [plan.comparisons[failure].key]) }
+    }
+
+    private func commitAtFirstVersion(_ original: CommitPlan) throws(SQLError) {
+        var plan = original
+        // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
+        // left behind does no harm, because a new sequence resets it.
+        plan.writes.removeAll { $0.value == nil && changedCounters.contains($0.key) }
+        guard !plan.writes.contains(where: { changedCounters.contains($0.key) }) else {
+            throw SQLError(
+                .featureNotSupported, "the transaction restarts a sequence that it has used",
+                hint: "Restart or create the sequence in a transaction of its own.")
+        }
+        // Every other expectation stems from a read at the first version or later.
+        let unconfirmed = plan.comparisons.filter {
+            tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0)
+        }
+        if !unconfirmed.isEmpty, let failure = try askNewest(unconfirmed, [], of: nil).failure {
+            throw conflict(on: [unconfirmed[failure].key])
+        }
+        let version = if let firstVersion { firstVersion } else { try fix(view()) }
+        let keys = reads.keys.union(plan.comparisons.map(\.key)).subtracting(plan.writes.map(\.key))
+        let ranges = reads.ranges.union(plan.watched).sorted {
+            ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
+        }
+        let reply = try sendOnce("/v1/commit") { json in
+            json.member("read_version", "\(version)")
+            plan.writeOperations("ops", to: &json)
+            json.objects("read_keys", keys.sorted()) { $1.key($0) }
+            json.objects("read_ranges", ranges) { $1.range($0) }
+        }
+        if reply.status == 409, Cluster.member("code", of: reply) == "txn_conflict" {
+            let conflicts = JSON(reply.body).object?["conflicts"]?.array ?? []
+            throw conflict(
+                on: conflicts.compactMap { $0.object?.bytes("key", "key_base64") }.map(Key.init))
+        }
+        guard try Cluster.body(of: reply).version != nil else {
+            throw .unexpectedResponse("a commit without a version")
+        }
+    }
+
+    /// Sends a write that takes effect at most once.
+    func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError) -> Reply {
+        var call = Call.post(path, members)
+        guard call.body?.count ?? 0 <= Limits.bodyBytes else {
+            throw WriteBuffer.tooLarge("writes more than \(Limits.bodyBytes >> 20) MiB")
+        }
+        call.idempotencyKey = cluster.transport.uniqueName()
+        return try cluster.exchange([call])[0]
+    }
+
+    private func conflict(on keys: [Key]) -> SQLError {
+        keys.lazy.compactMap { self.tables[$0] }.first.map(SQLError.stale)
+            ?? .conflict(on: keys.first)
+    }
+}

@@ -1,0 +1,223 @@
+/// A SQL transaction. It reads from the cluster and writes into a buffer, so the cluster knows
+/// nothing of it until the commit, and a server that fails leaves nothing behind.
+internal import Base
+
+package enum Isolation: Sendable { case readCommitted, repeatableRead, serializable }
+
+/// The state of the cluster that a statement, or a whole transaction, reads.
+package final class ReadView {
+    /// The first read chooses the version.
+    fileprivate var version: UInt64?
+    /// The tables whose descriptions are known to be valid at this version.
+    fileprivate var tables: [Key: Table] = [:]
+
+    package init() {}
+
+    package var hasVersion: Bool { version != nil }
+}
+
+package final class SQLTransaction {
+    package let cluster: Cluster
+    package let isolation: Isolation
+    package var buffer = WriteBuffer()
+    /// The lowest version that was read. Everything read is valid if unchanged since then.
+    private(set) var firstVersion: UInt64?
+    private(set) var reads = ReadSet()
+    /// The tables in use, by the keys of their descriptions.
+    private(set) var tables: [Key: Table] = [:]
+    /// The descriptions that the cluster has confirmed during this transaction.
+    private(set) var confirmed: Set<Comparison> = []
+    /// The counters of sequences that were changed at once, outside the buffer.
+    var changedCounters: Set<Key> = []
+    private var snapshot = ReadView()
+
+    package init(cluster: Cluster, isolation: Isolation) {
+        self.cluster = cluster
+        self.isolation = isolation
+    }
+
+    /// The view for a new statement.
+    package func view() -> ReadView { isolation == .readCommitted ? ReadView() : snapshot }
+
+    /// Forgets everything, after a commit.
+    func reset() {
+        (buffer, reads, snapshot) = (WriteBuffer(), ReadSet(), ReadView())
+        (firstVersion, confirmed, changedCounters) = (nil, [], [])
+    }
+
+    /// Makes the commit depend on the description of a table, so that a server with an old one
+    /// cannot skip an index or a constraint.
+    func rely(on table: Table, at stamp: Stamp) throws(SQLError) {
+        tables[table.descriptionKey] = table
+        guard !hasDefined(table) else { return }
+        try buffer.append(.expect(table.descriptionKey, .value(table.text)), at: stamp)
+    }
+
+    private func hasDefined(_ table: Table) -> Bool {
+        buffer.change(of: table.descriptionKey) != nil
+    }
+
+    // MARK: Reads at a version
+
+    /// Gives a view its version, if it has none.
+    @discardableResult
+    package func fix(_ view: ReadView) throws(SQLError) -> UInt64 {
+        if let version = view.version { return version }
+        guard let version = try cluster.send(.get("/v1/version")).version else {
+            throw .unexpectedResponse("no version")
+        }
+        view.version = version
+        note(version)
+        return version
+    }
+
+    /// Runs a scan or a count on the stored keys.
+    func read(_ read: Read, of table: Table?, in view: ReadView) throws(SQLError) -> JSONObject {
+        guard let version = view.version else { return try begin(view, with: read, of: table) }
+        return try Cluster.body(of: try send([read], of: table, in: view, at: version)[0])
+    }
+
+    /// The values of keys as a command sees them, which includes the writes of earlier commands.
+    func get(
+        _ keys: [Key], of table: Table, in view: ReadView, before command: UInt32
+    ) throws(SQLError) -> [StoredRow?] {
+        var (rows, open) = buffered(keys, before: command)
+        for position in open { noteRead(.get(keys[position]), of: table) }
+        if view.version == nil, let first = open.popLast() {
+            rows[first] = try StoredRow(result: try begin(view, with: .get(keys[first]), of: table))
+        }
+        guard let version = view.version else { return rows }
+        for start in stride(from: 0, to: open.count, by: Limits.sqlLookupsAtOnce) {
+            let part = open[start...].prefix(Limits.sqlLookupsAtOnce)
+            let replies = try send(part.map { .get(keys[$0]) }, of: table, in: view, at: version)
+            for (position, reply) in zip(part, replies) where !Self.isMissing(reply) {
+                rows[position] = try StoredRow(entry: try Cluster.body(of: reply))
+            }
+        }
+        return rows
+    }
+
+    /// One request chooses the version, checks the description and reads.
+    private func begin(
+        _ view: ReadView, with read: Read, of table: Table?
+    ) throws(SQLError) -> JSONObject {
+        let verdict = try ask([], [read], of: table)
+        view.version = verdict.version
+        if let table { view.tables[table.descriptionKey] = table }
+        return verdict.results[0]
+    }
+
+    private func send(
+        _ reads: [Read], of table: Table?, in view: ReadView, at version: UInt64
+    ) throws(SQLError) -> [Reply] {
+        let calls = reads.map { $0.call(at: version) }
+        guard let table, view.tables[table.descriptionKey] !== table, !hasDefined(table) else {
+            return try cluster.exchange(calls)
+        }
+        let replies = try cluster.exchange(
+            [Read.get(table.descriptionKey).call(at: version)] + calls)
+        guard !Self.isMissing(replies[0]),
+            try StoredRow(entry: try Cluster.body(of: replies[0])).value == table.text
+        else { throw .stale(table) }
+        view.tables[table.descriptionKey] = table
+        confirmed.insert(table.comparison)
+        return Array(replies.dropFirst())
+    }
+
+    private static func isMissing(_ reply: Reply) -> Bool {
+        reply.status == 404 && Cluster.member("code", of: reply) == "key_not_found"
+    }
+
+    // MARK: Reads of the newest state
+
+    /// The newest values of a few keys, which includes all writes of this transaction.
+    func newest(_ keys: [Key], of table: Table?) throws(SQLError) -> [StoredRow?] {
+        var (rows, open) = buffered(keys, before: .max)
+        guard !open.isEmpty else { return rows }
+        let verdict = try askNewest([], open.map { .get(keys[$0]) }, of: table)
+        for (position, result) in zip(open, verdict.results) {
+            rows[position] = try StoredRow(result: result)
+        }
+        return rows
+    }
+
+    /// Evaluates comparisons and reads on the newest state, after the snapshot has been chosen.
+    func askNewest(
+        _ comparisons: [Comparison], _ reads: [Read], of table: Table?
+    ) throws(SQLError) -> Verdict {
+        if isolation != .readCommitted { try fix(snapshot) }
+        return try ask(comparisons, reads, of: table)
+    }
+
+    /// Whether a row was written after the snapshot of a transaction that has one.
+    func isHidden(_ row: StoredRow) -> Bool {
+        guard let written = row.version, let visible = snapshot.version else { return false }
+        return written > visible
+    }
+
+    private func ask(
+        _ comparisons: [Comparison], _ reads: [Read], of table: Table?
+    ) throws(SQLError) -> Verdict {
+        let checked = table.flatMap { hasDefined($0) ? nil : $0 }
+        let all = (checked.map { [$0.comparison] } ?? []) + comparisons
+        let call = Call.post("/v1/txn") { json in
+            json.objects("compare", all) { $0.write(to: &$1) }
+            // A transaction needs at least one operation.
+            let operations = reads.isEmpty ? all.prefix(1).map { Read.get($0.key) } : reads
+            json.objects("then", operations) { $0.write(to: &$1) }
+        }
+        var verdict = try Verdict(
+            try cluster.send(call), comparisons: all.count, reads: reads.count)
+        note(verdict.version)
+        if let checked {
+            guard verdict.failure != 0 else { throw .stale(checked) }
+            confirmed.insert(checked.comparison)
+            verdict.failure = verdict.failure.map { $0 - 1 }
+        }
+        return verdict
+    }
+
+    // MARK: Bookkeeping
+
+    /// Records a read that a serializable commit validates.
+    func noteRead(_ read: Read, of table: Table) {
+        if isolation == .serializable { reads.insert(read, of: table) }
+    }
+
+    private func note(_ version: UInt64) { firstVersion = min(firstVersion ?? version, version) }
+
+    /// The rows that the buffer has, and the positions of the keys that only the cluster knows. A
+    /// key that is too long has no value.
+    private func buffered(_ keys: [Key], before command: UInt32) -> ([StoredRow?], [Int]) {
+        var (rows, open) = ([StoredRow?](repeating: nil, count: keys.count), [Int]())
+        for (position, key) in keys.enumerated() where key.bytes.count <= Limits.keyBytes {
+            if let change = buffer.change(of: key, before: command) {
+                rows[position] = change.value.map { StoredRow(key: key, value: $0, version: nil) }
+            } else {
+                open.append(position)
+            }
+        }
+        return (rows, open)
+    }
+}
+
+/// What a serializable transaction has read. When a list is full, a further read counts as a read
+/// of its whole table, which can only add conflicts.
+struct ReadSet {
+    private(set) var keys: Set<Key> = []
+    private(set) var ranges: Set<KeyRange> = []
+
+    /// Leaves room in a commit for descriptions and whole tables.
+    private static let capacity = Limits.operationsPerBatch / 2
+
+    mutating func insert(_ read: Read, of table: Table) {
+        switch read {
+        case .get(let key) where keys.count < Self.capacity: keys.insert(key)
+        case .scan(let range, _, _) where ranges.count < Self.capacity,
+            .count(let range) where ranges.count < Self.capacity:
+            ranges.insert(range)
+        // Every change of an index is also a change of a row.
+        default: ranges.insert(KeyRange(prefix: table.rowPrefix))
+        }
+    }
+}

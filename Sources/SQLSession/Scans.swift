@@ -1,0 +1,253 @@
+/// Scans: the stored keys of a view, merged with the writes of the transaction's earlier commands.
+package import Base
+
+/// Reads one range page by page.
+struct RangeScan {
+    private let transaction: SQLTransaction
+    private let table: Table?
+    private let view: ReadView
+    private let command: UInt32
+    private let isReverse: Bool
+    private let isCleared: Bool
+    private var rest: KeyRange?
+    private var limit: Int
+
+    /// - Parameter prefix: the rows or the index that contain the range.
+    init(
+        _ range: KeyRange? = nil, under prefix: Key, of table: Table?,
+        in transaction: SQLTransaction, view: ReadView, before command: UInt32 = .max,
+        isReverse: Bool = false, firstPage: Int = Limits.sqlFirstPageEntries
+    ) {
+        self.transaction = transaction
+        self.table = table
+        self.view = view
+        self.command = command
+        self.isReverse = isReverse
+        isCleared = transaction.buffer.isCleared(prefix, before: command)
+        rest = range ?? KeyRange(prefix: prefix)
+        limit = max(1, min(firstPage, Limits.entriesPerPage))
+    }
+
+    /// nil at the end. A page before it may be empty.
+    mutating func nextPage() throws(SQLError) -> [StoredRow]? {
+        guard var covered = rest, !covered.isEmpty else { return nil }
+        rest = nil
+        var stored: [StoredRow] = []
+        if !isCleared {
+            let page = try transaction.read(
+                .scan(covered, limit: limit, isReverse: isReverse), of: table, in: view)
+            guard let entries = page["entries"]?.array else {
+                throw .unexpectedResponse("a page without entries")
+            }
+            for entry in entries { stored.append(try StoredRow(entry: entry.object)) }
+            if page["next_cursor"] != nil {
+                guard let last = stored.last?.key, covered.contains(last) else {
+                    throw .unexpectedResponse("a page that does not advance")
+                }
+                (covered, rest) = Self.split(covered, after: last, isReverse: isReverse)
+            }
+            if let table { transaction.noteRead(.count(covered), of: table) }
+            limit = min(limit * 4, Limits.entriesPerPage)
+        }
+        let own = transaction.buffer.changes(in: covered, before: command)
+        guard !own.isEmpty else { return stored }
+        let changed = Set(own.map(\.key))
+        stored.removeAll { changed.contains($0.key) }
+        stored += own.compactMap { key, value in
+            value.map { StoredRow(key: key, value: $0, version: nil) }
+        }
+        return stored.sorted { isReverse ? $1.key < $0.key : $0.key < $1.key }
+    }
+
+    private static func split(
+        _ range: KeyRange, after last: Key, isReverse: Bool
+    ) -> (covered: KeyRange, rest: KeyRange) {
+        let border = isReverse ? last : last.nextStorable
+        let low = KeyRange(start: range.start, end: border)
+        let high = KeyRange(start: border, end: range.end)
+        return isReverse ? (high, low) : (low, high)
+    }
+}
+
+extension Key {
+    /// The next key that is not too long to be stored, and so to be the bound of a request.
+    var nextStorable: Key { bytes.count < Limits.keyBytes ? successor : prefixSuccessor ?? self }
+}
+
+/// The rows that conditions on the first columns of a path select.
+package final class RowScan {
+    package struct Bound: Sendable {
+        var value: Cell
+        var isInclusive: Bool
+
+        package init(_ value: Cell, isInclusive: Bool) {
+            self.value = value
+            self.isInclusive = isInclusive
+        }
+    }
+
+    package let table: Table
+    private let transaction: SQLTransaction
+    private let path: Table.Path
+    private let view: ReadView
+    private let command: UInt32
+    private let isReverse: Bool
+    private let firstPage: Int
+    /// What remains to be read. After `start`, the next one is last.
+    private var keys: [Key] = []
+    private var ranges: [KeyRange] = []
+    private var isStarted = false
+    private var current: RangeScan?
+    /// Entries whose rows have not been read, and rows that have not been returned.
+    private var entries: ArraySlice<StoredRow> = []
+    private var rows: ArraySlice<StoredRow> = []
+
+    /// - Parameter limit: how many rows the query probably needs.
+    package init(
+        _ table: Table, path: Int, in transaction: SQLTransaction, view: ReadView,
+        before command: UInt32, isReverse: Bool = false, limit: Int? = nil
+    ) throws(SQLError) {
+        try table.checkIsUsable()
+        guard table.paths.indices.contains(path) else { throw .stale(table) }
+        self.table = table
+        self.path = table.paths[path]
+        self.transaction = transaction
+        self.view = view
+        self.command = command
+        self.isReverse = isReverse
+        firstPage = limit ?? Limits.sqlFirstPageEntries
+    }
+
+    /// Adds the rows whose first columns have these values, and whose next one is within bounds.
+    package func select(_ values: [Cell], lower: Bound? = nil, upper: Bound? = nil) {
+        guard !(values + [lower?.value, upper?.value].compactMap { $0 }).contains(.null) else {
+            return
+        }
+        let key = table.key(path, leading: values)
+        guard key.bytes.count <= Limits.keyBytes else { return }
+        if path.isUnique, values.count == path.columns.count { return keys.append(key) }
+        var range = KeyRange(prefix: values.isEmpty ? key : Key(key.bytes + "/".utf8))
+        func border(_ bound: Bound, isAfter: Bool) -> Key {
+            let key = table.key(path, leading: values + [bound.value])
+            return isAfter ? key.prefixSuccessor ?? key : key
+        }
+        if let lower { range.start = border(lower, isAfter: !lower.isInclusive) }
+        if let upper { range.end = border(upper, isAfter: upper.isInclusive) }
+        // A bound is only that long if every key with these values would be too long to store.
+        let length = max(range.start.bytes.count, range.end?.bytes.count ?? 0)
+        if !range.isEmpty, length <= Limits.keyBytes { ranges.append(range) }
+    }
+
+    /// The key, if the scan is a lookup of one row by its key.
+    package var onlyRowKey: Key? { !isIndex && ranges.isEmpty && keys.count == 1 ? keys[0] : nil }
+
+    package func next() throws(SQLError) -> StoredRow? {
+        start()
+        while rows.isEmpty {
+            if entries.isEmpty {
+                guard let page = try nextPage() else { return nil }
+                if isIndex { entries = page[...] } else { rows = page[...] }
+            } else {
+                try readRowsOfEntries()
+            }
+        }
+        return rows.popFirst()
+    }
+
+    /// The number of selected rows. The cluster counts a range that the transaction has
+    /// not changed.
+    package func count() throws(SQLError) -> Int64 {
+        start()
+        let buffer = transaction.buffer
+        var total: Int64 = 0
+        if !isIndex, !buffer.isCleared(path.prefix, before: command) {
+            let stored = Set(ranges.filter { buffer.changes(in: $0, before: command).isEmpty })
+            for range in ranges where stored.contains(range) {
+                transaction.noteRead(.count(range), of: table)
+                total &+= try transaction.count(range, of: table, in: view)
+            }
+            ranges.removeAll(where: stored.contains)
+        }
+        while try next() != nil { total &+= 1 }
+        return total
+    }
+
+    private var isIndex: Bool { path.prefix != table.rowPrefix }
+
+    private func start() {
+        guard !isStarted else { return }
+        isStarted = true
+        if keys.count > 1 { keys = Set(keys).sorted { isReverse ? $0 < $1 : $1 < $0 } }
+        ranges = Set(ranges).sorted { isReverse ? $0.start < $1.start : $1.start < $0.start }
+    }
+
+    private func nextPage() throws(SQLError) -> [StoredRow]? {
+        if !keys.isEmpty {
+            let part = Array(keys.suffix(Limits.sqlLookupsAtOnce).reversed())
+            keys.removeLast(part.count)
+            return try transaction.get(part, of: table, in: view, before: command).compactMap { $0 }
+        }
+        if let page = try current?.nextPage() { return page }
+        guard let range = ranges.popLast() else { return nil }
+        current = RangeScan(
+            range, under: path.prefix, of: table, in: transaction, view: view, before: command,
+            isReverse: isReverse, firstPage: firstPage)
+        return []
+    }
+
+    /// An entry that a write through HTTP has made obsolete is skipped.
+    private func readRowsOfEntries() throws(SQLError) {
+        let part = entries.prefix(Limits.sqlLookupsAtOnce)
+            .filter { $0.value.starts(with: table.rowPrefix.bytes) }
+        entries = entries.dropFirst(Limits.sqlLookupsAtOnce)
+        let found = try transaction.get(
+            part.map { Key($0.value) }, of: table, in: view, before: command)
+        for case (let entry, let row?) in zip(part, found) {
+            if try table.entry(in: path, of: row) == entry.key { rows.append(row) }
+        }
+    }
+}
+
+extension SQLTransaction {
+    /// The number of stored keys in a range.
+    func count(_ range: KeyRange, of table: Table?, in view: ReadView) throws(SQLError) -> Int64 {
+        let result = try read(.count(range), of: table, in: view)
+        guard let count = result["count"].flatMap({ ExactNumber($0.text)?.integer }) else {
+            throw .unexpectedResponse("no count")
+        }
+        return count
+    }
+
+    /// Visits all keys with a prefix as they are after the last write.
+    func forEach(
+        under prefix: Key, of table: Table?, in view: ReadView,
+        _ visit: ([StoredRow]) throws(SQLError) -> Void
+    ) throws(SQLError) {
+        var scan = RangeScan(under: prefix, of: table, in: self, view: view)
+        while let page = try scan.nextPage() { try visit(page) }
+    }
+
+    /// The descriptions of all tables of a schema.
+    package func descriptions(in schema: Bytes) throws(SQLError) -> [Table] {
+        var found: [Table] = []
+        try forEach(under: Table.descriptionsPrefix(schema), of: nil, in: view()) {
+            page throws(SQLError) in
+            for row in page {
+                let table = try Table(schema: schema, text: row.value)
+                // A copy of a description under another key defines no table.
+                if table.descriptionKey == row.key { found.append(table) }
+            }
+        }
+        return found
+    }
+}
+
+extension Table {
+    func checkIsUsable() throws(SQLError) {
+        guard description.isClearing else { return }
+        throw SQLError(
+            .objectNotInPrerequisiteState, "table \(quoted(description.name)) is being emptied",
+            hint: "Run CALL martlet.refresh() after the DROP or TRUNCATE has ended. "
+                + "If that statement was interrupted, repeat it.")
+    }
+}

@@ -1,0 +1,231 @@
+/// Creates, repairs and checks indexes.
+///
+/// A small table is indexed inside the transaction. The index of a large one is first maintained by
+/// all servers, then filled in batches, and then used. Every commit compares the description, so no
+/// write that skips the index can commit after the first step.
+package import Base
+
+extension SchemaChange {
+    /// The primary key of an empty table becomes its row key. Existing rows keep their keys, and
+    /// get a unique index.
+    package func add(_ index: TableDescription.Index, to table: Table) throws(SQLError) -> Table {
+        try table.checkIsUsable()
+        try check(index, for: table)
+        var new = table.description
+        if index.constraint == .primary, try isEmpty(table.rowPrefix, of: table) {
+            try watchRows(of: table)
+            (new.key, new.keyName) = (index.columns, index.name)
+            return try publish(new, replacing: table)
+        }
+        var index = index
+        let stem = new.name + "_".utf8
+        if index.name.starts(with: stem), index.name.count > stem.count {
+            index.segment = Bytes(index.name.dropFirst(stem.count))
+        }
+        while new.indexes.contains(where: { $0.segment == index.segment }) {
+            index.segment.append(ascii("_"))
+        }
+        new.indexes.append(index)
+        return try build(new.indexes.count - 1, of: new, replacing: table)
+    }
+
+    package func dropIndex(_ name: Bytes, from table: Table) throws(SQLError) -> Table {
+        guard let index = table.indexes.first(where: { $0.name == name }) else {
+            throw SQLError(
+                .featureNotSupported, "\(quoted(name)) determines the keys of the rows",
+                hint: Self.copyHint)
+        }
+        var new = table.description
+        new.indexes.removeAll { $0.name == name }
+        let isLarge = try storedKeys(under: index.prefix, of: table) > Limits.sqlKeysClearedAtOnce
+        let result = try publish(new, replacing: table)
+        if isLarge {
+            try requireOwnTransaction(table, for: "drop an index")
+            try transaction.commit()
+            try deleteInBatches(index.prefix, of: result)
+        } else {
+            try append(.clear(index.prefix))
+        }
+        return result
+    }
+
+    /// Builds one index again, or all of them.
+    package func reindex(_ name: Bytes?, of table: Table) throws(SQLError) -> Table {
+        try table.checkIsUsable()
+        var result = table
+        for (number, index) in table.description.indexes.enumerated()
+        where name == nil || name == index.name {
+            result = try build(number, of: result.description, replacing: result)
+        }
+        return result
+    }
+
+    /// The keys at which the rows and indexes of a table contradict each other, with the reasons.
+    package func differences(in table: Table) throws(SQLError) -> [(key: Key, problem: String)] {
+        var found: [(key: Key, problem: String)] = []
+        func report(_ key: Key, _ problem: String) {
+            if found.count < Limits.sqlReportedDifferences { found.append((key, problem)) }
+        }
+        let (view, indexes) = (transaction.view(), table.indexes.filter(\.isReady))
+        try transaction.forEach(under: table.rowPrefix, of: table, in: view) {
+            page throws(SQLError) in
+            var expected: [(entry: Key, row: Key, index: Bytes)] = []
+            for row in page {
+                do throws(SQLError) {
+                    let cells = try table.decode(
+                        row, columns: Array(table.description.columns.indices))
+                    expected += indexes.compactMap { index in
+                        table.entry(in: index, of: cells, rowKey: row.key)
+                            .map { ($0, row.key, index.name) }
+                    }
+                } catch { report(row.key, error.message) }
+            }
+            let entries = try transaction.get(
+                expected.map(\.entry), of: table, in: view, before: .max)
+            for (wanted, entry) in zip(expected, entries) where entry?.value != wanted.row.bytes {
+                report(wanted.row, "the row is missing in index \(quoted(wanted.index))")
+            }
+        }
+        for index in indexes {
+            try transaction.forEach(under: index.prefix, of: table, in: view) {
+                page throws(SQLError) in
+                let keys = page.map {
+                    $0.value.starts(with: table.rowPrefix.bytes) ? Key($0.value) : $0.key
+                }
+                let rows = try transaction.get(keys, of: table, in: view, before: .max)
+                for (entry, row) in zip(page, rows) {
+                    // A row that cannot be decoded has been reported above.
+                    guard row.flatMap({ try? table.entry(in: index, of: $0) }) != entry.key else {
+                        continue
+                    }
+                    report(entry.key, "the entry of index \(quoted(index.name)) matches no row")
+                }
+            }
+        }
+        return found
+    }
+
+    private func check(_ index: TableDescription.Index, for table: Table) throws(SQLError) {
+        let description = table.description
+        if index.constraint == .primary,
+            !description.key.isEmpty
+                || description.indexes.contains(where: { $0.constraint == .primary })
+        {
+            throw SQLError(
+                .invalidTableDefinition,
+                "multiple primary keys for table \(quoted(description.name)) are not allowed")
+        }
+        for name in index.columns {
+            guard let position = table.position(of: name) else {
+                throw SQLError(.undefinedColumn, "column \(quoted(name)) does not exist")
+            }
+            guard description.columns[position].encoding.canBeKey else {
+                throw SQLError(
+                    .featureNotSupported,
+                    "the type or collation of column \(quoted(name)) cannot be part of a key",
+                    hint: "Index a generated column of a number, text, time or uuid type instead.")
+            }
+        }
+    }
+
+    private func build(
+        _ number: Int, of description: TableDescription, replacing old: Table
+    ) throws(SQLError) -> Table {
+        var ready = description
+        ready.indexes[number].isReady = true
+        let index = try Table(schema: old.schema, text: ready.text).paths[number + 1]
+        guard
+            try storedKeys(under: old.rowPrefix, of: old) <= Limits.sqlRowsIndexedAtOnce,
+            try storedKeys(under: index.prefix, of: old) <= Limits.sqlKeysClearedAtOnce
+        else { return try buildInBatches(index, number, of: ready, replacing: old) }
+        let table = try publish(ready, replacing: old)
+        try watchRows(of: table)
+        try append(.clear(index.prefix))
+        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
+            page throws(SQLError) in try fill(index, of: table, with: page, in: transaction)
+        }
+        return table
+    }
+
+    private func buildInBatches(
+        _ index: Table.Path, _ number: Int, of ready: TableDescription, replacing old: Table
+    ) throws(SQLError) -> Table {
+        try requireOwnTransaction(old, for: "index")
+        let isNew = number == old.description.indexes.count
+        var unready = ready
+        unready.indexes[number].isReady = false
+        let building = try publish(unready, replacing: old)
+        try transaction.commit()
+        do throws(SQLError) {
+            // An entry that a write adds before its deletion here is added again with its row.
+            try deleteInBatches(index.prefix, of: building)
+            try fillInBatches(building.paths[number + 1], of: building)
+        } catch  where error.state == .uniqueViolation && isNew {
+            let restored = try publish(old.description, replacing: building)
+            try transaction.commit()
+            try deleteInBatches(index.prefix, of: restored)
+            throw error
+        }
+        let table = try publish(ready, replacing: building)
+        try transaction.commit()
+        return table
+    }
+
+    private func fillInBatches(_ index: Table.Path, of table: Table) throws(SQLError) {
+        var rest = KeyRange(prefix: table.rowPrefix)
+        var (size, failures) = (Limits.sqlRowsPerIndexBatch, 0)
+        while !rest.isEmpty {
+            let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
+            var scan = RangeScan(
+                rest, under: table.rowPrefix, of: table, in: batch, view: batch.view(),
+                firstPage: size)
+            guard let page = try scan.nextPage(), let last = page.last else { return }
+            do throws(SQLError) {
+                try batch.rely(on: table, at: stamp)
+                try fill(index, of: table, with: page, in: batch)
+                try batch.commit()
+                rest.start = last.key.nextStorable
+                (size, failures) = (min(size * 2, Limits.sqlRowsPerIndexBatch), 0)
+            } catch  where error.state == .serializationFailure && error.staleTable == nil {
+                guard failures < Limits.sqlIndexBatchAttempts else { throw error }
+                (size, failures) = (max(size / 2, 1), failures + 1)
+            }
+        }
+    }
+
+    /// Writes the entries of some rows. Other transactions only write to an index that is
+    /// not ready.
+    private func fill(
+        _ index: Table.Path, of table: Table, with rows: [StoredRow], in batch: SQLTransaction
+    ) throws(SQLError) {
+        var entries: [(key: Key, row: StoredRow)] = []
+        for row in rows {
+            guard let key = try table.entry(in: index, of: row) else { continue }
+            try WriteBuffer.checkSize(key, nil)
+            entries.append((key, row))
+        }
+        let stored = try batch.newest(index.isUnique ? entries.map(\.key) : [], of: table)
+        for (position, (key, row)) in entries.enumerated() {
+            if index.isUnique {
+                let owner = batch.buffer.change(of: key)?.value ?? stored[position]?.value
+                if owner == row.key.bytes { continue }
+                if let owner {
+                    // Either row may have given up its value since it was read.
+                    let keys = [row.key, Key(owner)]
+                    let now = index.isReady ? [] : try batch.newest(keys, of: table)
+                    for current in now {
+                        guard let current, try table.entry(in: index, of: current) == key else {
+                            throw .conflict(on: row.key)
+                        }
+                    }
+                    throw table.duplicate(in: index, try table.decode(row, columns: index.columns))
+                }
+                if !index.isReady { try batch.buffer.append(.expect(key, .absent), at: stamp) }
+            }
+            if !index.isReady, let version = row.version {
+                try batch.buffer.append(.expect(row.key, .version(version)), at: stamp)
+            }
+            try batch.buffer.append(.write(key, row.key.bytes), at: stamp)
+        }
+    }
+}

@@ -1,0 +1,253 @@
+/// DDL. A change is part of its transaction, like a write of rows, and returns the new table.
+///
+/// A change that depends on the rows watches their range, so it fails if another server writes one
+/// meanwhile. Work that exceeds a transaction is committed in batches if the statement runs alone.
+package import Base
+
+package struct SchemaChange {
+    let transaction: SQLTransaction
+    let stamp: Stamp
+    /// Whether the statement is its whole transaction.
+    let mayCommit: Bool
+
+    package init(in transaction: SQLTransaction, at stamp: Stamp, mayCommit: Bool) {
+        self.transaction = transaction
+        self.stamp = stamp
+        self.mayCommit = mayCommit
+    }
+
+    /// - Parameter catalog: the columns and checks, as JSON.
+    package func create(schema: Bytes, name: Bytes, catalog: Bytes) throws(SQLError) -> Table {
+        var description = TableDescription(
+            name: name, generation: transaction.cluster.transport.uniqueName())
+        guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
+        let table = try Table(schema: schema, text: description.text)
+        guard try transaction.newest([table.descriptionKey], of: nil)[0] == nil else {
+            throw SQLError(
+                .duplicateTable, "relation \(quoted(name)) already exists",
+                hint: "Another server has created it. Run CALL martlet.refresh() to use it.")
+        }
+        if transaction.buffer.change(of: table.descriptionKey) == nil {
+            try append(.expect(table.descriptionKey, .absent))
+        }
+        try append(.write(table.descriptionKey, table.text))
+        // DROP TABLE would delete these keys, although SQL has not written them.
+        for prefix in [table.rowPrefix, table.indexesPrefix] {
+            guard try isEmpty(prefix, of: table) else {
+                throw SQLError(
+                    .duplicateTable, "keys with the prefix \(quoted(prefix.bytes)) already exist",
+                    hint: "Choose another name for the table, or delete these keys.")
+            }
+            try append(.clear(prefix))
+        }
+        try setCounters(of: description.columns, in: table, to: "0")
+        return table
+    }
+
+    /// Adopts changed columns and checks. The caller fills and validates the rows.
+    package func alter(
+        _ table: Table, catalog: Bytes, renaming rename: (from: Bytes, to: Bytes)? = nil
+    ) throws(SQLError) -> Table {
+        try table.checkIsUsable()
+        var new = table.description
+        guard new.adopt(catalog: catalog) else { throw Self.invalidCatalog }
+        if let (from, to) = rename {
+            func renamed(_ names: [Bytes]) -> [Bytes] { names.map { $0 == from ? to : $0 } }
+            new.key = renamed(new.key)
+            for at in new.indexes.indices {
+                new.indexes[at].columns = renamed(new.indexes[at].columns)
+            }
+        }
+        let (before, after) = (table.description.columns, new.columns)
+        let removed = before.map(\.name).filter { name in
+            name != rename?.from && !after.contains { $0.name == name }
+        }
+        try checkColumns(of: table, becoming: new, removed: removed)
+        for (index, path) in zip(new.indexes, table.indexes)
+        where index.columns.contains(where: removed.contains) {
+            try append(.clear(path.prefix))
+        }
+        new.indexes.removeAll { $0.columns.contains(where: removed.contains) }
+        // Old rows still have the members of a dropped column, which a new one must not inherit.
+        let reused = new.dropped.filter { name in after.contains { $0.name == name } }
+        new.dropped = new.dropped.filter { !reused.contains($0) } + removed
+        let result = try publish(new, replacing: table)
+        if !reused.isEmpty || rename != nil { try editMembers(of: result, reused, rename) }
+        try setCounters(
+            of: before.filter { old in !after.contains { $0.sequence == old.sequence } },
+            in: table, to: nil)
+        try setCounters(
+            of: after.filter { new in !before.contains { $0.sequence == new.sequence } },
+            in: table, to: "0")
+        return result
+    }
+
+    package func addForeignKey(_ name: Bytes, to table: Table) throws(SQLError) -> Table {
+        var new = table.description
+        new.foreignKeys.append(name)
+        return try publish(new, replacing: table)
+    }
+
+    package func dropForeignKey(_ name: Bytes, from table: Table) throws(SQLError) -> Table {
+        var new = table.description
+        new.foreignKeys.removeAll { $0 == name }
+        return try publish(new, replacing: table)
+    }
+
+    package func drop(_ table: Table) throws(SQLError) {
+        let emptied = try empty(table)
+        try append(.write(emptied.descriptionKey, nil))
+        try setCounters(of: emptied.description.columns, in: emptied, to: nil)
+    }
+
+    package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
+        let emptied = try empty(table)
+        var new = emptied.description
+        new.isClearing = false
+        if restartsSequences {
+            new.generation = transaction.cluster.transport.uniqueName()
+            try setCounters(of: new.columns, in: emptied, to: "0")
+        }
+        return new.text == emptied.text ? emptied : try publish(new, replacing: emptied)
+    }
+
+    /// Makes the commit fail if another transaction writes a row of the table.
+    package func watchRows(of table: Table) throws(SQLError) {
+        if !transaction.buffer.isCleared(table.rowPrefix) { try append(.watch(table.rowPrefix)) }
+    }
+
+    // MARK: Steps
+
+    func append(_ entry: WriteBuffer.Entry) throws(SQLError) {
+        try transaction.buffer.append(entry, at: stamp)
+    }
+
+    func publish(_ description: TableDescription, replacing old: Table) throws(SQLError) -> Table {
+        let table = try Table(schema: old.schema, text: description.text)
+        try confirm(old)
+        try append(.write(table.descriptionKey, table.text))
+        return table
+    }
+
+    /// Fails now, and not only at the commit, if the table has another description in the cluster.
+    private func confirm(_ table: Table) throws(SQLError) {
+        if transaction.buffer.change(of: table.descriptionKey) == nil {
+            _ = try transaction.askNewest([], [.get(table.descriptionKey)], of: table)
+        }
+        try transaction.rely(on: table, at: stamp)
+    }
+
+    func isEmpty(_ prefix: Key, of table: Table) throws(SQLError) -> Bool {
+        var scan = RangeScan(
+            under: prefix, of: table, in: transaction, view: transaction.view(), firstPage: 1)
+        while let page = try scan.nextPage() {
+            if !page.isEmpty { return false }
+        }
+        return true
+    }
+
+    func storedKeys(under prefix: Key, of table: Table) throws(SQLError) -> Int64 {
+        if transaction.buffer.isCleared(prefix) { return 0 }
+        return try transaction.count(KeyRange(prefix: prefix), of: table, in: transaction.view())
+    }
+
+    func requireOwnTransaction(_ table: Table, for work: String) throws(SQLError) {
+        guard !mayCommit else { return }
+        throw SQLError(
+            .programLimitExceeded,
+            "table \(quoted(table.description.name)) is too large to \(work) inside a transaction",
+            hint: "Run this change as a statement of its own, outside BEGIN and COMMIT.")
+    }
+
+    /// Deletes a prefix in transactions of their own, as long as the table keeps its description.
+    func deleteInBatches(_ prefix: Key, of table: Table) throws(SQLError) {
+        var rest: KeyRange? = KeyRange(prefix: prefix)
+        while let range = rest, !range.isEmpty {
+            let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
+            var scan = RangeScan(
+                range, under: prefix, of: table, in: batch, view: batch.view(),
+                firstPage: Limits.sqlKeysPerClearBatch)
+            let page = try scan.nextPage() ?? []
+            try batch.rely(on: table, at: stamp)
+            for row in page { try batch.buffer.append(.write(row.key, nil), at: stamp) }
+            try batch.commit()
+            rest = page.last.map { KeyRange(start: $0.key.nextStorable, end: range.end) }
+        }
+    }
+
+    /// Deletes rows and index entries. A large table is marked first, so that no server reads a
+    /// part of it, and is returned with that mark.
+    private func empty(_ table: Table) throws(SQLError) -> Table {
+        var result = table
+        let prefixes = [table.rowPrefix, table.indexesPrefix]
+        let keys =
+            try storedKeys(under: prefixes[0], of: table)
+            &+ storedKeys(under: prefixes[1], of: table)
+        if keys > Limits.sqlKeysClearedAtOnce {
+            try requireOwnTransaction(table, for: "delete")
+            var marked = table.description
+            marked.isClearing = true
+            result = try publish(marked, replacing: table)
+            try transaction.commit()
+            for prefix in prefixes { try deleteInBatches(prefix, of: result) }
+        }
+        try confirm(result)
+        for prefix in prefixes { try append(.clear(prefix)) }
+        return result
+    }
+
+    private func setCounters(
+        of columns: [TableDescription.Column], in table: Table, to value: String?
+    ) throws(SQLError) {
+        for name in columns.compactMap(\.sequence) {
+            let key = Sequences.key(schema: table.schema, name: name)
+            try append(.write(key, value.map { Bytes($0.utf8) }))
+        }
+    }
+
+    private func editMembers(
+        of table: Table, _ removed: [Bytes], _ rename: (from: Bytes, to: Bytes)?
+    ) throws(SQLError) {
+        try watchRows(of: table)
+        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
+            page throws(SQLError) in
+            for row in page {
+                var object = try table.object(of: row)
+                object.members = object.members.compactMap { member in
+                    let name = Bytes(member.name)
+                    if let rename, name == rename.from { return (rename.to[...], member.value) }
+                    return removed.contains(name) || name == rename?.to ? nil : member
+                }
+                let value = Bytes(object.json.text)
+                if value != row.value { try append(.write(row.key, value)) }
+            }
+        }
+    }
+
+    private func checkColumns(
+        of table: Table, becoming new: TableDescription, removed: [Bytes]
+    ) throws(SQLError) {
+        if let name = new.key.first(where: removed.contains) {
+            throw SQLError(
+                .featureNotSupported, "column \(quoted(name)) is part of the keys of the rows",
+                hint: Self.copyHint)
+        }
+        let primary = new.key + new.indexes.filter { $0.constraint == .primary }.flatMap(\.columns)
+        for column in new.columns {
+            if primary.contains(column.name), !column.isNotNull {
+                throw SQLError(
+                    .invalidTableDefinition, "column \(quoted(column.name)) is in a primary key")
+            }
+            guard let position = table.position(of: column.name),
+                table.description.columns[position].encoding != column.encoding
+            else { continue }
+            throw SQLError(
+                .featureNotSupported,
+                "the new type of column \(quoted(column.name)) is stored differently",
+                hint: "Add a column of the new type, fill it with UPDATE, and drop the old one.")
+        }
+    }
+
+    static let copyHint = "Create a new table, and copy the rows with INSERT ... SELECT."
+    private static let invalidCatalog = SQLError(.internalError, "invalid list of columns")
+}

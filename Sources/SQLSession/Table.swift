@@ -1,0 +1,192 @@
+/// A table with one version of its description: where its rows and index entries are stored, and
+/// how a row is written.
+package import Base
+
+package final class Table: Sendable {
+    /// A way to find rows: the row key, or an index.
+    package struct Path: Sendable {
+        package let name: Bytes
+        /// Positions in the columns of the description.
+        package let columns: [Int]
+        package let isUnique: Bool
+        package let isReady: Bool
+        let prefix: Key
+    }
+
+    package let schema: Bytes
+    package let description: TableDescription
+    /// The description as it is stored. Every read and every commit compares it with the cluster's.
+    package let text: Bytes
+    package let descriptionKey: Key
+    /// The row key, which may have no columns, and then the indexes.
+    package let paths: [Path]
+    /// The common prefix of the entries of all indexes.
+    let indexesPrefix: Key
+    private let positions: [ArraySlice<UInt8>: Int]
+
+    var rowPrefix: Key { paths[0].prefix }
+    var indexes: ArraySlice<Path> { paths.dropFirst() }
+
+    package init(schema: Bytes, text: Bytes) throws(SQLError) {
+        let invalid = SQLError(
+            .dataCorrupted, "a table description in schema \(quoted(schema)) cannot be read",
+            detail: "It begins with \(quoted(Bytes(text.prefix(100)))).",
+            hint: "Update the extension if a newer one has written it. Otherwise restore its key.")
+        guard let description = TableDescription(text) else { throw invalid }
+        let positions = Dictionary(
+            uniqueKeysWithValues: description.columns.enumerated().map { ($1.name[...], $0) })
+        let base =
+            Encoding.segment(name: schema) + "/".utf8 + Encoding.segment(name: description.name)
+        func resolve(_ names: [Bytes]) throws(SQLError) -> [Int] {
+            let found = names.compactMap { positions[$0[...]] }
+            guard found.count == names.count else { throw invalid }
+            return found
+        }
+        var paths = [
+            Path(
+                name: description.keyName ?? [], columns: try resolve(description.key),
+                isUnique: !description.key.isEmpty, isReady: true, prefix: Key(base + "/".utf8))
+        ]
+        indexesPrefix = Key(base + ".".utf8)
+        for index in description.indexes {
+            let prefix = indexesPrefix.bytes + Encoding.segment(name: index.segment) + "/".utf8
+            paths.append(
+                Path(
+                    name: index.name, columns: try resolve(index.columns), isUnique: index.isUnique,
+                    isReady: index.isReady, prefix: Key(prefix)))
+        }
+        self.schema = schema
+        self.text = text
+        self.description = description
+        self.positions = positions
+        self.paths = paths
+        descriptionKey = Key(
+            Self.descriptionsPrefix(schema).bytes + Encoding.segment(name: description.name))
+    }
+
+    static func descriptionsPrefix(_ schema: Bytes) -> Key {
+        Key(Encoding.segment(name: schema) + "/.tables/".utf8)
+    }
+
+    func position(of column: Bytes) -> Int? { positions[column[...]] }
+
+    // MARK: Keys
+
+    /// The prefix of a path and the segments of its first columns, without a final slash.
+    func key(_ path: Path, leading values: some Sequence<Cell>) -> Key {
+        var key = path.prefix.bytes
+        for (number, (column, value)) in zip(path.columns, values).enumerated() {
+            if number > 0 { key.append(ascii("/")) }
+            key += description.columns[column].encoding.segment(value)
+        }
+        return Key(key)
+    }
+
+    func key(_ path: Path, of cells: [Cell]) -> Key {
+        key(path, leading: path.columns.lazy.map { cells[$0] })
+    }
+
+    /// The key of a row's entry in an index. A unique index has none for a row with a NULL.
+    func entry(in index: Path, of cells: [Cell], rowKey: Key) -> Key? {
+        guard index.isUnique else {
+            let suffix = rowKey.bytes.dropFirst(rowPrefix.bytes.count)
+            return Key(key(index, of: cells).bytes + "/".utf8 + suffix)
+        }
+        return index.columns.contains { cells[$0] == .null } ? nil : key(index, of: cells)
+    }
+
+    func entry(in index: Path, of row: StoredRow) throws(SQLError) -> Key? {
+        entry(in: index, of: try decode(row, columns: index.columns), rowKey: row.key)
+    }
+
+    // MARK: Rows
+
+    /// The cells of all columns, of which only the given ones and the key are filled.
+    package func decode(_ row: StoredRow, columns wanted: [Int]) throws(SQLError) -> [Cell] {
+        var members = [JSON?](repeating: nil, count: description.columns.count)
+        var expected = 0
+        for member in try object(of: row).members {
+            // Hot path: the members of most rows are in the order of the columns.
+            let isExpected =
+                expected < members.count && description.columns[expected].name[...] == member.name
+            guard let position = isExpected ? expected : positions[member.name] else { continue }
+            members[position] = member.value
+            expected = position + 1
+        }
+        var cells = [Cell](repeating: .null, count: members.count)
+        for position in wanted + paths[0].columns where cells[position] == .null {
+            let column = description.columns[position]
+            guard let cell = members[position].map(column.encoding.cell) ?? .null else {
+                throw mismatch(row, "has a value that does not fit column \(quoted(column.name))")
+            }
+            guard cell != .null || !column.isNotNull else {
+                var error = mismatch(row, "has no value for NOT NULL column \(quoted(column.name))")
+                error.state = .notNullViolation
+                throw error
+            }
+            cells[position] = cell
+        }
+        // A lookup would miss such a row, and a scan would return it out of order.
+        guard !paths[0].isUnique || key(paths[0], of: cells) == row.key else {
+            throw mismatch(row, "belongs under the key \(quoted(key(paths[0], of: cells).bytes))")
+        }
+        return cells
+    }
+
+    /// The members of an old row that are not columns are kept.
+    package func encode(_ cells: [Cell], replacing old: StoredRow?) throws(SQLError) -> Bytes {
+        var row = JSONObject()
+        for (column, cell) in zip(description.columns, cells) {
+            guard let member = column.encoding.member(cell) else { continue }
+            row.members.append((column.name[...], member))
+        }
+        if let old {
+            row.members += try object(of: old).members.filter {
+                positions[$0.name] == nil && !description.dropped.contains(Bytes($0.name))
+            }
+        }
+        return Bytes(row.json.text)
+    }
+
+    func object(of row: StoredRow) throws(SQLError) -> JSONObject {
+        guard let object = JSON(row.value).object else {
+            throw mismatch(row, "is not a JSON object")
+        }
+        return object
+    }
+
+    func duplicate(in path: Path, _ cells: [Cell]) -> SQLError {
+        let columns = path.columns.map { (description.columns[$0], cells[$0]) }
+        func list(_ texts: [Bytes]) -> String {
+            texts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: ", ")
+        }
+        let values = columns.compactMap { $0.encoding.member($1) }.map {
+            $0.string ?? Bytes($0.text)
+        }
+        var error = SQLError(
+            .uniqueViolation, "duplicate key value violates unique constraint \(quoted(path.name))",
+            detail: "Key (\(list(columns.map(\.0.name))))=(\(list(values))) already exists.")
+        error.constraint = path.name
+        return error
+    }
+
+    private func mismatch(_ row: StoredRow, _ problem: String) -> SQLError {
+        SQLError(
+            .dataException, "the row with key \(quoted(row.key.bytes)) \(problem)",
+            hint: "Correct or delete the value of this key through Martlet's HTTP interface.")
+    }
+}
+
+/// A key with its value: a row, an index entry or a description.
+package struct StoredRow: Equatable, Sendable {
+    package var key: Key
+    package var value: Bytes
+    /// The version in the cluster; nil for a write of this transaction.
+    package var version: UInt64?
+
+    package init(key: Key, value: Bytes, version: UInt64?) {
+        self.key = key
+        self.value = value
+        self.version = version
+    }
+}

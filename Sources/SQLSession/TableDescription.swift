@@ -1,0 +1,144 @@
+/// The definition of a table as it is stored under `SCHEMA/.tables/NAME`; see docs/sql.md.
+///
+/// PostgreSQL's catalog supplies the columns and checks, which are kept as it wrote them. The key
+/// and the indexes exist only here, because a foreign table cannot have any.
+package import Base
+
+package struct TableDescription: Sendable {
+    package struct Column: Sendable {
+        package let name: Bytes
+        package let encoding: Encoding
+        package let isNotNull: Bool
+        /// The name of the sequence of a serial or identity column.
+        let sequence: Bytes?
+        fileprivate let json: JSON
+
+        fileprivate init?(_ json: JSON) {
+            guard let object = json.object, let name = object["name"]?.string,
+                let encoding: Encoding = object["encoding"].flatMap(word)
+            else { return nil }
+            self.name = name
+            self.encoding = encoding
+            self.json = json
+            isNotNull = object["not_null"]?.bool == true
+            sequence = object["sequence"]?.object?["name"]?.string
+        }
+    }
+
+    package enum Constraint: String, Sendable { case unique, primary }
+
+    package struct Index: Sendable {
+        package var name: Bytes
+        /// The part of its keys after the name of the table and a dot.
+        var segment: Bytes
+        var columns: [Bytes]
+        package var isUnique: Bool
+        /// The constraint that the index implements, if it was not made by `CREATE INDEX`.
+        package var constraint: Constraint?
+        /// An index that is not ready is maintained by writes and not used by reads.
+        package var isReady = true
+
+        package init(name: Bytes, columns: [Bytes], isUnique: Bool, constraint: Constraint?) {
+            self.name = name
+            self.columns = columns
+            self.isUnique = isUnique
+            self.constraint = constraint
+            segment = name
+        }
+
+        fileprivate init?(_ json: JSON) {
+            guard let object = json.object, let name = object["name"]?.string,
+                let segment = object["segment"]?.string, let columns = object["columns"]?.strings,
+                let isUnique = object["unique"]?.bool, !columns.isEmpty
+            else { return nil }
+            self.init(
+                name: name, columns: columns, isUnique: isUnique,
+                constraint: object["constraint"].flatMap(word))
+            self.segment = segment
+            isReady = object["state"]?.string == Bytes("ready".utf8)
+        }
+
+        fileprivate var json: JSON {
+            var object = JSONObject()
+            object.add("name", JSON(string: name))
+            object.add("segment", JSON(string: segment))
+            object.add("columns", JSON(strings: columns))
+            object.add("unique", JSON(literal: isUnique))
+            if let constraint { object.add("constraint", JSON(string: constraint.rawValue)) }
+            object.add("state", JSON(string: isReady ? "ready" : "building"))
+            return object.json
+        }
+    }
+
+    private static let format = 1
+
+    package var name: Bytes
+    /// Random, and new whenever the sequences start again, so that sessions drop cached numbers.
+    var generation: Bytes
+    /// True while the rows of a large table are deleted in batches. It cannot be used meanwhile.
+    var isClearing = false
+    package private(set) var columns: [Column] = []
+    private var checks = JSON(array: [])
+    /// The columns of the row key. Without any, rows get generated keys.
+    var key: [Bytes] = []
+    package var keyName: Bytes?
+    package var indexes: [Index] = []
+    /// The names of the foreign keys, which are not enforced.
+    package var foreignKeys: [Bytes] = []
+    /// The names of dropped columns, whose members may remain in old rows.
+    var dropped: [Bytes] = []
+
+    init(name: Bytes, generation: Bytes) {
+        self.name = name
+        self.generation = generation
+    }
+
+    init?(_ text: Bytes) {
+        guard let object = JSON(text).object,
+            object["format"].flatMap({ ExactNumber($0.text)?.integer }) == Int64(Self.format),
+            let name = object["name"]?.string, let generation = object["generation"]?.string,
+            let key = object["key"]?.strings, let indexes = object["indexes"]?.array,
+            let foreignKeys = object["foreign_keys"]?.strings,
+            let dropped = object["dropped"]?.strings
+        else { return nil }
+        self.init(name: name, generation: generation)
+        self.key = key
+        self.indexes = indexes.compactMap(Index.init)
+        self.foreignKeys = foreignKeys
+        self.dropped = dropped
+        keyName = object["key_name"]?.string
+        isClearing = object["state"]?.string != Bytes("ready".utf8)
+        guard self.indexes.count == indexes.count, adopt(catalog: text) else { return nil }
+    }
+
+    /// Takes the members `columns` and `checks` of a JSON object. Returns false if they
+    /// are invalid.
+    mutating func adopt(catalog: Bytes) -> Bool {
+        guard let object = JSON(catalog).object, let columns = object["columns"]?.array,
+            let checks = object["checks"], checks.array != nil
+        else { return false }
+        self.columns = columns.compactMap(Column.init)
+        self.checks = checks
+        return Set(self.columns.map(\.name)).count == columns.count
+    }
+
+    var text: Bytes {
+        var object = JSONObject()
+        object.add("format", JSON(literal: Self.format))
+        object.add("name", JSON(string: name))
+        object.add("generation", JSON(string: generation))
+        object.add("state", JSON(string: isClearing ? "clearing" : "ready"))
+        object.add("columns", JSON(array: columns.map(\.json)))
+        object.add("checks", checks)
+        object.add("key", JSON(strings: key))
+        if let keyName { object.add("key_name", JSON(string: keyName)) }
+        object.add("indexes", JSON(array: indexes.map(\.json)))
+        object.add("foreign_keys", JSON(strings: foreignKeys))
+        object.add("dropped", JSON(strings: dropped))
+        return Bytes(object.json.text)
+    }
+}
+
+private func word<Word: RawRepresentable<String>>(_ json: JSON) -> Word? {
+    json.string.flatMap { Word(rawValue: String(decoding: $0, as: UTF8.self)) }
+}

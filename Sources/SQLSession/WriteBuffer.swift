@@ -1,0 +1,159 @@
+/// What a transaction has written and what it relies on, until its commit.
+///
+/// It is a log, so a rollback to a savepoint shortens it. A scan sees only the writes of earlier
+/// commands, as in PostgreSQL: otherwise `INSERT INTO t SELECT * FROM t` would never end.
+package import Base
+
+/// The place of a write in its transaction, in PostgreSQL's numbers. Both only grow.
+package struct Stamp: Sendable {
+    package var command: UInt32
+    package var subtransaction: UInt32
+
+    package init(command: UInt32 = 0, subtransaction: UInt32 = 0) {
+        self.command = command
+        self.subtransaction = subtransaction
+    }
+}
+
+/// The state that a key must still have in the cluster when the transaction commits.
+package enum Expectation: Hashable, Sendable {
+    case absent
+    case version(UInt64)
+    case value(Bytes)
+}
+
+package struct WriteBuffer: Sendable {
+    package enum Entry: Sendable {
+        /// Writes a value, or deletes the key.
+        case write(Key, Bytes?)
+        /// Deletes all keys with a prefix.
+        case clear(Key)
+        case expect(Key, Expectation)
+        /// Writes the value of a locked row again, unless the transaction changes the row. Without
+        /// this write, two servers could both lock the row and both commit.
+        case hold(Key, Bytes)
+        /// Requires that no key with a prefix has changed since the transaction's first read.
+        case watch(Key)
+    }
+
+    /// The last change of a key by this transaction.
+    package struct Change: Sendable {
+        package var value: Bytes?
+        package var command: UInt32
+    }
+
+    private var log: [(entry: Entry, stamp: Stamp)] = []
+    /// The positions in the log of the writes of each key.
+    private var writes: [Key: [Int]] = [:]
+    private var sortedKeys: [Key] = []
+    private var clears: [(prefix: Key, position: Int)] = []
+    private var bytes = 0
+
+    package init() {}
+
+    package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty }
+    var entries: [Entry] { log.map(\.entry) }
+
+    package mutating func append(_ entry: Entry, at stamp: Stamp) throws(SQLError) {
+        guard bytes + Self.size(of: entry) <= Limits.sqlBufferBytes else {
+            throw Self.tooLarge("holds more than \(Limits.sqlBufferBytes >> 20) MiB of changes")
+        }
+        switch entry {
+        case .write(let key, let value):
+            try Self.checkSize(key, value)
+            if writes[key] == nil {
+                guard writes.count < Limits.sqlKeysPerTransaction else { throw Self.tooManyKeys }
+                sortedKeys.insert(key, at: firstIndex(notBefore: key))
+            }
+            writes[key, default: []].append(log.count)
+        case .clear(let prefix): clears.append((prefix, log.count))
+        case .expect, .hold, .watch: break
+        }
+        bytes += Self.size(of: entry)
+        log.append((entry, stamp))
+    }
+
+    /// Removes the entries of a subtransaction and of those inside it.
+    package mutating func rollBack(subtransaction: UInt32) {
+        while let last = log.last, last.stamp.subtransaction >= subtransaction {
+            log.removeLast()
+            bytes -= Self.size(of: last.entry)
+            switch last.entry {
+            case .write(let key, _):
+                writes[key]?.removeLast()
+                guard writes[key]?.isEmpty == true else { continue }
+                writes[key] = nil
+                sortedKeys.remove(at: firstIndex(notBefore: key))
+            case .clear: clears.removeLast()
+            case .expect, .hold, .watch: break
+            }
+        }
+    }
+
+    /// nil if no command before the given one has changed the key.
+    package func change(of key: Key, before command: UInt32 = .max) -> Change? {
+        let write = writes[key]?.last { log[$0].stamp.command < command }
+        let clear = lastClear(of: key, before: command)
+        guard let position = [write, clear].compactMap({ $0 }).max() else { return nil }
+        let (entry, stamp) = log[position]
+        guard case .write(_, let value) = entry else { return Change(command: stamp.command) }
+        return Change(value: value, command: stamp.command)
+    }
+
+    /// The written keys of a range in ascending order, each with its value or nil.
+    package func changes(in range: KeyRange, before command: UInt32) -> [(key: Key, value: Bytes?)]
+    {
+        sortedKeys[firstIndex(notBefore: range.start)...].prefix(while: range.contains)
+            .compactMap { key in change(of: key, before: command).map { (key, $0.value) } }
+    }
+
+    /// Whether the stored keys with this prefix are deleted.
+    func isCleared(_ prefix: Key, before command: UInt32 = .max) -> Bool {
+        lastClear(of: prefix, before: command) != nil
+    }
+
+    private func lastClear(of key: Key, before command: UInt32) -> Int? {
+        clears.last {
+            log[$0.position].stamp.command < command && key.bytes.starts(with: $0.prefix.bytes)
+        }?.position
+    }
+
+    private func firstIndex(notBefore key: Key) -> Int {
+        var (low, high) = (0, sortedKeys.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if sortedKeys[middle] < key { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+
+    private static func size(of entry: Entry) -> Int {
+        switch entry {
+        case .write(let key, let value?), .hold(let key, let value),
+            .expect(let key, .value(let value)):
+            Limits.sqlBytesPerEntry + key.bytes.count + value.count
+        case .write(let key, nil), .clear(let key), .watch(let key), .expect(let key, _):
+            Limits.sqlBytesPerEntry + key.bytes.count
+        }
+    }
+
+    static func checkSize(_ key: Key, _ value: Bytes?) throws(SQLError) {
+        guard key.bytes.count > Limits.keyBytes || value?.count ?? 0 > Limits.valueBytes else {
+            return
+        }
+        throw SQLError(
+            .programLimitExceeded, "a row or its key is too large",
+            detail: "The key begins with \(quoted(Bytes(key.bytes.prefix(100)))).",
+            hint: "A row has at most \(Limits.valueBytes) bytes as JSON, and a key or index entry "
+                + "\(Limits.keyBytes). Shorten the values, or index a hash of them.")
+    }
+
+    static let tooManyKeys = tooLarge(
+        "writes more than \(Limits.sqlKeysPerTransaction) keys, index entries included")
+
+    static func tooLarge(_ problem: String) -> SQLError {
+        SQLError(
+            .programLimitExceeded, "the transaction \(problem)",
+            hint: "Use several transactions. SET martlet.batch_rows lets COPY commit in parts.")
+    }
+}
