@@ -150,6 +150,8 @@ else
 	$(SIM) --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 3 --seconds 4 --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 5 --seconds 4 --seeds $${SEEDS:-250} --coverage
+	$(SIM) --steady --seeds $${SEEDS:-300}
+	$(SIM) --steady --nodes 3 --seeds $${SEEDS:-100}
 	$(SIM) scenario --count $${SCENARIOS:-2000}
 	$(SIM) scenario --splits --count $${SCENARIOS:-1000}
 endif

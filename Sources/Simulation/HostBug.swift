@@ -17,6 +17,8 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case mergeLosesLast
     /// Merging data batches reverses their order.
     case mergeReversed
+    /// No reader thread is kept for short reads.
+    case longReadsTakeAllThreads
     /// The applied index is flushed without the entry's data.
     case flushTornApart
     /// A flush writes out the applied position, and not what the newest entries changed in another
@@ -104,7 +106,8 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
         case .logIsForgotten: 73
         case .snapshotClearsOldRange: 52
         case .unknownRegionIsIgnored: 53
-        case .levelIsAssumed, .mergeLosesLast, .mergeReversed, .expiryStartsAnew,
+        case .levelIsAssumed, .mergeLosesLast, .longReadsTakeAllThreads, .mergeReversed,
+            .expiryStartsAnew,
             .tagChangesAtRestart,
             .probesOvertake, .respondedTwice, .snapshotLacksTime:
             nil

@@ -75,6 +75,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .node(.holdsAreExtended), .node(.firstCleanupIsLate): .pastReads
         case .node(.outcomesAgeByOwnClock), .node(.outcomeRoundsStartAnew): .payments
         case .node(.expiryRecordIsConflict): .leases
+        case .host(.longReadsTakeAllThreads): .reports
         default: nil
         }
     }

@@ -5,8 +5,6 @@ import Simulation
 import Testing
 
 @Suite struct SteadyWorldTests {
-    private static let loads: [SteadyLoad] = [.pastReads, .payments, .leases, .anyRequests]
-
     private func run(seed: UInt64, nodes: Int, _ load: SteadyLoad) -> Report {
         var options = WorldOptions(seed: seed)
         (options.isSteady, options.nodes, options.load) = (true, nodes, load)
@@ -17,7 +15,9 @@ import Testing
         return report
     }
 
-    @Test(arguments: loads, [1, 3]) func everyLoadMakesProgress(load: SteadyLoad, nodes: Int) {
+    @Test(arguments: SteadyLoad.allCases, [1, 3]) func everyLoadMakesProgress(
+        load: SteadyLoad, nodes: Int
+    ) {
         let reports = [UInt64(2), 6].map { run(seed: $0, nodes: nodes, load) }
         #expect(reports.contains { $0.simulated > .seconds(3 * 86_400) }, "no world ran for days")
     }

@@ -21,7 +21,7 @@ struct SteadyChecks {
 
     init(shape: SteadyShape, clientCount: Int) {
         requests = RequestProgress(
-            clientCount: clientCount, roundTrip: shape.roundTrip, smallRead: shape.visitTime * 8,
+            clientCount: clientCount, roundTrip: shape.roundTrip, smallRead: shape.visitTime * 16,
             largeRead: shape.visitTime * shape.rangeKeys, hasFullQueues: shape.hasFullQueues)
         cleanup = CleanupDeadlines(
             versionLifetime: shape.versionLifetime, outcomeLifetime: shape.outcomeLifetime)

@@ -22,6 +22,7 @@ struct SteadyShape: Sendable {
     /// Whether some replies between stores lose their keys and values, as in a full queue.
     private(set) var hasFullQueues = false
 
+    /// The reader threads that long reads may take.
     let readerThreads: Int
     /// How long a reader thread needs for one seek or one record.
     let visitTime: Duration

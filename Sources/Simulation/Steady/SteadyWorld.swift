@@ -10,10 +10,12 @@ internal import Node
 internal import Raft
 internal import Regions
 internal import Storage
+internal import Transactions
 
 enum SteadyEvent: Sendable {
     case clientSends(Int)
-    case readEnds(CorePlace, ReadToken, Result<RawOutcome, StorageError>)
+    /// Without a result, the read has stopped because it is long.
+    case readEnds(SimReaders.Job, Result<RawOutcome, StorageError>?)
     case faultBegins
     case recoveryIsChecked
 }
@@ -43,7 +45,8 @@ final class SteadyWorld {
         faults = SteadyFaults(shape: shape, generator: generator.split())
         checks = SteadyChecks(shape: shape, clientCount: clients.count)
         readers = Array(
-            repeating: SimReaders(threadCount: shape.readerThreads), count: shape.cluster.nodes)
+            repeating: SimReaders(longReadsMax: shape.readerThreads, bug: options.hostBug),
+            count: shape.cluster.nodes)
         var options = options
         (options.shape, options.script) = (shape.cluster, [])
         world = World(options)
@@ -144,7 +147,7 @@ final class SteadyWorld {
     func handle(_ event: SteadyEvent) {
         switch event {
         case .clientSends(let client): send(from: client)
-        case .readEnds(let place, let token, let result): endRead(token, result, at: place)
+        case .readEnds(let job, let result): endRead(job, result)
         case .faultBegins:
             guard nextRound != nil else { return }
             checks.requests.noteFault(until: .distantFuture)
@@ -197,7 +200,7 @@ final class SteadyWorld {
     }
 
     func noteCrash(of node: SimNode) {
-        readers[node.id] = SimReaders(threadCount: shape.readerThreads)
+        readers[node.id] = SimReaders(longReadsMax: shape.readerThreads, bug: world.options.hostBug)
         for client in clients.waiting(at: node.id) { receive(.lost, by: client) }
     }
 
@@ -228,25 +231,34 @@ final class SteadyWorld {
 
     /// A read sees the data of its beginning, and keeps its thread even if it is stopped later.
     private func beginReads(on node: SimNode) {
-        while let job = readers[node.id].beginNext(), let core = node.core(job.place) {
+        while var job = readers[node.id].beginNext(), let core = node.core(job.place) {
             _ = meter.take()
             let result = core.run(job.read, on: MeteredEngine(node.disk.engine, meter: meter))
             let work = meter.take()
+            let step: CommitStep? = if case .step(let step, _) = job.read.read { step } else { nil }
+            // A finish never asks whether it may continue.
+            let isFinish = if case .finish? = step { true } else { false }
+            let isShort = work.seeks + work.visits <= SimReaders.workOfShortRead
+            guard isShort || isFinish || readers[node.id].mayContinue(&job) else {
+                schedule(.readEnds(job, nil), after: shape.visitTime * SimReaders.workOfShortRead)
+                continue
+            }
             let duration = shape.visitTime * (work.seeks + work.visits)
-            let isStep = if case .step = job.read.read { true } else { false }
-            checks.requests.noteRead(of: duration, isStep: isStep)
-            schedule(.readEnds(job.place, job.read.token, result), after: duration)
+            checks.requests.noteRead(of: duration, isStep: step != nil)
+            schedule(.readEnds(job, result), after: duration)
         }
     }
 
-    private func endRead(
-        _ token: ReadToken, _ result: Result<RawOutcome, StorageError>, at place: CorePlace
-    ) {
-        let node = world.nodes[place.node]
-        guard node.core(place) != nil else { return }
-        node.readsOut -= 1
-        readers[node.id].finish()
-        world.arrives(place, .shard, .readFinished(token, result))
+    private func endRead(_ job: SimReaders.Job, _ result: Result<RawOutcome, StorageError>?) {
+        let node = world.nodes[job.place.node]
+        guard node.core(job.place) != nil else { return }
+        if let result {
+            node.readsOut -= 1
+            readers[node.id].end(job)
+            world.arrives(job.place, .shard, .readFinished(job.read.token, result))
+        } else {
+            readers[node.id].stop(job)
+        }
         beginReads(on: node)
     }
 }
