@@ -75,7 +75,13 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .node(.holdsAreExtended), .node(.firstCleanupIsLate): .pastReads
         case .node(.outcomesAgeByOwnClock), .node(.outcomeRoundsStartAnew): .payments
         case .node(.expiryRecordIsConflict): .leases
-        case .host(.longReadsTakeAllThreads): .reports
+        case .host(.longReadsTakeAllThreads), .node(.prewritesWaitForAll): .reports
+        case .node(.finishIsDiscarded): .purges
+        case .node(.entriesAreUnbounded): .touches
+        case .node(.expiriesRestartForever): .expiringPurges
+        case .node(.waitersReserveNothing): .contention
+        case .node(.inlineWorkIsUnbounded): .folders
+        case .node(.readsHaveUnknownOutcome): .anyRequests
         default: nil
         }
     }

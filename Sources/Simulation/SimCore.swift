@@ -10,6 +10,7 @@ internal import Raft
 internal import Regions
 internal import Storage
 internal import Telemetry
+internal import Transactions
 
 final class SimCore {
     /// A read for a reader thread.
@@ -84,11 +85,14 @@ final class SimCore {
     func receive(_ unit: UnitAddress.Unit, _ event: Event) { inbox.append((unit, event)) }
 
     /// The work of a reader thread.
-    func run(_ read: Read, on engine: any KeyValueEngine) -> Result<RawOutcome, StorageError> {
+    func run(_ read: Read, on engine: any KeyValueEngine, limits: RuleLimits = RuleLimits())
+        -> Result<RawOutcome, StorageError>
+    {
         let isStopped = stoppedReads.remove(read.token) != nil
         do throws(StorageError) {
             let outcome = try read.read.run(
-                on: engine, read.view, at: read.time, tier: .disk, isWanted: { !isStopped })
+                on: engine, read.view, at: read.time, tier: .disk, limits: limits,
+                isWanted: { !isStopped })
             return outcome.map { .success($0) } ?? .failure(.failed("no answer from the disk"))
         } catch {
             return .failure(error)

@@ -102,7 +102,7 @@ final class SimNode {
 
     func start(
         cores count: Int, settings: ShardSettings, raft: RaftSettings,
-        logBytesKept: LogBytesKept, keysPerPart: Int, meter: WorkMeter?, bug: HostBug?,
+        logBytesKept: LogBytesKept, commitLimits: CommitLimits, meter: WorkMeter?, bug: HostBug?,
         at instant: Instant,
         generator: inout SeededGenerator
     ) throws(StorageError) {
@@ -132,7 +132,7 @@ final class SimNode {
             let gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
                 turnWeightLimit: Self.turnWeightLimit,
-                commitLimits: CommitLimits(keys: keysPerPart), mutations: settings.mutations,
+                commitLimits: commitLimits, mutations: settings.mutations,
                 generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,

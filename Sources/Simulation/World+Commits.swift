@@ -14,6 +14,7 @@ struct CommitShape: Sendable {
 
     var keysPerPart = Limits.keysPerPart
     var lockTimeToLive = Limits.lockTimeToLive
+    var stepTimeout = Limits.commitStepTimeout
     /// The ways in which coordinators are stopped.
     var stops: [Stop] = []
     /// The time without stops at the start of a run.

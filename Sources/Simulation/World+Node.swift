@@ -6,6 +6,7 @@ internal import Peers
 internal import Raft
 internal import Regions
 internal import Storage
+internal import Transactions
 
 extension World {
     /// Short enough that versions in use reach this age during a simulation.
@@ -30,6 +31,8 @@ extension World {
         }
         settings.cleanup = CleanupSettings(
             historyKept: World.historyKept, roundPause: World.garbageRoundPause)
+        var commitLimits = CommitLimits(keys: shape.commits.keysPerPart)
+        commitLimits.stepTimeout = shape.commits.stepTimeout
         var raft = raftSettings
         steady?.shape.adjust(&settings, &raft)
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)
@@ -39,7 +42,7 @@ extension World {
                 besideSnapshot: shape.logBytesKept + 1_000_000)
             try node.start(
                 cores: shape.cores, settings: settings, raft: raft, logBytesKept: kept,
-                keysPerPart: shape.commits.keysPerPart, meter: steady?.meter, bug: options.hostBug,
+                commitLimits: commitLimits, meter: steady?.meter, bug: options.hostBug,
                 at: events.now,
                 generator: &clockStream)
         } catch {

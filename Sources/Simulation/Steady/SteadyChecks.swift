@@ -26,7 +26,7 @@ struct SteadyChecks {
         cleanup = CleanupDeadlines(
             versionLifetime: shape.versionLifetime, outcomeLifetime: shape.outcomeLifetime)
         retention = OutcomeRetention(kept: shape.cleanup.outcomeKept)
-        sizes = SizeBounds(entryBytes: shape.entryBytesMax, seeksPerCommand: 40)
+        sizes = SizeBounds(entryBytes: shape.entryBytesMax, seeksPerCommand: shape.looksInline + 8)
         logBytesKept = shape.cluster.logBytesKept
     }
 

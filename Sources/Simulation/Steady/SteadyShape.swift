@@ -7,6 +7,7 @@
 internal import Base
 internal import Node
 internal import Raft
+internal import Transactions
 
 struct SteadyShape: Sendable {
     /// Every client begins its work in each round, unless it is still busy.
@@ -33,6 +34,9 @@ struct SteadyShape: Sendable {
     let valueBytes: Int
     let roundPause: Duration
     private(set) var cleanup: CleanupSettings
+    private(set) var rules = RuleLimits()
+    private(set) var looksInline = Limits.looksInline
+    private var entryBytes = Limits.entryBytes
     private let quietRoundsBeforeSleep: Int
     private let isCrowded: Bool
 
@@ -54,6 +58,19 @@ struct SteadyShape: Sendable {
         cleanup = Self.drawnCleanup(forRoundsOf: roundPause, from: &generator)
         drawCluster(of: nodes, from: &generator)
         drawFaults(from: &generator)
+        drawLimits(from: &generator)
+    }
+
+    /// The largest requests of the loads stay just within the limits that would refuse them.
+    private mutating func drawLimits(from generator: inout SeededGenerator) {
+        entryBytes = generator.pick(500...16_000)
+        looksInline = generator.pick(4...32)
+        rules.bytesPerPage = generator.pick([200, 16_000])
+        rules.answerBytes = generator.pick(128...256) << 10
+        rules.keysPerRangeDelete = rangeKeys
+        rules.keyBytesPerRangeDelete = rangeKeys * keyBytes
+        cluster.unsyncedBytesLimit = generator.pick([32, 1_024]) << 10
+        cluster.commits.stepTimeout = .milliseconds(generator.pick(2_000...5_000))
     }
 
     private static func drawnCleanup(
@@ -85,7 +102,6 @@ struct SteadyShape: Sendable {
         cluster.coldOfTen = generator.pick([0, 0, 2])
         cluster.entriesScannedInline = generator.pick(0...64)
         cluster.readsWaitingLimit = generator.pick(64...256)
-        cluster.unsyncedBytesLimit = 32 << 10
         cluster.logBytesKept = generator.pick(0...20_000)
         cluster.commits.keysPerPart = generator.pick([16, Limits.keysPerPart])
         cluster.commits.lockTimeToLive = .milliseconds(generator.pick(1_000...2_000))
@@ -106,6 +122,9 @@ struct SteadyShape: Sendable {
 
     func adjust(_ settings: inout ShardSettings, _ raft: inout RaftSettings) {
         settings.cleanup = cleanup
+        (settings.rules, settings.entryBytes, settings.looksInline) = (
+            rules, entryBytes, looksInline
+        )
         settings.timeRecordedEvery = roundPause / 4
         settings.sweepPause = roundPause / 4
         if isCrowded { settings.regionsUncrowded = 1 }
@@ -121,7 +140,7 @@ struct SteadyShape: Sendable {
     }
 
     /// The last write of an entry may pass the limit. The largest one has about 40 KiB.
-    var entryBytesMax: Int { cluster.unsyncedBytesLimit + 48 << 10 }
+    var entryBytesMax: Int { entryBytes + 48 << 10 }
 
     /// Clients read no version that they have known for longer.
     var readAgeMax: Duration { roundPause * 3 / 2 }

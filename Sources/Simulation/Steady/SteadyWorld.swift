@@ -233,7 +233,8 @@ final class SteadyWorld {
     private func beginReads(on node: SimNode) {
         while var job = readers[node.id].beginNext(), let core = node.core(job.place) {
             _ = meter.take()
-            let result = core.run(job.read, on: MeteredEngine(node.disk.engine, meter: meter))
+            let result = core.run(
+                job.read, on: MeteredEngine(node.disk.engine, meter: meter), limits: shape.rules)
             let work = meter.take()
             let step: CommitStep? = if case .step(let step, _) = job.read.read { step } else { nil }
             // A finish never asks whether it may continue.

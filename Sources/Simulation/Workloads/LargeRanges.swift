@@ -71,8 +71,11 @@ struct Reports: SteadyWorkload {
         }
         guard context.generator.chance(2, in: 3) else { return nil }
         let count: SimFields = ["op": "count", "prefix": "stock/"]
-        return SteadyRequest.transaction(Array(repeating: count, count: Self.countsPerReport))
-            .with(\.isRead, true)
+        let counts = Array(repeating: count, count: Self.countsPerReport)
+        return context.generator.pick([
+            SteadyRequest.transaction(counts).with(\.isRead, true),
+            .transaction(counts + [.put("stock/counted")]),
+        ])
     }
 }
 
@@ -106,7 +109,8 @@ struct Folders: SteadyWorkload {
         }
         guard step == 0 else {
             let page = reply?.results.first ?? reply?.members
-            if isFilled, let count = page?.arrays["common_prefixes"]?.count, count != Self.count {
+            let isWhole = isFilled && page?.texts["next_cursor"] == nil
+            if isWhole, let count = page?.arrays["common_prefixes"]?.count, count != Self.count {
                 context.report(.scans, "a scan lists \(count) of \(Self.count) folders")
             }
             return nil
