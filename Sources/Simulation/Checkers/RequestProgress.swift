@@ -4,6 +4,7 @@
 /// other client, and a turn takes as long as the longest read so far. A request that shares no keys
 /// with others waits for the steps of commits at most, and never for a scan.
 package import Base
+internal import Transactions
 
 package struct RequestProgress {
     package struct Call: Sendable {
@@ -71,7 +72,9 @@ package struct RequestProgress {
             return violation("\(call.text) only reads, and got outcome_unknown")
         }
         guard since >= faultEnd, !hasFullQueues else { return nil }
-        let failures = Self.outages + (now.since(since) < call.timeout ? Self.timeouts : [])
+        // A leader ends the wait for a lock a little early, so that its reply can name the lock.
+        let earliest = call.timeout - min(Limits.lockTimeoutNotice, call.timeout / 4)
+        let failures = Self.outages + (now.since(since) < earliest ? Self.timeouts : [])
         return codes.first(where: failures.contains).map {
             violation("\(call.text) got \($0) after \(now.since(since).text) without a fault")
         }
