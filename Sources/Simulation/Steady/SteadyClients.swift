@@ -68,8 +68,10 @@ struct SteadyClients {
             for code in reply.codes where !request.allows(code) {
                 context.report(.answers, "\(request.shown) got \(code.rawValue): \(reply.detail)")
             }
-            // A read of the past returns the version that it has named.
-            if let version = reply.version, reply.isSuccess { context.learn(version, at: now) }
+            // The version of a raw write is a log index.
+            if let version = reply.version, reply.isSuccess, !request.path.hasPrefix("/v1/raw/") {
+                context.learn(version, at: now)
+            }
         }
         clients[client].connection = nil
         clients[client].request = nil
