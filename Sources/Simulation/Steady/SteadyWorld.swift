@@ -221,7 +221,7 @@ final class SteadyWorld {
 
     /// The reply as it reaches another store.
     func carry(_ reply: RegionReply) -> RegionReply {
-        shape.hasFullQueues && generator.chance(1, in: 16) ? reply.withoutBytes : reply
+        shape.hasFullQueues && generator.chance(1, in: 4) ? reply.withoutBytes : reply
     }
 
     func submit(_ read: SimCore.Read, at place: CorePlace) {
