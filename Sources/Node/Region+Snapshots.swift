@@ -96,9 +96,12 @@ extension Region {
             return .success(version)
         }
         let newest = issueSnapshot(at: decisionTime(at: now))
-        let version = transaction.snapshot.version(upTo: newest, now: now.wall)
+        // History: (1) the time of region 1 is ahead of this region's, (2) a client names the time
+        // of a version that it has received, (3) its undo is refused as lying in the future.
+        let present = isOracle ? now.wall : max(now.wall, newest.wall)
+        let version = transaction.snapshot.version(upTo: newest, now: present)
         return version.map { .success($0) }
-            ?? .failure(.versionUnknown(at: Timestamp(now.wall).rawValue))
+            ?? .failure(.versionUnknown(at: Timestamp(present).rawValue))
     }
 
     /// Whether everything up to that entry, counted as this leader proposes them, is applied.

@@ -5,11 +5,12 @@ import Simulation
 import Testing
 
 @Suite struct SteadyWorldTests {
-    private func run(seed: UInt64, nodes: Int, _ load: SteadyLoad) -> Report {
+    private func run(seed: UInt64, nodes: Int, _ load: SteadyLoad?) -> Report {
         var options = WorldOptions(seed: seed)
         (options.isSteady, options.nodes, options.load) = (true, nodes, load)
         let report = Report.run(options)
-        let again = "martlet-sim --steady --seed \(seed) --nodes \(nodes) --load \(load) --trace"
+        let only = load.map { " --load \($0)" } ?? ""
+        let again = "martlet-sim --steady --seed \(seed) --nodes \(nodes)\(only) --trace"
         #expect(report.isGood, "\(report.text(replay: again))")
         #expect(report.calls > 0, "a run without requests proves nothing")
         return report
@@ -20,6 +21,12 @@ import Testing
     ) {
         let reports = [UInt64(2), 6].map { run(seed: $0, nodes: nodes, load) }
         #expect(reports.contains { $0.simulated > .seconds(3 * 86_400) }, "no world ran for days")
+    }
+
+    /// In this world region 1 gets ahead of the others, and an undo names the time of a version.
+    @Test func threeLoadsMakeProgressAfterAClockWasAhead() {
+        let report = run(seed: 13, nodes: 3, nil)
+        #expect(report.shape.contains("skewedRestart") && report.shape.contains("anyRequests"))
     }
 
     @Test func oneSeedHasOneTrace() {
