@@ -1,9 +1,10 @@
 // The planner hooks: they give ON CONFLICT its indexes, redirect sequence functions, and refuse
-// system columns, which would have no meaning.
+// system columns, which would have no meaning. They also turn off the JIT compiler.
 #include "extension.h"
 
 #include "access/sysattr.h"
 #include "foreign/foreign.h"
+#include "jit/jit.h"
 #include "optimizer/planner.h"
 #include "parser/parsetree.h"
 
@@ -32,7 +33,15 @@ static PlannedStmt *plan_query(Query *query, const char *text, int options,
         refuse_system_columns((Node *)query, NIL);
         query = (Query *)redirect_sequences((Node *)query);
     }
-    return (next_planner ? next_planner : standard_planner)(query, text, options, parameters);
+    PlannedStmt *plan =
+        (next_planner ? next_planner : standard_planner)(query, text, options, parameters);
+    // PostgreSQL compiles a plan with a high cost, which takes hundreds of milliseconds. Here the
+    // cost stands for requests and for guessed sizes, and compiling saves neither.
+    ListCell *cell;
+    foreach (cell, plan->relationOids)
+        if (plan->jitFlags != PGJIT_NONE && is_martlet_table(lfirst_oid(cell)))
+            plan->jitFlags = PGJIT_NONE;
+    return plan;
 }
 
 static bool has_columns(const Table *table, const MartletPath *path, List *elements) {
