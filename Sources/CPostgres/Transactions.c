@@ -88,13 +88,17 @@ void refuse_after_local_write(void) {
     if (first_local_write != InvalidSubTransactionId) refuse_both();
 }
 
+void note_local_rows(void) {
+    if (martlet_has_writes()) refuse_both();
+    if (first_local_write == InvalidSubTransactionId)
+        first_local_write = GetCurrentSubTransactionId();
+}
+
 void note_local_write(Oid relation) {
     if (IsCatalogRelationOid(relation) || get_rel_relkind(relation) == RELKIND_VIEW ||
         get_rel_persistence(relation) == RELPERSISTENCE_TEMP || is_martlet_table(relation))
         return;
-    if (martlet_has_writes()) refuse_both();
-    if (first_local_write == InvalidSubTransactionId)
-        first_local_write = GetCurrentSubTransactionId();
+    note_local_rows();
 }
 
 static void start_executor(QueryDesc *query, int flags) {

@@ -2,6 +2,7 @@
 // to their handlers, and refuses those that would leave local objects in place of shared ones.
 #include "extension.h"
 
+#include "commands/defrem.h"
 #include "commands/tablecmds.h"
 #include "storage/lmgr.h"
 
@@ -55,13 +56,29 @@ static bool is_in_martlet(RangeVar *name) {
                                            schema_urls(get_rel_namespace(relation))));
 }
 
-static void refuse_local_table(Node *statement) {
+static bool is_executed(Node *statement) {
+    if (!IsA(statement, ExplainStmt)) return true;
+    ListCell *cell;
+    foreach (cell, ((ExplainStmt *)statement)->options) {
+        DefElem *option = lfirst(cell);
+        if (strcmp(option->defname, "analyze") == 0 && defGetBoolean(option)) return true;
+    }
+    return false;
+}
+
+// These statements fill a local table that is not among the result relations of their plan.
+static void check_table_from_query(Node *statement) {
+    bool writes = is_executed(statement);
     if (IsA(statement, ExplainStmt)) statement = ((ExplainStmt *)statement)->query;
     if (IsA(statement, Query)) statement = ((Query *)statement)->utilityStmt;
     if (!statement || !IsA(statement, CreateTableAsStmt)) return;
     CreateTableAsStmt *create = (CreateTableAsStmt *)statement;
     if (create->objtype == OBJECT_TABLE && is_created_in_martlet(create->into->rel))
         refuse("CREATE TABLE AS and SELECT INTO", "Use CREATE TABLE, then INSERT ... SELECT.");
+    if (writes && !create->into->skipData &&
+        create->into->rel->relpersistence != RELPERSISTENCE_TEMP &&
+        !isAnyTempNamespace(RangeVarGetCreationNamespace(create->into->rel)))
+        note_local_rows();
 }
 
 static void refuse_move(AlterObjectSchemaStmt *move) {
@@ -87,7 +104,8 @@ static void refuse_drop(DropStmt *drop) {
 static void refuse_unsupported(Node *statement) {
     switch (nodeTag(statement)) {
     case T_CreateTableAsStmt:
-    case T_ExplainStmt: refuse_local_table(statement); break;
+    case T_ExplainStmt: check_table_from_query(statement); break;
+    case T_RefreshMatViewStmt: note_local_rows(); break;
     case T_AlterObjectSchemaStmt: refuse_move((AlterObjectSchemaStmt *)statement); break;
     case T_DropStmt: refuse_drop((DropStmt *)statement); break;
     case T_CreateSeqStmt:

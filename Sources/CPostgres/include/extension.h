@@ -111,6 +111,8 @@ KeyLock lock_key(uint64 hash, LOCKMODE mode, bool waits);
 uint64 lock_key_early(uint64 hash);
 void unlock_last_key(uint64 hash);
 void note_local_write(Oid relation);
+// The same for a table that the statement is about to create.
+void note_local_rows(void);
 void refuse_after_local_write(void);
 
 // Planner.c and Scans.c. These are the members of a ForeignScan's fdw_private. Its fdw_exprs are
