@@ -2,7 +2,8 @@
 ///
 /// A small table is indexed inside the transaction. The index of a large one is first maintained by
 /// all servers, then filled in batches, and then used. Every commit compares the description, so no
-/// write that skips the index can commit after the first step.
+/// write that skips the index can commit after the first step. An index that is in use is repaired
+/// in place, so a unique one refuses duplicates meanwhile, and after an interruption.
 package import Base
 
 extension SchemaChange {
@@ -154,6 +155,14 @@ extension SchemaChange {
         let isNew = number == old.description.indexes.count
         var unready = ready
         unready.indexes[number].isReady = false
+        if !isNew, old.description.indexes[number].isReady {
+            try transaction.commit()
+            try removeObsoleteEntries(index, of: old)
+            // As for an index that is not ready, each batch depends on the rows that it has read.
+            let path = try Table(schema: old.schema, text: unready.text).paths[number + 1]
+            try fillInBatches(path, of: old)
+            return old
+        }
         let building = try publish(unready, replacing: old)
         try transaction.commit()
         do throws(SQLError) {
@@ -172,17 +181,48 @@ extension SchemaChange {
     }
 
     private func fillInBatches(_ index: Table.Path, of table: Table) throws(SQLError) {
-        var rest = KeyRange(prefix: table.rowPrefix)
+        try forEachBatch(under: table.rowPrefix, of: table) { rows, batch throws(SQLError) in
+            try fill(index, of: table, with: rows, in: batch)
+        }
+    }
+
+    private func removeObsoleteEntries(_ index: Table.Path, of table: Table) throws(SQLError) {
+        try forEachBatch(under: index.prefix, of: table) { entries, batch throws(SQLError) in
+            let keys = entries.map { entry in
+                let isRowKey =
+                    entry.value.starts(with: table.rowPrefix.bytes)
+                    && entry.value.count <= Limits.keyBytes
+                return isRowKey ? Key(entry.value) : entry.key
+            }
+            let rows = try batch.get(keys, of: table, in: batch.view(), before: .max)
+            for (entry, (key, row)) in zip(entries, zip(keys, rows)) {
+                if key != entry.key, let row, try table.entry(in: index, of: row) == entry.key {
+                    continue
+                }
+                // A write of the row could make the entry valid again.
+                let unchanged = row?.version.map(Expectation.version) ?? .absent
+                try batch.buffer.append(.expect(key, unchanged), at: stamp)
+                try batch.buffer.append(.expect(entry.key, .value(entry.value)), at: stamp)
+                try batch.buffer.append(.write(entry.key, nil), at: stamp)
+            }
+        }
+    }
+
+    /// Works on each page of a prefix in a transaction of its own, and repeats it after a conflict.
+    private func forEachBatch(
+        under prefix: Key, of table: Table,
+        _ work: ([StoredRow], SQLTransaction) throws(SQLError) -> Void
+    ) throws(SQLError) {
+        var rest = KeyRange(prefix: prefix)
         var (size, failures) = (Limits.sqlRowsPerIndexBatch, 0)
         while !rest.isEmpty {
             let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
             var scan = RangeScan(
-                rest, under: table.rowPrefix, of: table, in: batch, view: batch.view(),
-                firstPage: size)
+                rest, under: prefix, of: table, in: batch, view: batch.view(), firstPage: size)
             guard let page = try scan.nextPage(), let last = page.last else { return }
             do throws(SQLError) {
                 try batch.rely(on: table, at: stamp)
-                try fill(index, of: table, with: page, in: batch)
+                try work(page, batch)
                 try batch.commit()
                 rest.start = last.key.nextStorable
                 (size, failures) = (min(size * 2, Limits.sqlRowsPerIndexBatch), 0)
@@ -193,8 +233,8 @@ extension SchemaChange {
         }
     }
 
-    /// Writes the entries of some rows. Other transactions only write to an index that is
-    /// not ready.
+    /// Writes the entries of some rows. Only for a path that is not ready does this allow for the
+    /// writes of other transactions.
     private func fill(
         _ index: Table.Path, of table: Table, with rows: [StoredRow], in batch: SQLTransaction
     ) throws(SQLError) {
