@@ -12,6 +12,10 @@ extension Limits {
     /// Entries of the first page of a scan. Each further page is four times as large, so a query
     /// that stops early reads little and a full scan needs few requests.
     static let sqlFirstPageEntries = 256
+    /// Results of scans that are kept for a repetition: more than the subqueries of a statement.
+    static let sqlKeptResults = 16
+    /// Bytes of such a result: a first page of short rows.
+    static let sqlKeptResultBytes = 64 << 10
     /// Lookups that are sent before the first response is awaited.
     static let sqlLookupsAtOnce = 64
     /// New keys whose uniqueness is checked with one request.

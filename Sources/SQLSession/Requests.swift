@@ -1,7 +1,7 @@
 /// The reads that a session sends, and the parts that its requests and their responses share.
 internal import Base
 
-enum Read {
+enum Read: Hashable {
     case get(Key)
     case scan(KeyRange, limit: Int, isReverse: Bool)
     case count(KeyRange)

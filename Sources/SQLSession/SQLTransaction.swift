@@ -10,6 +10,8 @@ package final class ReadView {
     fileprivate var version: UInt64?
     /// The tables whose descriptions are known to be valid at this version.
     fileprivate var tables: [Key: Table] = [:]
+    /// Recent small results. A subquery repeats its scan for each outer row.
+    fileprivate var results: [Read: JSONObject] = [:]
 
     package init() {}
 
@@ -74,7 +76,16 @@ package final class SQLTransaction {
     /// Runs a scan or a count on the stored keys.
     func read(_ read: Read, of table: Table?, in view: ReadView) throws(SQLError) -> JSONObject {
         guard let version = view.version else { return try begin(view, with: read, of: table) }
-        return try Cluster.body(of: try send([read], of: table, in: view, at: version)[0])
+        if let table, view.tables[table.descriptionKey] === table, let known = view.results[read] {
+            return known
+        }
+        let reply = try send([read], of: table, in: view, at: version)[0]
+        let result = try Cluster.body(of: reply)
+        if reply.body.count <= Limits.sqlKeptResultBytes {
+            if view.results.count == Limits.sqlKeptResults { view.results = [:] }
+            view.results[read] = result
+        }
+        return result
     }
 
     /// The values of keys as a command sees them, which includes the writes of earlier commands.
