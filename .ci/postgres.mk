@@ -1,7 +1,7 @@
 # The PostgreSQL extension. It is built without SwiftPM, so that only these targets need the headers
 # of PostgreSQL, and the program is never rebuilt because of them.
 
-.PHONY: setup-postgres postgres install-postgres sql test-postgres
+.PHONY: setup-postgres postgres install-postgres sql test-postgres test-postgres-engines
 
 POSTGRES_VERSION := 15
 POSTGRES_PACKAGES := postgresql-$(POSTGRES_VERSION) postgresql-server-dev-$(POSTGRES_VERSION)
@@ -66,6 +66,16 @@ sql: build postgres ## open psql on a temporary node and PostgreSQL
 	@.ci/sql $(PROGRAM) $(PG_CONFIG) psql
 
 test: test-postgres
+test-engines: test-postgres-engines
 
-test-postgres: build postgres ## test the PostgreSQL extension
-	.ci/sql $(PROGRAM) $(PG_CONFIG) Tests/Postgres/run.sh
+# The timeouts allow for a busy machine.
+POSTGRES_TESTS = MARTLET_PROGRAM=$(PROGRAM) PGOPTIONS='-c martlet.timeout=300s' PGCTLTIMEOUT=300 \
+    .ci/sql $(PROGRAM) $(PG_CONFIG) \
+    .venv/bin/pytest --quiet --tb=short -p no:cacheprovider Tests/Postgres
+
+test-postgres: setup-test build postgres ## test the PostgreSQL extension
+	$(POSTGRES_TESTS) -m 'not long'
+
+# SQLLOGICTEST=FOLDER adds the files of sqllogictest in that folder.
+test-postgres-engines: setup-test build postgres
+	$(POSTGRES_TESTS) -m long -rs

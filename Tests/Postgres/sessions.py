@@ -1,0 +1,143 @@
+"""SQL sessions through libpq, which comes with the server, and requests to a node."""
+
+import ctypes
+import http.client
+import os
+import select
+import time
+from urllib.parse import urlsplit
+
+# Seconds after which a wait counts as a hang. No passing test waits for them.
+PATIENCE = 600
+
+libpq = ctypes.CDLL("libpq.so.5")
+POINTER, TEXT, NUMBER = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int
+NoticeHandler = ctypes.CFUNCTYPE(None, POINTER, TEXT)
+for name, (result, *arguments) in {
+    "PQconnectdb": (POINTER, TEXT),
+    "PQerrorMessage": (TEXT, POINTER),
+    "PQsetNoticeProcessor": (POINTER, POINTER, NoticeHandler, POINTER),
+    "PQsendQuery": (NUMBER, POINTER, TEXT),
+    "PQsocket": (NUMBER, POINTER),
+    "PQbackendPID": (NUMBER, POINTER),
+    "PQisBusy": (NUMBER, POINTER),
+    "PQconsumeInput": (NUMBER, POINTER),
+    "PQgetResult": (POINTER, POINTER),
+    "PQresultErrorMessage": (TEXT, POINTER),
+    "PQresultErrorField": (TEXT, POINTER, NUMBER),
+    "PQntuples": (NUMBER, POINTER),
+    "PQnfields": (NUMBER, POINTER),
+    "PQgetisnull": (NUMBER, POINTER, NUMBER, NUMBER),
+    "PQgetvalue": (TEXT, POINTER, NUMBER, NUMBER),
+    "PQclear": (None, POINTER),
+    "PQfinish": (None, POINTER),
+}.items():
+    getattr(libpq, name).restype, getattr(libpq, name).argtypes = result, arguments
+
+
+class SQLError(Exception):
+    def __init__(self, result):
+        super().__init__(libpq.PQresultErrorMessage(result).decode())
+        self.state, self.hint = (
+            (libpq.PQresultErrorField(result, ord(field)) or b"").decode() for field in "CH"
+        )
+
+
+class Session:
+    """Values are returned as text, and NULL as None."""
+
+    def __init__(self, database="postgres"):
+        self.notices = []
+        self._connection = libpq.PQconnectdb(f"dbname={database} client_encoding=UTF8".encode())
+        self._handler = NoticeHandler(lambda _, text: self.notices.append(text.decode()))
+        libpq.PQsetNoticeProcessor(self._connection, self._handler, None)
+        self.pid = libpq.PQbackendPID(self._connection)
+        self.run(f"SET martlet.timeout = '{PATIENCE // 2}s'")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        libpq.PQfinish(self._connection)
+
+    def attach(self, schema, urls):
+        self.run(f"CALL martlet.attach({literal(schema)}, {literal(urls)})")
+        self.run(f"SET search_path = {identifier(schema)}")
+
+    def send(self, statement):
+        is_sent = libpq.PQsendQuery(self._connection, statement.encode())
+        assert is_sent, libpq.PQerrorMessage(self._connection)
+
+    def receive(self):
+        """The rows of the last statement that was sent."""
+        rows, errors = [], []
+        while result := self._next_result():
+            if libpq.PQresultErrorMessage(result):
+                errors.append(SQLError(result))
+            rows = [_row(result, number) for number in range(libpq.PQntuples(result))]
+            libpq.PQclear(result)
+        if errors:
+            raise errors[0]
+        return rows
+
+    def run(self, statement):
+        self.send(statement)
+        return self.receive()
+
+    def value(self, statement):
+        ((value,),) = self.run(statement)
+        return value
+
+    def error(self, statement=None):
+        """The error of a statement that has to fail, by default of the one that was sent."""
+        if statement:
+            self.send(statement)
+        try:
+            rows = self.receive()
+        except SQLError as error:
+            return error
+        raise AssertionError(f"{statement} has succeeded with {rows}")
+
+    def _next_result(self):
+        while libpq.PQisBusy(self._connection):
+            readable, _, _ = select.select([libpq.PQsocket(self._connection)], [], [], PATIENCE)
+            assert readable, "the statement hangs"
+            libpq.PQconsumeInput(self._connection)
+        return libpq.PQgetResult(self._connection)
+
+
+def _row(result, number):
+    return tuple(
+        None
+        if libpq.PQgetisnull(result, number, column)
+        else libpq.PQgetvalue(result, number, column).decode()
+        for column in range(libpq.PQnfields(result))
+    )
+
+
+def literal(text):
+    return "'" + text.replace("'", "''") + "'"
+
+
+def identifier(name):
+    return '"' + name.replace('"', '""') + '"'
+
+
+def request(method, path, body=None, headers=None, node=None):
+    """The status and the body of a node's response."""
+    address = urlsplit(node or os.environ["MARTLET_URL"]).netloc
+    connection = http.client.HTTPConnection(address, timeout=PATIENCE)
+    try:
+        connection.request(method, path, body, headers or {})
+        response = connection.getresponse()
+        return response.status, response.read()
+    finally:
+        connection.close()
+
+
+def wait_until(condition):
+    deadline = time.monotonic() + PATIENCE
+    while not (result := condition()):
+        assert time.monotonic() < deadline, "the condition has not become true"
+        time.sleep(0.05)
+    return result

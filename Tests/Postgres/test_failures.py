@@ -1,0 +1,288 @@
+"""A commit takes effect exactly once, whatever happens between PostgreSQL and a node."""
+
+import os
+import socket
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+import pytest
+from sessions import PATIENCE, Session, SQLError, request, wait_until
+
+# They commit through different routes.
+LEVELS = ["READ COMMITTED", "SERIALIZABLE"]
+
+
+class Relay(BaseHTTPRequestHandler):
+    """Forwards a request to the node, or applies the proxy's next fault to it."""
+
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def relay(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
+        self.call = (self.command, self.path, body, headers)
+        try:
+            fault = self.server.faults.pop(0)
+        except IndexError:
+            self.answer(*request(*self.call))
+        else:
+            self.close_connection = True
+            self.server.disturbed.append(self.call)
+            fault(self)
+
+    do_GET = do_POST = relay
+
+    def answer(self, status, body):
+        head = f"HTTP/1.1 {status} Relayed\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.wfile.write(head.encode() + body)
+
+    def lose_request(self):
+        pass
+
+    def lose_response(self):
+        assert request(*self.call)[0] == 200
+
+    def cut_response(self):
+        self.lose_response()
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 50\r\n\r\n{")
+
+    def garble_response(self):
+        self.lose_response()
+        self.wfile.write(b"\x00\xff not HTTP\r\n\r\n")
+
+    def time_out_as_gateway(self):
+        self.lose_response()
+        self.answer(504, b"<html>Gateway Timeout</html>")
+
+    def refuse(self):
+        self.answer(403, b"{}")
+
+    def forward(self):
+        self.close_connection = False
+        self.answer(*request(*self.call))
+
+    def stay_silent(self):
+        self.connection.settimeout(PATIENCE)
+        self.rfile.read()
+
+
+@pytest.fixture
+def proxy(sql, schema):
+    """Stands between `sql` and the node, whose table `counter` has the row (1, 0)."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
+        server.faults, server.disturbed = [], []
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        sql.attach(schema, f"http://127.0.0.1:{server.server_port}")
+        sql.run("CREATE TABLE counter (id int PRIMARY KEY, n int)")
+        sql.run("INSERT INTO counter VALUES (1, 0)")
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def dead_url():
+    """A port that is reserved, and refuses connections."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"http://127.0.0.1:{reserved.getsockname()[1]}"
+
+
+def signal(session, function="pg_cancel_backend"):
+    with Session() as administrator:
+        assert administrator.value(f"SELECT {function}({session.pid})") == "t"
+
+
+@pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.parametrize(
+    "faults",
+    [
+        [Relay.lose_request],
+        [Relay.lose_response] * 3,
+        [Relay.cut_response],
+        [Relay.garble_response],
+        [Relay.time_out_as_gateway],
+        [Relay.lose_response, Relay.refuse],
+    ],
+    ids=lambda faults: faults[-1].__name__,
+)
+def test_disturbed_commit_succeeds_once(sql, proxy, level, faults):
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; UPDATE counter SET n = n + 1")
+    proxy.faults += faults
+    sql.run("COMMIT")
+    assert len(proxy.disturbed) == len(faults)
+    assert sql.value("SELECT n FROM counter") == "1"
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_late_copy_of_a_commit_has_no_effect(sql, proxy, level):
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; INSERT INTO counter VALUES (2, 0)")
+    proxy.faults.append(Relay.lose_request)
+    sql.run("COMMIT")
+    sql.run("DELETE FROM counter WHERE id = 2")
+    assert request(*proxy.disturbed[0])[0] == 200
+    assert sql.run("SELECT id FROM counter") == [("1",)]
+
+
+@pytest.mark.parametrize("level", LEVELS)
+def test_conflict_is_reported_after_a_lost_request(sql, other, proxy, level):
+    other.run("CALL martlet.refresh(current_schema)")
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; UPDATE counter SET n = n + 1")
+    other.run("UPDATE counter SET n = 10")
+    proxy.faults.append(Relay.lose_request)
+    assert sql.error("COMMIT").state == "40001"
+    assert sql.value("SELECT n FROM counter") == "10"
+
+
+def test_commit_without_any_response_has_an_unknown_outcome(sql, proxy):
+    def commit():
+        sql.run("BEGIN; UPDATE counter SET n = n + 1; SET LOCAL martlet.timeout = '200ms'")
+        proxy.faults.append(Relay.stay_silent)
+        state = sql.error("COMMIT").state
+        # On a busy machine, the time can be over before anything is sent.
+        if state == "08006":
+            proxy.faults.clear()
+        return state != "08006" and state
+
+    assert wait_until(commit) == "08007"
+    wait_until(lambda: proxy.disturbed)
+    assert sql.value("SELECT n FROM counter") == "0"
+    assert request(*proxy.disturbed[0])[0] == 200
+    assert sql.value("SELECT n FROM counter") == "1"
+
+
+@pytest.mark.parametrize(
+    ("before", "statement", "state"),
+    [
+        ("", "SELECT * FROM counter", "57014"),
+        ("", "UPDATE counter SET n = 1 WHERE id = 1", "57014"),
+        ("", "CREATE TABLE more (id int)", "57014"),
+        ("BEGIN; UPDATE counter SET n = 1", "COMMIT", "08007"),
+    ],
+)
+def test_waiting_statement_can_be_cancelled(sql, proxy, before, statement, state):
+    sql.run(before)
+    proxy.faults.append(Relay.stay_silent)
+    sql.send(statement)
+    wait_until(lambda: proxy.disturbed)
+    signal(sql)
+    assert sql.error().state == state
+    assert sql.value("SELECT n FROM counter") == "0"
+
+
+@pytest.mark.parametrize(
+    ("before", "statement", "state"),
+    [("", "TABLE counter", "57P01"), ("BEGIN; UPDATE counter SET n = 1", "COMMIT", "08007")],
+)
+def test_waiting_session_can_be_terminated(sql, proxy, before, statement, state):
+    sql.run(before)
+    proxy.faults.append(Relay.stay_silent)
+    sql.send(statement)
+    wait_until(lambda: proxy.disturbed)
+    signal(sql, "pg_terminate_backend")
+    assert sql.error().state == state
+
+
+def test_subquery_does_not_fetch_a_small_table_for_each_row(sql, proxy):
+    sql.run("INSERT INTO counter SELECT i, i FROM generate_series(2, 50) i")
+    proxy.faults += [Relay.forward] * 100
+    query = "SELECT sum((SELECT count(*) FROM counter x WHERE x.n < c.n)) FROM counter c"
+    sql.run("BEGIN ISOLATION LEVEL REPEATABLE READ")
+    assert sql.value(query) == "1225"
+    assert len(proxy.disturbed) < 5
+    sql.run("DELETE FROM counter WHERE id = 1")
+    assert sql.value(query) == "1176"
+
+
+def interrupt(sql, proxy, statement, commits):
+    """Cancels a statement at the request that follows some of its commits."""
+    is_waiting = threading.Event()
+
+    def count(relay):
+        if sum("Idempotency-Key" in call[3] for call in proxy.disturbed[:-1]) < commits:
+            proxy.faults.append(count)
+            relay.forward()
+        else:
+            is_waiting.set()
+            relay.stay_silent()
+
+    proxy.faults.append(count)
+    sql.send(statement)
+    assert is_waiting.wait(PATIENCE)
+    signal(sql)
+    assert sql.error().state in ("57014", "08007")
+
+
+def after_reload(sql, statement):
+    """The SQLSTATE of a statement, once its server has the table's current description."""
+
+    def attempt():
+        try:
+            sql.run(statement)
+        except SQLError as error:
+            return error.state != "40001" and error.state
+        return "00000"
+
+    return wait_until(attempt)
+
+
+@pytest.fixture
+def large(sql):
+    """The table `t`, which is too large to be indexed in one transaction."""
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
+    sql.run("INSERT INTO t SELECT i, i FROM generate_series(1, 6000) i")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("statement", ["DROP TABLE t", "TRUNCATE t"])
+def test_interrupted_deletion_can_be_repeated(sql, large, proxy, statement):
+    for start in (6000, 12000, 18000):
+        sql.run(f"INSERT INTO t SELECT {start} + generate_series(1, 6000)")
+    interrupt(sql, proxy, statement, commits=2)
+    assert after_reload(sql, "TABLE t") == "55000"
+    assert after_reload(sql, statement) == "00000"
+    sql.run("CREATE TABLE IF NOT EXISTS t (id int)")
+    assert sql.run("TABLE t") == []
+
+
+@pytest.mark.parametrize(
+    ("remedy", "duplicate"), [("REINDEX INDEX i", "23505"), ("DROP INDEX i", "00000")]
+)
+def test_interrupted_index_can_be_finished_or_dropped(sql, large, proxy, remedy, duplicate):
+    interrupt(sql, proxy, "CREATE UNIQUE INDEX i ON t (v)", commits=2)
+    sql.run("CALL martlet.refresh(current_schema)")
+    sql.run(remedy)
+    assert sql.value("SELECT id FROM t WHERE v = 6000") == "6000"
+    assert after_reload(sql, "INSERT INTO t VALUES (0, 6000)") == duplicate
+
+
+def test_interrupted_reindex_keeps_a_column_unique(sql, schema, large, proxy):
+    sql.run("ALTER TABLE t ADD UNIQUE (v)")
+    # The first two batches have something to repair.
+    for row in (1, 1500):
+        request("DELETE", f"/v1/kv/{schema}/t/{row:019}")
+    interrupt(sql, proxy, "REINDEX TABLE t", commits=2)
+    assert after_reload(sql, "INSERT INTO t VALUES (0, 2)") == "23505"
+
+
+def test_no_node_is_reachable(sql, schema, dead_url):
+    sql.run("CREATE TABLE t (id serial PRIMARY KEY)")
+    sql.run(f"ALTER SERVER {schema} OPTIONS (SET url '{dead_url}'); SET martlet.timeout = 100")
+    for statement in [
+        "TABLE t",
+        "SELECT count(*) FROM t",
+        "INSERT INTO t DEFAULT VALUES",
+        "INSERT INTO t VALUES (1)",
+        "CREATE TABLE u (id int)",
+        "DROP TABLE t",
+        f"CALL martlet.attach('unreachable', '{dead_url}')",
+    ]:
+        error = sql.error(statement)
+        assert error.state == "08006", statement
+        assert "Connection refused" in str(error) or "no response in time" in str(error)
+    sql.run(f"SET martlet.timeout = '{PATIENCE}s'")
+    sql.run("BEGIN")
+    assert sql.error("SET LOCAL statement_timeout = 200; TABLE t").state == "57014"
+    sql.run("ROLLBACK")
+    sql.attach(schema, f"{dead_url},{os.environ['MARTLET_URL']}")
+    assert sql.run("TABLE t") == []

@@ -1,0 +1,106 @@
+"""What is not supported is refused with its SQLSTATE, and changes nothing."""
+
+import os
+
+import pytest
+
+WRITE = "INSERT INTO t (id) VALUES (2)"
+UNSUPPORTED = [
+    "CREATE TABLE n AS SELECT 1",
+    "SELECT 1 INTO n",
+    "CREATE TABLE n (LIKE t)",
+    "CREATE TABLE n (a int) PARTITION BY RANGE (a)",
+    "CREATE TABLE n () INHERITS (t)",
+    "CREATE TABLE public.n () INHERITS (t)",
+    "ALTER TABLE t RENAME TO n",
+    "ALTER TABLE t SET SCHEMA public",
+    "ALTER TABLE t ALTER v TYPE text",
+    "ALTER TABLE t ALTER v TYPE numeric",
+    "ALTER TABLE t ALTER v TYPE bigint USING v + 1",
+    "ALTER TABLE t ADD EXCLUDE (v WITH =)",
+    "ALTER TABLE t ADD UNIQUE (v) DEFERRABLE",
+    "CREATE TABLE n (a int PRIMARY KEY INITIALLY DEFERRED)",
+    "ALTER TABLE t ADD CHECK (v > 0) NOT VALID",
+    "ALTER TABLE t DROP CONSTRAINT t_pkey",
+    "ALTER TABLE t DROP id",
+    "CREATE INDEX ON t (v) WHERE v > 0",
+    "CREATE INDEX ON t ((v + 1))",
+    "CREATE INDEX ON t (list)",
+    "CREATE INDEX ON t (document)",
+    "CREATE INDEX ON t USING gin (document)",
+    "CREATE SEQUENCE n",
+    "ALTER SEQUENCE t_id_seq RESTART",
+    "CREATE TABLE n (a int GENERATED ALWAYS AS IDENTITY (CYCLE))",
+    "SELECT ctid FROM t",
+    "DELETE FROM t WHERE ctid = '(0,1)'",
+    "BEGIN; LOCK TABLE t",
+    f"BEGIN; {WRITE}; PREPARE TRANSACTION 'p'",
+    f"BEGIN; {WRITE}; INSERT INTO public.local VALUES (1)",
+    f"BEGIN; INSERT INTO public.local VALUES (1); {WRITE}; COMMIT",
+    f"BEGIN; {WRITE}; TRUNCATE public.local",
+    f"WITH w AS ({WRITE} RETURNING id) INSERT INTO public.local TABLE w",
+    f"WITH w AS (INSERT INTO public.local VALUES (1)) {WRITE}",
+    "TRUNCATE t, public.local",
+    f"BEGIN; {WRITE}; CREATE TABLE public.n AS SELECT 1; COMMIT",
+    f"BEGIN; CREATE TABLE public.n AS SELECT 1; {WRITE}; COMMIT",
+    f"EXPLAIN ANALYZE CREATE TABLE public.n AS WITH w AS ({WRITE} RETURNING id) TABLE w",
+    f"BEGIN; CREATE MATERIALIZED VIEW n AS TABLE t WITH NO DATA; {WRITE}; "
+    "REFRESH MATERIALIZED VIEW n",
+]
+
+
+@pytest.fixture
+def table(sql):
+    """The table `t`, which has to be the same after the test."""
+    sql.run("CREATE TABLE IF NOT EXISTS public.local (id int)")
+    sql.run("CREATE TABLE t (id serial PRIMARY KEY, v int, list int[], document jsonb)")
+    sql.run("INSERT INTO t (v) VALUES (1)")
+    yield
+    sql.run("ROLLBACK")
+    sql.run("CALL martlet.refresh(current_schema)")
+    assert sql.run("TABLE t") == [("1", "1", None, None)]
+    assert sql.run("TABLE public.local") == []
+    assert sql.run("SELECT FROM pg_class WHERE relname = 'n'") == []
+
+
+@pytest.mark.parametrize("statement", UNSUPPORTED)
+def test_refusal_with_a_hint(sql, table, statement):
+    error = sql.error(statement)
+    assert error.state == "0A000", error
+    assert error.hint
+
+
+@pytest.mark.parametrize(
+    ("statement", "state"),
+    [
+        ("MERGE INTO t USING (SELECT 1) s ON true WHEN MATCHED THEN DELETE", "0A000"),
+        (f"{WRITE} ON CONFLICT ON CONSTRAINT t_pkey DO NOTHING", "42704"),
+        ("INSERT INTO t (id) SELECT generate_series(2, 10002)", "54000"),
+    ],
+)
+def test_other_refusal(sql, table, statement, state):
+    assert sql.error(statement).state == state
+
+
+def test_two_lists_of_urls_count_as_two_clusters(sql, schema, table):
+    url = os.environ["MARTLET_URL"]
+    sql.run(f"CALL martlet.attach('far_{schema}', '{url},{url}')")
+    sql.run(f"CREATE TABLE far_{schema}.t (id int)")
+    assert sql.error(f"INSERT INTO far_{schema}.t SELECT id FROM t").state == "0A000"
+
+
+def test_local_tables_can_be_read_and_temporary_ones_written(sql, table):
+    sql.run("BEGIN; CREATE TEMP TABLE kept AS TABLE t; DELETE FROM t; TABLE public.local")
+    sql.run("UPDATE kept SET v = 1; INSERT INTO t TABLE kept; COMMIT")
+
+
+def test_foreign_key_warns_and_is_not_enforced(sql, table):
+    sql.run("CREATE TABLE child (parent int REFERENCES t)")
+    assert 'WARNING:  foreign key "child_parent_fkey" is not enforced' in sql.notices[-1]
+    assert sql.value("INSERT INTO child VALUES (99) RETURNING parent") == "99"
+    sql.run("ALTER TABLE child DROP CONSTRAINT child_parent_fkey")
+
+
+def test_tls(sql):
+    url = os.environ["MARTLET_URL"].replace("http:", "https:")
+    assert sql.error(f"CALL martlet.attach('tls', '{url}')").state == "0A000"

@@ -1,0 +1,149 @@
+"""Large tables, plans, other servers, and writes through HTTP."""
+
+import json
+import os
+
+import pytest
+from sessions import Session, request, wait_until
+
+# More than a transaction can write, index or delete.
+LARGE = 12_000
+ROW = "0000000000000000001"
+
+
+def stored_keys(schema):
+    return int(json.loads(request("GET", f"/v1/count?prefix={schema}/")[1])["count"])
+
+
+def create_large(sql, rows):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
+    for start in range(0, rows, 6000):
+        sql.run(f"INSERT INTO t SELECT i, i FROM generate_series({start + 1}, {start + 6000}) i")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("statement", "keys"), [("DROP TABLE t", 0), ("TRUNCATE t", 1)])
+def test_large_table_is_emptied_in_batches(sql, schema, statement, keys):
+    create_large(sql, 2 * LARGE)
+    assert sql.error(f"BEGIN; {statement}").state == "54000"
+    sql.run("ROLLBACK")
+    assert stored_keys(schema) == 2 * LARGE + 1
+    sql.run(statement)
+    assert stored_keys(schema) == keys
+    sql.run("CREATE TABLE IF NOT EXISTS t (id int); INSERT INTO t VALUES (1)")
+    assert sql.value("SELECT count(*) FROM t") == "1"
+
+
+@pytest.mark.long
+def test_large_table_is_indexed_in_batches(sql, schema):
+    create_large(sql, LARGE)
+    for statement in ["ALTER TABLE t ADD d int DEFAULT 1", "ALTER TABLE t RENAME v TO w"]:
+        assert sql.error(statement).state == "54000"
+    sql.run(f"UPDATE t SET v = 1 WHERE id = {LARGE}")
+    assert sql.error("CREATE UNIQUE INDEX ON t (v)").state == "23505"
+    assert stored_keys(schema) == LARGE + 1
+    sql.run("CREATE INDEX ON t (v)")
+    assert request("DELETE", f"/v1/kv/{schema}/t/{ROW}")[0] in (200, 204)
+    request("PUT", f"/v1/kv/{schema}/t/{2:019}", '{"id":2,"v":-2}')
+    sql.run("REINDEX TABLE t")
+    assert stored_keys(schema) == 2 * (LARGE - 1) + 1
+    assert sql.value("SELECT id FROM t WHERE v = -2") == "2"
+    assert sql.value("SELECT id FROM t WHERE v = 1") == str(LARGE)
+    listed = f"SELECT name, state FROM martlet.indexes WHERE schema = '{schema}' ORDER BY name"
+    assert sql.run(listed) == [("t_pkey", "ready"), ("t_v_idx", "ready")]
+    sql.run("DROP INDEX t_v_idx")
+    assert stored_keys(schema) == LARGE
+
+
+def test_copy_commits_in_parts(sql):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY)")
+    copy = f"COPY t FROM PROGRAM 'seq {LARGE}'"
+    assert sql.error(copy).state == "54000"
+    sql.run("SET martlet.batch_rows = 2000")
+    sql.run(copy)
+    assert sql.value("SELECT count(*) FROM t") == str(LARGE)
+
+
+def test_write_through_http_is_found_and_repaired(sql, schema):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE); INSERT INTO t VALUES (1, 1)")
+    request("PUT", f"/v1/kv/{schema}/t/{ROW}", '{"id":1,"v":2}')
+    assert len(sql.run("SELECT martlet.check('t')")) == 2
+    sql.run("REINDEX TABLE t")
+    assert sql.run("SELECT martlet.check('t')") == []
+    assert sql.value("SELECT id FROM t WHERE v = 2") == "1"
+    for value in ['{"id":1,"v":"x"}', '{"id":1,"v":1e99}', "[", b"\xff", "[" * 100_000]:
+        request("PUT", f"/v1/kv/{schema}/t/{ROW}", value)
+        assert f"{schema}/t/{ROW}" in str(sql.error("TABLE t"))
+
+
+@pytest.mark.parametrize(
+    ("query", "line"),
+    [
+        ("* FROM t WHERE id = 1", "Martlet: key lookup"),
+        ("* FROM t WHERE id BETWEEN 1 AND 5", "Martlet: key range"),
+        ("* FROM t WHERE email = 'a'", "Martlet: index lookup using t_email_key"),
+        ("* FROM t WHERE day BETWEEN '2026-01-01' AND '2026-01-02'", "index range using t_day_idx"),
+        ("* FROM t ORDER BY id DESC LIMIT 3", "Martlet Limit: 3"),
+        ("count(*) FROM t", "Martlet: count of t by full scan"),
+    ],
+)
+def test_explain_shows_pushdown(sql, query, line):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, email text UNIQUE, day date)")
+    sql.run("CREATE INDEX ON t (day)")
+    assert line in str(sql.run(f"EXPLAIN SELECT {query}"))
+
+
+def test_plans_are_not_compiled(sql):
+    sql.run("CREATE TABLE t (a int)")
+    query = "SELECT (SELECT count(*) FROM t AS x WHERE x.a < t.a) FROM t"
+    assert "JIT" not in str(sql.run(f"EXPLAIN {query}"))
+
+
+def test_detach_keeps_the_data(sql, schema):
+    sql.run("CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t DEFAULT VALUES")
+    sql.run(f"CALL martlet.detach('{schema}')")
+    assert sql.error("TABLE t").state == "42P01"
+    sql.attach(schema, os.environ["MARTLET_URL"])
+    sql.run("INSERT INTO t DEFAULT VALUES")
+    assert sql.run("TABLE t") == [("1",), ("2",)]
+
+
+def test_changed_table_is_loaded_again(sql, other):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+    assert other.error("TABLE t").state == "42P01"
+    other.run("CALL martlet.refresh(current_schema)")
+    sql.run("ALTER TABLE t RENAME v TO w; ALTER TABLE t ADD UNIQUE (w)")
+    assert other.error("INSERT INTO t VALUES (2, 1)").state == "40001"
+    wait_until(lambda: other.error("INSERT INTO t VALUES (2, 1)").state == "23505")
+    assert other.value("SELECT w FROM t") == "1"
+
+
+@pytest.mark.parametrize("clause", ["FOR UPDATE", "FOR SHARE"])
+def test_sessions_of_one_server_wait_for_a_locked_row(sql, schema, clause):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+    sql.run(f"BEGIN; SELECT * FROM t {clause}")
+    with Session() as waiting:
+        waiting.send(f"UPDATE {schema}.t SET v = v * 10 RETURNING v")
+        wait_until(lambda: sql.value(f"SELECT pg_blocking_pids({waiting.pid})") != "{}")
+        sql.run("COMMIT" if clause == "FOR SHARE" else "UPDATE t SET v = 2; COMMIT")
+        assert waiting.receive() == [("10" if clause == "FOR SHARE" else "20",)]
+
+
+@pytest.mark.parametrize(
+    ("level", "seen", "allows_skew"),
+    [("READ COMMITTED", "1", True), ("REPEATABLE READ", "0", True), ("SERIALIZABLE", "0", False)],
+)
+def test_isolation_between_servers(sql, other, level, seen, allows_skew):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
+    other.run("CALL martlet.refresh(current_schema)")
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; TABLE t")
+    other.run("UPDATE t SET v = 1 WHERE id = 1")
+    assert sql.value("SELECT sum(v) FROM t") == seen
+    sql.run("UPDATE t SET v = 1 WHERE id = 2")
+    if allows_skew:
+        sql.run("COMMIT")
+    else:
+        assert sql.error("COMMIT").state == "40001"
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; UPDATE t SET v = v + 1 WHERE id = 1")
+    other.run("UPDATE t SET v = 5 WHERE id = 1")
+    assert sql.error("COMMIT").state == "40001"
