@@ -98,3 +98,18 @@ extension Transaction {
         }
     }
 }
+
+extension Transaction.Comparison.Expectation {
+    package func holds(for current: VersionedValue?) -> Bool {
+        switch self {
+        case .present: current != nil
+        case .absent: current == nil
+        case .value(let expected): current?.value == expected
+        case .anyVersion(of: let versions): current.map { versions.contains($0.version) } ?? false
+        case .noVersion(of: let versions):
+            current.map { !versions.contains($0.version) } ?? true
+        case .otherValue(than: let other): current?.value != other
+        case .number(let order, let bound): order.holds(for: current, bound: bound)
+        }
+    }
+}

@@ -21,7 +21,7 @@ import flatness
 import workloads
 from cluster import MIB, Client, Failure, require, three_nodes, wait_for
 
-# An expired raw value stays on disk for 15 minutes, which have to fit into the warm-up.
+# An expired raw value may stay on disk for ten minutes, which have to fit into the warm-up.
 MINUTES_JUDGED = 60
 SAMPLES = 360
 SAMPLES_PRINTED = 60
