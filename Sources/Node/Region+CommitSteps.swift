@@ -170,7 +170,7 @@ extension Region {
             settledAt = max(settledAt, version.wall)
         }
         garbage.note(max(settledAt, task.hold?.expiries?.upperBound ?? settledAt))
-        garbage.noteOutcome(at: now.instant)
+        garbage.noteOutcome()
         if let first = task.hold?.expiries?.lowerBound { expiries.noteLate(first, at: now) }
     }
 

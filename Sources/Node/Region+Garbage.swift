@@ -31,7 +31,7 @@ struct Cleanup: Sendable {
 
     mutating func note(_ time: WallTime) { passes.note(time) }
 
-    mutating func noteOutcome(at now: Instant) { passes.noteOutcome() }
+    mutating func noteOutcome() { passes.noteOutcome() }
 
     /// That entry was refused.
     mutating func refused(_ entry: UInt64, at now: Instant) {

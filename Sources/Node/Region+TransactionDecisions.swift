@@ -225,7 +225,7 @@ extension Region {
             if case .transaction(let named) = task.command, let alias = named.alias {
                 nextBatch.put(.raw, OutcomeSpace.key(alias, at: version), RecordedOutcome.taken)
             }
-            garbage.noteOutcome(at: now.instant)
+            garbage.noteOutcome()
         }
         if !isRecorded(version) { raiseBound(for: version) }
         shard.writes[write]?.outcome = .transacted(outcome)
