@@ -65,8 +65,7 @@ extension Gateway {
             beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
         } else if exchanges[handle]?.parent != nil, var part = exchanges.remove(handle) {
             // Under the same map it would be cut in the same way, without end.
-            let isCutAgain =
-                part.cutAtRevision != regions.revision || commits.mutations.has(.returnedPartsSpin)
+            let isCutAgain = part.cutAtRevision != regions.revision
             part.batch.abandon(isCutAgain ? .staleRoute([]) : .noLeader)
             finishPart(part, isReturned: isCutAgain, at: now, into: &effects)
         } else {

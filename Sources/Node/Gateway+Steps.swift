@@ -85,7 +85,7 @@ extension Gateway {
     /// the leader of region 1 falls silent and has a successor after a second, (2) the request for
     /// timestamps stays with it until the connection is given up, (3) other regions wait that long.
     mutating func redirectSteps(of region: GroupID, into effects: inout Effects) {
-        guard !commits.steps.isEmpty, !commits.mutations.has(.stepsStayAtOldLeader) else { return }
+        guard !commits.steps.isEmpty else { return }
         for handle in commits.steps.handles {
             guard let pending = commits.steps[handle], let store = pending.target?.store,
                 case .step(let step) = pending.command, step.isRepeatable

@@ -28,7 +28,7 @@ extension Mutation {
 
     private var needsLongCleanup: Bool {
         switch self {
-        case .holdsAreExtended, .firstCleanupIsLate, .cleanupForgetsPosition,
+        case .holdsAreExtended, .firstCleanupIsLate,
             .outcomesAgeByOwnClock, .outcomeRoundsStartAnew, .expiryRecordIsConflict:
             true
         default: false
@@ -46,8 +46,8 @@ extension Mutation {
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace,
             .regionsIssueTimestamps, .lateWaitersShareGrant, .latestReadPassesWrite,
             .splitsDivideLocks, .childForgetsSafePoint, .entriesAreUnbounded,
-            .expiriesRestartForever, .inlineWorkIsUnbounded, .returnedPartsSpin,
-            .readsHaveUnknownOutcome, .stepsStayAtOldLeader:
+            .expiriesRestartForever, .inlineWorkIsUnbounded,
+            .readsHaveUnknownOutcome:
             true
         default: needsTwoPhases || needsLongCleanup
         }
@@ -86,7 +86,7 @@ extension Mutation {
             .splitIgnoresIntent, .bordersAreNotMarked, .regionsIssueTimestamps,
             .lateWaitersShareGrant, .latestReadPassesWrite, .splitsDivideLocks,
             .childForgetsSafePoint, .failedPrepareIsIgnored, .intentsAreNotResolved,
-            .outcomesAgeByOwnClock, .returnedPartsSpin, .stepsStayAtOldLeader:
+            .outcomesAgeByOwnClock:
             true
         default: isOfAsyncCommit
         }

@@ -115,8 +115,6 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case holdsAreExtended
     /// The first round of a new cluster comes after ten minutes, whatever the history is.
     case firstCleanupIsLate
-    /// A new leader begins the passes of the cleanup at the first key again.
-    case cleanupForgetsPosition
     /// A region compares the versions of outcomes with its own clock.
     case outcomesAgeByOwnClock
     /// Each leader waits for a whole pause before its first pass over outcomes.
@@ -233,10 +231,6 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case waitersReserveNothing
     /// A decision on the event loop has no limit of work.
     case inlineWorkIsUnbounded
-    /// A part that fits no region is cut again under the same map.
-    case returnedPartsSpin
     /// A read whose reply has found no room is reported with an unknown outcome.
     case readsHaveUnknownOutcome
-    /// A step stays with a leader that has been replaced.
-    case stepsStayAtOldLeader
 }

@@ -68,7 +68,7 @@ extension Region {
             // `blocked` would tell the coordinator that the part has no lock.
             answerAtOnce(write, .refused(.outcomeUnknown("the part is locked already")), on: &shard)
         } else if let blocker = gate.blocker(of: ticket, among: locks) {
-            // The client of an async commit may send its next transaction before the locks are gone.
+            // The client of an async commit may send its next one before the locks are gone.
             if prewrite.canWait || blocker.lock.map(locks.isEnding) == true {
                 wait(write, for: blocker, at: now, on: &shard)
             } else {

@@ -56,7 +56,7 @@ extension Region {
             safePoint: safePoint, firstRound: firstRound(at: now), settings: settings.cleanup,
             at: now.instant)
         garbage.passes = GarbagePasses(
-            inherited(progress), settings: settings.cleanup, after: garbage.passes)
+            progress, settings: settings.cleanup, after: garbage.passes)
         garbage.settingsEntry = nil
         if isOracle { try loadClusterSettings(on: &shard) }
         try loadHolds(at: now, on: &shard)

@@ -114,14 +114,6 @@ extension Region {
         return now.instant + (isLate ? Limits.historyKept : settings.cleanup.firstPause)
     }
 
-    /// A new leader continues the passes of its predecessor.
-    func inherited(_ progress: CleanupProgress) -> CleanupProgress {
-        guard settings.mutations.has(.cleanupForgetsPosition) else { return progress }
-        var progress = progress
-        (progress.versions.next, progress.outcomes.next) = (nil, nil)
-        return progress
-    }
-
     /// The pause between two passes over outcomes does not begin again with each leader.
     func mayPassOverOutcomes(at now: Now) -> Bool {
         !settings.mutations.has(.outcomeRoundsStartAnew)
