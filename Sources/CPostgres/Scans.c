@@ -1,6 +1,7 @@
 // Executes and explains the scans that Planner.c has chosen, and samples rows for ANALYZE.
 #include "extension.h"
 
+#include "access/parallel.h"
 #include "access/stratnum.h"
 #include "access/sysattr.h"
 #include "commands/explain.h"
@@ -38,6 +39,9 @@ static void choose_columns(TableScan *state, List *private) {
 static void begin_scan(ForeignScanState *node, int flags) {
     ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
     EState *estate = node->ss.ps.state;
+    // A worker has neither the version nor the writes of its transaction.
+    if (IsParallelWorker())
+        refuse("reading a table in a parallel worker", "Mark the function PARALLEL RESTRICTED.");
     TableScan *state = node->fdw_state = palloc0(sizeof(TableScan));
     Relation relation = table_open(planned(node, PLAN_RELATION), NoLock);
     state->table = open_table(relation);
