@@ -172,6 +172,11 @@ static Datum datum_of(const Column *column, const MartletCell *cell) {
     int level = column->encoding == AS_OTHER ? fix_settings() : 0;
     Datum value = OidInputFunctionCall(function, (char *)cell->bytes, parameter, column->modifier);
     if (level) AtEOXact_GUC(true, level);
+    // PostgreSQL cuts off spaces that exceed a varchar, and the value would differ from its keys.
+    if (column->encoding == AS_TEXT &&
+        VARSIZE_ANY_EXHDR(DatumGetPointer(value)) != (size_t)cell->length)
+        ereport(ERROR, errcode(ERRCODE_STRING_DATA_RIGHT_TRUNCATION),
+                errmsg("the value is too long with its trailing spaces"));
     return value;
 }
 
