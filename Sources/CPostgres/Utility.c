@@ -158,6 +158,15 @@ static void handle_truncate(const Command *command, TruncateStmt *statement) {
     }
 }
 
+static bool handle_comment(const Command *command, CommentStmt *statement) {
+    if (statement->objtype != OBJECT_TABLE ||
+        !OidIsValid(martlet_table_named(makeRangeVarFromNameList((List *)statement->object))))
+        return false;
+    statement->objtype = OBJECT_FOREIGN_TABLE;
+    run_locally(command, statement);
+    return true;
+}
+
 // The handlers change a copy, because a prepared statement keeps its tree.
 static bool handle(const Command *command, Node *statement) {
     switch (nodeTag(statement)) {
@@ -169,6 +178,7 @@ static bool handle(const Command *command, Node *statement) {
     case T_CopyStmt: return handle_copy(command, (void *)copyObject(statement));
     case T_ConstraintsSetStmt: return handle_set_constraints(command,
         (void *)copyObject(statement));
+    case T_CommentStmt: return handle_comment(command, (void *)copyObject(statement));
     case T_TruncateStmt: handle_truncate(command, (void *)statement); return true;
     case T_DropStmt:
         return handle_drop_table(command, (void *)copyObject(statement)) ||
