@@ -28,6 +28,7 @@ UNSUPPORTED = [
     "CREATE INDEX ON t (list)",
     "CREATE INDEX ON t (document)",
     "CREATE INDEX ON t USING gin (document)",
+    "CREATE TABLE n (a interval UNIQUE)",
     "CREATE SEQUENCE n",
     "ALTER SEQUENCE t_id_seq RESTART",
     "CREATE TABLE n (a int GENERATED ALWAYS AS IDENTITY (CYCLE))",
@@ -80,6 +81,24 @@ def test_refusal_with_a_hint(sql, table, statement):
 )
 def test_other_refusal(sql, table, statement, state):
     assert sql.error(statement).state == state
+
+
+def test_function_in_a_parallel_worker_does_not_miss_writes(sql, table):
+    sql.run(
+        "CREATE FUNCTION total() RETURNS bigint LANGUAGE plpgsql STABLE PARALLEL SAFE "
+        "AS 'BEGIN RETURN (SELECT count(*) FROM t); END'"
+    )
+    sql.run(f"BEGIN; {WRITE}; SET LOCAL force_parallel_mode = on")
+    assert sql.error("SELECT total()").state == "0A000"
+
+
+@pytest.mark.parametrize(
+    ("change", "state"), [("v TYPE varchar(3)", "22001"), ("n TYPE numeric(6,1)", "22003")]
+)
+def test_change_of_type_neither_cuts_nor_rounds(sql, change, state):
+    sql.run("CREATE TABLE t (v varchar(5) UNIQUE, n numeric(6,2))")
+    sql.run("INSERT INTO t VALUES ('ab   ', 1.25)")
+    assert sql.error(f"ALTER TABLE t ALTER {change}").state == state
 
 
 def test_two_lists_of_urls_count_as_two_clusters(sql, schema, table):
