@@ -306,6 +306,9 @@ def filter_failure(context, failure, case, response):
     if name == "RejectedPositiveData" and response.status_code == 412:
         # Whether a condition holds is a matter of what is stored, not of the request.
         return False
+    if name == "RejectedPositiveData" and response.status_code == 410:
+        # So is whether the history reaches back to the state that a request names.
+        return case.path not in ("/v1/version", "/v1/commit", "/v1/undo")
     if name == "RejectedPositiveData" and response.status_code in (400, 404, 413):
         return broken_rule(case) is None
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
