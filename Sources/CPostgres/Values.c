@@ -72,7 +72,7 @@ static MartletCell bytes_cell(const char *bytes, size_t length) {
     return (MartletCell){.kind = CELL_BYTES, .bytes = bytes, .length = length};
 }
 
-static char *print(const Column *column, Datum value) {
+static char *value_text(const Column *column, Datum value) {
     if (column->encoding == AS_FLOAT32) return float_to_shortest_decimal(DatumGetFloat4(value));
     if (column->encoding == AS_FLOAT64) return double_to_shortest_decimal(DatumGetFloat8(value));
     Oid function;
@@ -109,7 +109,7 @@ MartletCell cell_of(const Column *column, Datum value, bool is_null) {
         return bytes_cell(VARDATA_ANY(plain), length);
     }
     default: {
-        char *text = print(column, value);
+        char *text = value_text(column, value);
         return bytes_cell(text, strlen(text));
     }
     }
