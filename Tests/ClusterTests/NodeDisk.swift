@@ -51,7 +51,13 @@ final class NodeDisk {
         defer { try? file.close() }
         while case let free = try free(), free > Self.rest + 4096 {
             let size = min(free - Self.rest, 1 << 20)
-            try file.write(contentsOf: Data(repeating: 0, count: Int(size)))
+            do {
+                try file.write(contentsOf: Data(repeating: 0, count: Int(size)))
+            } catch let error as CocoaError where error.code == .fileWriteOutOfSpace {
+                // The node has taken the space since it was measured.
+                let end = try file.seekToEnd()
+                return try file.truncate(atOffset: end - min(end, Self.rest))
+            }
         }
     }
 
