@@ -221,7 +221,8 @@ import Testing
     private func expectToServe(_ folder: URL) throws {
         let node = try FaultyNode(in: folder)
         defer { node.program.kill() }
-        #expect(try node.put("k", "v")?.status == 200)
+        let answer = try node.put("k", "v")
+        #expect(answer?.status == 200, "\(answer?.body ?? "no response") \(node.program.messages)")
         #expect(try node.value("k") == "v")
         node.program.send(SIGTERM)
         #expect(node.program.wait(.seconds(20))?.status == 0, "\(node.program.messages)")
