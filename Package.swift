@@ -67,22 +67,32 @@ let package = Package(
     targets: [
         // C libraries, found by pkg-config.
         .systemLibrary(
-            name: "CRocksDB", pkgConfig: "rocksdb", providers: [.apt(["librocksdb-dev"])]),
+            name: "CRocksDB", path: "Sources/C/CRocksDB", pkgConfig: "rocksdb",
+            providers: [.apt(["librocksdb-dev"])]),
         .systemLibrary(
-            name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
-        .systemLibrary(name: "CMalloc"),
-        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
+            name: "CNghttp2", path: "Sources/C/CNghttp2", pkgConfig: "libnghttp2",
+            providers: [.apt(["libnghttp2-dev"])]),
+        .systemLibrary(name: "CMalloc", path: "Sources/C/CMalloc"),
+        .systemLibrary(
+            name: "COpenSSL", path: "Sources/C/COpenSSL", pkgConfig: "openssl",
+            providers: [.apt(["libssl-dev"])]),
+        .systemLibrary(
+            name: "CZlib", path: "Sources/C/CZlib", pkgConfig: "zlib",
+            providers: [.apt(["zlib1g-dev"])]),
         // A C interface for simdjson, which is C++.
-        .target(name: "CSimdjson", linkerSettings: [.linkedLibrary("simdjson")]),
-        .target(name: "CHugePages"),
-        .target(name: "CArguments"),
-        // What RocksDB's C interface lacks.
-        .target(name: "CRocksExtras", linkerSettings: [.linkedLibrary("rocksdb")]),
-
-        .target(name: "COpenAPI", exclude: ["openapi.json"]),
         .target(
-            name: "CBuild",
+            name: "CSimdjson", path: "Sources/C/CSimdjson",
+            linkerSettings: [.linkedLibrary("simdjson")]),
+        .target(name: "CHugePages", path: "Sources/C/CHugePages"),
+        .target(name: "CArguments", path: "Sources/C/CArguments"),
+        // What RocksDB's C interface lacks.
+        .target(
+            name: "CRocksExtras", path: "Sources/C/CRocksExtras",
+            linkerSettings: [.linkedLibrary("rocksdb")]),
+
+        .target(name: "COpenAPI", path: "Sources/C/COpenAPI", exclude: ["openapi.json"]),
+        .target(
+            name: "CBuild", path: "Sources/C/CBuild",
             cSettings: [
                 .define("MARTLET_REVISION", to: "\"\(revision.isEmpty ? "unknown" : revision)\"")
             ]),

@@ -38,9 +38,9 @@ struct SourceText {
     /// Whether the file is Python, shell, make or SQL.
     var isScript: Bool { SourceText.commentMark(of: path) != "//" }
 
-    /// `Sources/Base/Key.swift` belongs to `Base`.
+    /// `Sources/Base/Key.swift` belongs to `Base`, and `Sources/C/CZlib/shim.h` to `CZlib`.
     var target: String? {
-        let parts = path.split(separator: "/")
+        let parts = path.split(separator: "/").filter { $0 != "C" }
         return parts.count >= 3 ? String(parts[1]) : nil
     }
 

@@ -5,7 +5,7 @@
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const unsigned char yaml[] = {
-#embed "../../openapi.yaml"
+#embed "../../../openapi.yaml"
 };
 
 static const unsigned char json[] = {
