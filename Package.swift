@@ -107,20 +107,25 @@ let package = Package(
         library("Terminal", ["Base", "CArguments", log]),
         // 7: rules, pure.
         library("Raft", ["Base"], settings: mutable),
+        library("Raw", ["Base", "Storage"]),
         library("Transactions", ["Base", "Storage"]),
         // 6: replicated machines, pure.
         .target(
-            name: "Regions",
-            dependencies: ["Base", "Storage", "Raft", "Transactions", collections],
+            name: "Replication",
+            dependencies: ["Base", "Storage", "Raft", "Raw", "Transactions", collections],
             exclude: ["Records/records.proto"], swiftSettings: strict),
+        // What a gateway asks of a region, and the reads that answer it; pure.
+        library(
+            "Commands",
+            ["Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
         // 5: the client side of reads, scans and batches, pure.
-        library("Coordination", ["Base", "Transactions", "Regions"]),
+        library("Coordination", ["Base", "Transactions", "Raw", "Replication", "Commands"]),
         // 4: requests to operations, outcomes to responses.
         library(
             "API",
             [
-                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Regions",
-                "CSimdjson", "COpenAPI",
+                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw", "Replication",
+                "Commands", "CSimdjson", "COpenAPI",
             ]),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
@@ -128,21 +133,22 @@ let package = Package(
         library(
             "Node",
             [
-                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft", "Regions",
-                "Coordination",
-                "API", collections,
+                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft", "Raw",
+                "Replication", "Commands", "Coordination", "API", collections,
             ],
             settings: mutable),
         // The protocol between stores, pure.
         .target(
             name: "Peers",
-            dependencies: ["Base", "Storage", "Transactions", "Raft", "Regions", "Node"],
+            dependencies: [
+                "Base", "Storage", "Transactions", "Raft", "Raw", "Replication", "Commands", "Node",
+            ],
             exclude: ["peers.proto"], swiftSettings: strict),
         library(
             "RocksStorage",
             [
-                "Base", "Failpoints", "Injection", "Storage", "Raft", "Regions", "CHugePages",
-                "CRocksDB", "CRocksExtras",
+                "Base", "Failpoints", "Injection", "Storage", "Raft", "Raw", "Replication",
+                "CHugePages", "CRocksDB", "CRocksExtras",
             ]),
         library(
             "HTTP",
@@ -155,8 +161,8 @@ let package = Package(
             "Runtime",
             [
                 "Base", "Failpoints", "Injection", "Telemetry", "Storage", "Settings", "Raft",
-                "Regions", "API", "Node", "Peers", "RocksStorage", "HTTP", "CMalloc", log,
-                collections, nio("NIOCore"), nio("NIOPosix"),
+                "Raw", "Replication", "Commands", "API", "Node", "Peers", "RocksStorage", "HTTP",
+                "CMalloc", log, collections, nio("NIOCore"), nio("NIOPosix"),
             ]),
         // `martlet bench` without its command line.
         library(
@@ -168,18 +174,17 @@ let package = Package(
         library(
             "Simulation",
             [
-                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Regions", "API",
-                "Node", "Peers",
-                collections,
+                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw", "Replication",
+                "Commands", "API", "Node", "Peers", collections,
             ],
             settings: mutable),
         // 1: the programs.
         .executableTarget(
             name: "martlet",
             dependencies: [
-                "Base", "Failpoints", "Injection", "Settings", "Terminal", "Storage", "API",
-                "Raft", "Regions", "RocksStorage", "HTTP", "LoadGenerator", "Runtime", "CBuild",
-                log, nio("NIOCore"), nio("NIOPosix"),
+                "Base", "Failpoints", "Injection", "Settings", "Terminal", "Storage", "API", "Raft",
+                "Replication", "RocksStorage", "HTTP", "LoadGenerator", "Runtime", "CBuild", log,
+                nio("NIOCore"), nio("NIOPosix"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
             ], swiftSettings: strict, linkerSettings: [.unsafeFlags(selfContained)]),
@@ -196,7 +201,7 @@ let package = Package(
             swiftSettings: strict),
         // The suite that every store of Raft logs passes.
         .target(
-            name: "LogSuite", dependencies: ["Base", "Storage", "Raft", "Regions"],
+            name: "LogSuite", dependencies: ["Base", "Storage", "Raft", "Replication"],
             path: "Tests/LogSuite", swiftSettings: strict),
         // The built program, started as a user would.
         .target(
@@ -209,9 +214,8 @@ let package = Package(
         tests(
             of: "RocksStorage",
             [
-                "ProcessSupport", "Base", "Failpoints", "Injection", "Storage", "Raft", "Regions",
-                "EngineSuite",
-                "LogSuite", "CRocksDB",
+                "ProcessSupport", "Base", "Failpoints", "Injection", "Storage", "Raft", "Raw",
+                "Replication", "Commands", "EngineSuite", "LogSuite", "CRocksDB",
             ]),
         tests(of: "Base"),
         tests(of: "Failpoints", ["Base"]),
@@ -230,7 +234,8 @@ let package = Package(
         .testTarget(
             name: "ClusterTests",
             dependencies: [
-                "ProcessSupport", "Base", "HTTP", "Peers", "Regions", "Simulation",
+                "ProcessSupport", "Base", "HTTP", "Peers", "Raw", "Replication", "Commands",
+                "Simulation",
             ],
             swiftSettings: testing),
         // The program killed, stopped, starved of disk space and attacked.
@@ -241,27 +246,31 @@ let package = Package(
         .testTarget(
             name: "SimulationTests",
             dependencies: [
-                "ProcessSupport", "Simulation", "Base", "Failpoints", "Storage", "Raft", "Regions",
+                "ProcessSupport", "Simulation", "Base", "Failpoints", "Storage", "Raft", "Raw",
+                "Replication", "Commands", "Node", "Peers",
             ],
             exclude: ["Scenarios"], swiftSettings: mutable + unoptimised),
         tests(
-            of: "Regions",
-            ["ProcessSupport", "Base", "Storage", "Transactions", "Raft", "LogSuite"]),
+            of: "Replication",
+            ["ProcessSupport", "Base", "Storage", "Raft", "Raw", "Transactions", "LogSuite"]),
+        tests(of: "Commands", ["Base", "Storage", "Raw", "Transactions", "Replication"]),
         tests(of: "Transactions", ["Base", "Storage"]),
-        tests(of: "Coordination", ["Base", "Regions", "Transactions"]),
+        tests(of: "Coordination", ["Base", "Raw", "Replication", "Commands", "Transactions"]),
         tests(
             of: "Node",
             [
-                "ProcessSupport", "API", "Base", "Failpoints", "Regions", "Storage", "Telemetry",
-                "Transactions", collections,
+                "ProcessSupport", "API", "Base", "Failpoints", "Raw", "Replication", "Commands",
+                "Coordination", "Storage", "Telemetry", "Transactions", collections,
             ]),
         tests(
             of: "Runtime",
             [
-                "ProcessSupport", "Base", "Failpoints", "HTTP", "Injection", "Regions",
+                "ProcessSupport", "Base", "Failpoints", "HTTP", "Injection", "Raw", "Replication",
                 "RocksStorage", "Storage", log, nio("NIOCore"),
             ]),
-        tests(of: "Peers", ["Base", "Node", "Raft", "Regions", "Storage", "Transactions"]),
+        tests(
+            of: "Peers",
+            ["Base", "Node", "Raft", "Raw", "Replication", "Commands", "Storage", "Transactions"]),
         tests(of: "Telemetry", ["ProcessSupport", "Base"]),
         .testTarget(
             name: "TidyTests", dependencies: ["ProcessSupport", "Telemetry"],
@@ -269,13 +278,14 @@ let package = Package(
         tests(
             of: "HTTP",
             [
-                "ProcessSupport", "Base", "API", "Regions", "CNghttp2", "COpenSSL", "CZlib",
-                nio("NIOCore"), nio("NIOPosix"), nio("NIOEmbedded"), nio("NIOHTTP1"),
+                "ProcessSupport", "Base", "API", "Replication", "Commands", "CNghttp2", "COpenSSL",
+                "CZlib", nio("NIOCore"), nio("NIOPosix"), nio("NIOEmbedded"), nio("NIOHTTP1"),
             ]),
         .testTarget(
             name: "APITests",
             dependencies: [
-                "ProcessSupport", "API", "Base", "Regions", "Storage", "Telemetry", "Transactions",
+                "ProcessSupport", "API", "Base", "Raw", "Replication", "Commands", "Storage",
+                "Telemetry", "Transactions",
             ],
             exclude: ["Scenarios"], swiftSettings: testing),
         tests(

@@ -1,12 +1,13 @@
 /// The decoded and checked form of a request, and the format of its response.
 package import Base
+package import Commands
 package import Failpoints
-package import Regions
+internal import Raw
 package import Telemetry
 package import Transactions
 
 package enum Operation: Hashable, Sendable {
-    case raw(RawRequest)
+    case commands(CommandRequest)
     case limits(pretty: Bool)
     case status(pretty: Bool)
     case root(pretty: Bool)
@@ -24,26 +25,26 @@ package enum OpenAPIForm: Hashable, Sendable {
 }
 
 /// The commands of a request in their order, and the format of the response.
-package struct RawRequest: Hashable, Sendable {
-    package var commands: [RawCommand]
-    package var answer: RawAnswer
+package struct CommandRequest: Hashable, Sendable {
+    package var commands: [Command]
+    package var answer: AnswerFormat
     /// The consistency option of a read; nil if none was specified, and the leader responds.
     package var rule: ReadRule?
     /// `timeout_ms`
     package var timeout: Duration?
 
-    package init(commands: [RawCommand], answer: RawAnswer) {
+    package init(commands: [Command], answer: AnswerFormat) {
         self.commands = commands
         self.answer = answer
     }
 
     /// Creates an unconditional read of a value.
     init(reading key: Key) {
-        self.init(commands: [.get(key)], answer: RawAnswer(.value(Preconditions())))
+        self.init(commands: [.raw(.get(key))], answer: AnswerFormat(.value(Preconditions())))
     }
 }
 
-package struct RawAnswer: Hashable, Sendable {
+package struct AnswerFormat: Hashable, Sendable {
     package enum Lane: Hashable, Sendable {
         /// The value is the body of the response.
         case value(Preconditions)

@@ -25,7 +25,7 @@ package struct Router: Sendable {
                 // Hot path: a plain read needs no further checks.
                 return Routed(
                     route: route, requestID: requestID, timeout: timeout,
-                    result: .success(.raw(RawRequest(reading: try Self.pathKey(tail)))))
+                    result: .success(.commands(CommandRequest(reading: try Self.pathKey(tail)))))
             }
             guard route != .unknown else { throw Route.notFound(path) }
             guard hasFailpoints || !route.isDebug else {
@@ -55,7 +55,7 @@ package struct Router: Sendable {
                         + "Leave it out; If-None-Match: * or If-Match make a retry safe.")
             }
             let operation = try operation(route, request, tail: tail, query: query)
-            if case .raw(let raw) = operation, let asked = raw.timeout { timeout = asked }
+            if case .commands(let raw) = operation, let asked = raw.timeout { timeout = asked }
             return Routed(
                 route: route, requestID: requestID, timeout: timeout, result: .success(operation))
         } catch {
@@ -70,11 +70,11 @@ package struct Router: Sendable {
         switch route {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
-            return .raw(try rawRequest(route, request, tail: tail, query: query))
+            return .commands(try rawRequest(route, request, tail: tail, query: query))
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
             .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             guard let versioned = route.versioned else { throw Route.notFound(tail) }
-            return .raw(try versionedRequest(versioned, request, tail: tail, query: query))
+            return .commands(try versionedRequest(versioned, request, tail: tail, query: query))
         case .limits: return .limits(pretty: try pretty(query))
         case .status: return .status(pretty: try pretty(query))
         case .root: return .root(pretty: try pretty(query))

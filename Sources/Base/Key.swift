@@ -75,3 +75,10 @@ package struct KeyRange: Hashable, Sendable {
         }
     }
 }
+
+extension KeyRange {
+    package init(only key: Key) { self.init(start: key, end: key.successor) }
+
+    /// The size of its bounds.
+    package var byteCount: Int { start.bytes.count + (end?.bytes.count ?? 0) }
+}

@@ -7,7 +7,7 @@ extension Limits {
     package static let historyKept = Duration.seconds(600)
     /// Age in milliseconds from which on reads no longer keep a version readable. A scan of more
     /// than a day would keep the history of all keys.
-    package static let snapshotHeldMilliseconds: UInt64 = 86_400_000
+    package static let versionHeldMilliseconds: UInt64 = 86_400_000
     /// Time between two rounds that collect old versions.
     package static let garbageRoundPause = Duration.seconds(60)
     /// Size of the stored keys that one log entry deletes: a few hundred keys, so that other writes

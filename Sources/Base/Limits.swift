@@ -29,6 +29,9 @@ package enum Limits {
     package static let entriesPerPageDefault = 1_000
     /// Maximum size of the keys and values on a page of a scan.
     package static let bytesPerPage = 4 << 20
+    /// Bytes that an entry or a common prefix of a page needs beside its key and value: version,
+    /// expiry and lengths.
+    package static let bytesPerPageEntry = 32
     /// Maximum size of a request target (path and query): a percent-encoded key of 4 KiB, three
     /// bytes for each, and a reserve.
     package static let targetBytes = 16 << 10

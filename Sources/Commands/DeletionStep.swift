@@ -1,20 +1,10 @@
 /// The steps of a raw range delete that spans regions. `CrossRegionDeletion` describes the
 /// protocol.
 package import Base
+internal import Raw
+package import Replication
 package import Storage
 internal import Transactions
-
-/// Identifies one attempt of a delete. The primary, which is the first region of the range, assigns
-/// it when it prepares. So a cancelled attempt can never be prepared there again.
-package struct DeletionID: Hashable, Sendable {
-    package var region: GroupID
-    package var number: UInt64
-
-    package init(region: GroupID, number: UInt64) {
-        self.region = region
-        self.number = number
-    }
-}
 
 package struct DeletionStep: Hashable, Sendable {
     /// The raw values are sent between stores and are frozen.
@@ -68,23 +58,7 @@ package enum DeletionOutcome: Hashable, Sendable {
     case marks(BorderMarks)
 }
 
-/// The last applied delete that crossed each border of a region. If two neighbours report different
-/// marks for their common border, one was read before a delete and the other after it.
-package struct BorderMarks: Hashable, Sendable {
-    package var start: DeletionID?
-    package var end: DeletionID?
-
-    package init(start: DeletionID? = nil, end: DeletionID? = nil) {
-        self.start = start
-        self.end = end
-    }
-}
-
-extension RawOutcome {
-    package var isClosed: Bool { if case .refused(.rangeClosed) = self { true } else { false } }
-}
-
-extension RawRead {
+extension EngineRead {
     /// Refuses a read of keys that an intent has closed, and otherwise runs it.
     ///
     /// The record is read before the data. History that this prevents: (1) a delete is committed,
@@ -93,7 +67,7 @@ extension RawRead {
     func runUnlessClosed(
         on engine: any KeyValueEngine, _ view: (any EngineView)?, at time: ReadTime, tier: ReadTier,
         limits: RuleLimits, isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         if let keys = keysShown {
             guard
                 let record = try DeletionRecord(
@@ -112,7 +86,8 @@ extension RawRead {
         case .get(let key): KeyRange(start: key, end: key.successor)
         case .scan(let scan): scan.range
         case .count(let range): range
-        case .countForDelete, .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries,
+        case .countForDelete, .marks, .newest, .atVersion, .decide, .commitStep, .garbage,
+            .expiries,
             .locks:
             nil
         }

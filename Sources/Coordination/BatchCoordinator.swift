@@ -19,7 +19,8 @@
 /// Time: reads from memory run on an event loop and delay its other requests. Therefore a run has a
 /// weight, which the sender of the runs limits per turn of the event loop.
 internal import Base
-package import Regions
+package import Commands
+internal import Raw
 internal import Transactions
 
 package struct BatchCoordinator: Sendable {
@@ -30,16 +31,16 @@ package struct BatchCoordinator: Sendable {
     /// Number of bytes that are copied in the time of a point read.
     private static let bytesPerWeight = 8 << 10
 
-    private let commands: [RawCommand]
+    private let commands: [Command]
     private var answerBytes = 0
     private var sent: Range<Int>
     /// The known outcomes if only a part of the current run was sent again; nil for each command of
     /// that part.
-    private var settled: [RawOutcome?] = []
+    private var settled: [Outcome?] = []
     /// The outcomes in the order of the commands. They are complete when `nextRun` returns nil.
-    package private(set) var outcomes: [RawOutcome]
+    package private(set) var outcomes: [Outcome]
 
-    package init(commands: [RawCommand]) {
+    package init(commands: [Command]) {
         self.commands = commands
         sent = 0..<0
         outcomes = []
@@ -47,7 +48,7 @@ package struct BatchCoordinator: Sendable {
 
     /// The next run to send: only reads, only writes, or only range deletes. nil when every command
     /// has an outcome.
-    package mutating func nextRun() -> [RawCommand]? {
+    package mutating func nextRun() -> [Command]? {
         invariant(outcomes.count == sent.upperBound, "one run is out at a time")
         let start = sent.upperBound
         guard start < commands.count else { return nil }
@@ -58,7 +59,7 @@ package struct BatchCoordinator: Sendable {
         if commands[start].isRangeDelete {
             sent = start..<endOfDisjointRanges(from: start)
         } else if commands[start].isWrite {
-            let isVersioned = commands[start].traits.kind == .transaction
+            let isVersioned = commands[start].kind == .transaction
             let writes = commands[start...].prefix(
                 isVersioned ? Limits.versionedWritesPerRun : .max)
             sent =
@@ -84,14 +85,14 @@ package struct BatchCoordinator: Sendable {
     }
 
     /// The load that a run causes on an event loop, in point reads.
-    package static func weight(of run: [RawCommand]) -> Int {
+    package static func weight(of run: [Command]) -> Int {
         run.reduce(0) { $0 + $1.weight }
     }
 
     private func endOfDisjointRanges(from start: Int) -> Int {
         var ranges: [KeyRange] = []
         for command in commands[start...].prefix(Limits.rangeDeletesPerRun) {
-            guard case .deleteRange(let range, dryRun: false) = command,
+            guard case .raw(.deleteRange(let range, dryRun: false)) = command,
                 !ranges.contains(where: { $0.overlaps(range) })
             else { break }
             ranges.append(range)
@@ -107,11 +108,11 @@ package struct BatchCoordinator: Sendable {
     /// A leader that transfers its leadership has carried out a part of the run. The order of the
     /// writes to one key is preserved: no write after a refused one was carried out, and no write
     /// before it is still pending.
-    package mutating func rest(after run: [RawOutcome]) -> [RawCommand]? {
+    package mutating func rest(after run: [Outcome]) -> [Command]? {
         guard sent.count > 1, commands[sent.lowerBound].isWrite else { return nil }
         let merged = merge(run)
         var refused: Set<Key> = []
-        var rest: [RawCommand] = []
+        var rest: [Command] = []
         for (command, outcome) in zip(commands[sent], merged) {
             // The range deletes of a run have no common keys.
             guard
@@ -124,9 +125,8 @@ package struct BatchCoordinator: Sendable {
             case .refused(.outcomeUnknown): return nil
             // This write was not carried out either, and its outcome is final.
             case .refused(.notUnderstood): break
-            case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped,
-                .page, .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented,
-                .expiryUnrecorded, .transacted, .ruled, .stepped, .deletion, .refused:
+            case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion,
+                .refused:
                 if refused.contains(key) { return nil }
             }
         }
@@ -138,10 +138,10 @@ package struct BatchCoordinator: Sendable {
     /// Refuses some commands of the next run before it is sent.
     /// - Returns: the other commands; none if the whole run has outcomes.
     package mutating func refuse(
-        _ refusal: Refusal, where isRefused: (RawCommand) -> Bool
-    ) -> [RawCommand] {
+        _ refusal: Refusal, where isRefused: (Command) -> Bool
+    ) -> [Command] {
         if settled.isEmpty { settled = Array(repeating: nil, count: sent.count) }
-        var rest: [RawCommand] = []
+        var rest: [Command] = []
         for (index, command) in zip(settled.indices, commands[sent]) where settled[index] == nil {
             if isRefused(command) {
                 settled[index] = .refused(refusal)
@@ -153,7 +153,7 @@ package struct BatchCoordinator: Sendable {
     }
 
     /// Combines the outcomes of the run with those that were known before.
-    private func merge(_ run: [RawOutcome]) -> [RawOutcome] {
+    private func merge(_ run: [Outcome]) -> [Outcome] {
         guard !settled.isEmpty else { return run }
         var next = run.makeIterator()
         return settled.map { known in
@@ -168,7 +168,7 @@ package struct BatchCoordinator: Sendable {
     /// Takes the outcomes of a run.
     /// - Returns: the additional weight of the received bytes, if more runs may follow.
     @discardableResult
-    package mutating func received(_ part: [RawOutcome]) -> Int {
+    package mutating func received(_ part: [Outcome]) -> Int {
         let run = merge(part)
         settled = []
         invariant(run.count == sent.count, "an outcome for each command of the run")
@@ -190,14 +190,14 @@ package struct BatchCoordinator: Sendable {
     }
 }
 
-extension RawCommand {
+extension Command {
     /// A scan on an event loop seeks and then visits dozens of entries.
     fileprivate var weight: Int {
-        if case .scan = self { 4 } else { 1 }
+        if case .raw(.scan) = self { 4 } else { 1 }
     }
 
     fileprivate var isRangeDelete: Bool {
-        if case .deleteRange(_, dryRun: false) = self { return true }
+        if case .raw(.deleteRange(_, dryRun: false)) = self { return true }
         guard case .transaction(let transaction) = self,
             case .deleteRange(_, dryRun: false)? = transaction.then.first
         else { return false }

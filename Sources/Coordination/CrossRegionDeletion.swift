@@ -15,14 +15,16 @@
 /// prevents: (1) the repeated prepare succeeds, and its region applies the delete, (2) a client
 /// writes there, (3) the first prepare arrives, and a resolver applies the delete again.
 package import Base
-package import Regions
+package import Commands
+internal import Raw
+package import Replication
 internal import Storage
 
 package struct CrossRegionDeletion: Sendable {
     package enum Event: Sendable {
         /// Also starts the coordinator.
         case deadlineReached
-        case answered(DeletionStep, RawOutcome)
+        case answered(DeletionStep, Outcome)
         /// No region has taken the step, and its keys now span regions.
         case returned(DeletionStep)
         /// The client's deadline has passed, or the client has left.
@@ -32,7 +34,7 @@ package struct CrossRegionDeletion: Sendable {
     package enum Effect: Hashable, Sendable {
         case send(DeletionStep)
         /// Emitted once, and never by a resolver.
-        case answer(RawOutcome)
+        case answer(Outcome)
     }
 
     private enum Phase: Hashable, Sendable {
@@ -132,7 +134,7 @@ package struct CrossRegionDeletion: Sendable {
         case .applyingOthers where !hasPhaseFailed: begin(.applyingLast, [attempt.closed[0]])
         case .applyingOthers, .applyingLast:
             // After a failure the primary keeps the decision, and resolvers apply it.
-            answer(.rangeDeleted(count: attempt.live, dryRun: false), into: &effects)
+            answer(.raw(.rangeDeleted(count: attempt.live, dryRun: false)), into: &effects)
             begin(.done)
         case .cancelling where !isAnswered && attemptCount < Limits.deletionAttempts:
             (attempt, nextDeadline) = (Attempt(), nil)
@@ -145,10 +147,10 @@ package struct CrossRegionDeletion: Sendable {
     }
 
     private mutating func receive(
-        _ outcome: RawOutcome, of step: DeletionStep, at now: Instant, into effects: inout [Effect]
+        _ outcome: Outcome, of step: DeletionStep, at now: Instant, into effects: inout [Effect]
     ) {
         switch (phase, outcome) {
-        case (.preparing, .deletion(.prepared(let id, let live, let weight))):
+        case (.preparing, .rangeDeletion(.prepared(let id, let live, let weight))):
             if attempt.id == nil { nextDeadline = now + Limits.lockHeartbeat }
             attempt.id = id
             attempt.closed.append(step.keys)
@@ -161,23 +163,23 @@ package struct CrossRegionDeletion: Sendable {
                 hasPhaseFailed = true
                 answer(.refused(.rangeTooLarge), into: &effects)
             }
-        case (.preparing, .deletion(.busy)): (hasPhaseFailed, isOrdered) = (true, true)
+        case (.preparing, .rangeDeletion(.busy)): (hasPhaseFailed, isOrdered) = (true, true)
         case (.preparing, .refused(.outcomeUnknown)), (.preparing, .refused(.deadlineExceeded)):
             hasPhaseFailed = true
             if attempt.id != nil { attempt.closed.append(step.keys) }
         case (.preparing, _):
             hasPhaseFailed = true
             answer(outcome, into: &effects)
-        case (.committing, .deletion(.committed)), (.asking, .deletion(.committed)):
+        case (.committing, .rangeDeletion(.committed)), (.asking, .rangeDeletion(.committed)):
             begin(.applyingOthers, Array(attempt.closed.dropFirst()))
         case (.committing, .refused(.outcomeUnknown)):
             attempt.unknownCommits += 1
             if attempt.unknownCommits < Limits.deletionAttempts { begin(.committing, [primaryKey]) }
         // After an unknown commit, `absent` may mean that resolvers have applied the delete.
         case (.committing, _) where attempt.unknownCommits == 0: begin(.cancelling, attempt.closed)
-        case (.asking, .deletion(.absent)):
+        case (.asking, .rangeDeletion(.absent)):
             begin(.cancelling, [attempt.closed[0]])
-        default: if outcome != .deletion(.absent) { hasPhaseFailed = true }
+        default: if outcome != .rangeDeletion(.absent) { hasPhaseFailed = true }
         }
     }
 
@@ -188,16 +190,16 @@ package struct CrossRegionDeletion: Sendable {
             answer(.refused(.deadlineExceeded), into: &effects)
         case .committing: answer(Self.unknown, into: &effects)
         case .applyingOthers, .applyingLast:
-            answer(.rangeDeleted(count: attempt.live, dryRun: false), into: &effects)
+            answer(.raw(.rangeDeleted(count: attempt.live, dryRun: false)), into: &effects)
         case .asking, .done: break
         }
     }
 
-    private mutating func answer(_ outcome: RawOutcome, into effects: inout [Effect]) {
+    private mutating func answer(_ outcome: Outcome, into effects: inout [Effect]) {
         if !isAnswered { effects.append(.answer(outcome)) }
         isAnswered = true
     }
 
-    private static let unknown = RawOutcome.refused(
+    private static let unknown = Outcome.refused(
         .outcomeUnknown("the first region of the range did not confirm the delete"))
 }

@@ -9,43 +9,44 @@
 /// A part is cut when it is sent, by the map of that moment. If its region has split meanwhile, the
 /// part is returned and cut again.
 internal import Base
-package import Regions
+package import Commands
+package import Replication
 
 package struct CrossRegionRun: Sendable {
     package struct Part: Sendable {
         /// Commands for one region, or a single write, which may span regions.
-        package var commands: [RawCommand]
+        package var commands: [Command]
         /// Set when a read is repeated, because a stale replica would return the same again.
         package var isLinearizable = false
         /// The positions of the commands in the run.
         fileprivate var indices: [Int]
         /// The keys of the part, if it belongs to a `RangeRead`.
         fileprivate var piece: KeyRange?
-        /// The work of the part, if it belongs to a `CrossRegionSnapshot`.
-        fileprivate var items: [CrossRegionSnapshot.Item] = []
+        /// The work of the part, if it belongs to a `CrossRegionVersionRead`.
+        fileprivate var items: [CrossRegionVersionRead.Item] = []
     }
 
-    private let commands: [RawCommand]
-    private var known: [RawOutcome?]
+    private let commands: [Command]
+    private var known: [Outcome?]
     /// Groups of commands that are not sent yet. The last group is next.
     private var waiting: [[Int]]
     /// The scan or count in progress, if it spans regions.
     private var read: (index: Int, progress: RangeRead)?
     /// Takes over a run of versioned reads.
-    private var snapshot: CrossRegionSnapshot?
+    private var versionRead: CrossRegionVersionRead?
     private var partsInFlight = 0
     private var answerBytes = 0
     private var isAbandoned = false
 
-    package init(_ commands: [RawCommand]) {
+    package init(_ commands: [Command]) {
         self.commands = commands
         known = Array(repeating: nil, count: commands.count)
         waiting = [Array(commands.indices)]
-        snapshot = CrossRegionSnapshot(commands)
+        versionRead = CrossRegionVersionRead(commands)
     }
 
     /// The outcomes in the order of the commands; nil until the run has ended.
-    package var outcomes: [RawOutcome]? {
+    package var outcomes: [Outcome]? {
         guard partsInFlight == 0, isAbandoned || waiting.isEmpty && read == nil else { return nil }
         return known.map { $0 ?? .refused(.deadlineExceeded) }
     }
@@ -60,14 +61,14 @@ package struct CrossRegionRun: Sendable {
 
     /// - Parameter isReturned: the part no longer fits into one region. Its commands that no region
     ///   has taken are sent again.
-    package mutating func receive(_ outcomes: [RawOutcome], of part: Part, isReturned: Bool) {
+    package mutating func receive(_ outcomes: [Outcome], of part: Part, isReturned: Bool) {
         partsInFlight -= 1
-        if snapshot != nil {
-            snapshot?.receive(isReturned ? nil : outcomes[0], of: part.items)
-            for (index, outcome) in (snapshot?.outcomes ?? []).enumerated() {
+        if versionRead != nil {
+            versionRead?.receive(isReturned ? nil : outcomes[0], of: part.items)
+            for (index, outcome) in (versionRead?.outcomes ?? []).enumerated() {
                 known[index] = outcome
             }
-            if snapshot?.isDone == true { waiting = [] }
+            if versionRead?.isDone == true { waiting = [] }
             return
         }
         if let piece = part.piece {
@@ -112,8 +113,8 @@ package struct CrossRegionRun: Sendable {
     }
 
     private mutating func nextReads(_ map: RegionMap) -> Part? {
-        if snapshot != nil {
-            guard let next = snapshot?.nextPart(by: map) else { return nil }
+        if versionRead != nil {
+            guard let next = versionRead?.nextPart(by: map) else { return nil }
             return Part(commands: [next.command], indices: [], items: next.items)
         }
         if let index = read?.index {

@@ -4,10 +4,11 @@
 /// the branch that follows from them. The state at a version never changes, so the regions are read
 /// in parallel, except that a scan reads one after the other until its page is full.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Transactions
 
-struct CrossRegionSnapshot: Sendable {
+struct CrossRegionVersionRead: Sendable {
     /// A comparison or an operation, with the keys that it has not read yet.
     struct Item: Sendable {
         var index: Int
@@ -24,7 +25,7 @@ struct CrossRegionSnapshot: Sendable {
 
     private let transactions: [Transaction]
     /// One for each transaction that has ended, in their order.
-    private(set) var outcomes: [RawOutcome] = []
+    private(set) var outcomes: [Outcome] = []
     private var version = Timestamp.zero
     private var phase = Phase.askingForVersion
     /// The last item is next.
@@ -33,10 +34,10 @@ struct CrossRegionSnapshot: Sendable {
     private var mismatch: TransactionOutcome.Mismatch?
     private var results: [JoinedResult] = []
     private var resultBytes = 0
-    private var failure: RawOutcome?
+    private var failure: Outcome?
 
     /// Returns nil unless the commands are versioned reads. All of them name the same snapshot.
-    init?(_ commands: [RawCommand]) {
+    init?(_ commands: [Command]) {
         guard case .transaction(let first) = commands[0], !first.isWrite else { return nil }
         transactions = commands.compactMap {
             if case .transaction(let one) = $0 { one } else { nil }
@@ -47,12 +48,12 @@ struct CrossRegionSnapshot: Sendable {
     private var current: Transaction { transactions[outcomes.count] }
 
     /// A transaction for one region that may be sent now.
-    mutating func nextPart(by map: RegionMap) -> (command: RawCommand, items: [Item])? {
+    mutating func nextPart(by map: RegionMap) -> (command: Command, items: [Item])? {
         guard !isDone, inFlight < Limits.regionsCountedAtOnce else { return nil }
-        var part = Transaction(then: [], snapshot: .version(version))
+        var part = Transaction(then: [], asOf: .version(version))
         let items = takeItems(by: map)
         switch phase {
-        case .askingForVersion where inFlight == 0: part.snapshot = current.snapshot
+        case .askingForVersion where inFlight == 0: part.asOf = current.asOf
         case .comparing where !items.isEmpty:
             part.comparisons = items.map { current.comparisons[$0.index] }
         case .reading(let operations) where !items.isEmpty:
@@ -64,9 +65,9 @@ struct CrossRegionSnapshot: Sendable {
     }
 
     /// - Parameter outcome: nil if the region has split, so that the items have to be cut again.
-    mutating func receive(_ outcome: RawOutcome?, of items: [Item]) {
+    mutating func receive(_ outcome: Outcome?, of items: [Item]) {
         inFlight -= 1
-        if case .transacted(let found)? = outcome {
+        if case .transaction(let found)? = outcome {
             take(found, of: items)
         } else if let outcome {
             failure = failure ?? outcome
@@ -133,7 +134,7 @@ struct CrossRegionSnapshot: Sendable {
         case (.comparing, _?), (.reading, _):
             let outcome = TransactionOutcome(
                 version: version, mismatch: mismatch, results: results.map(\.result))
-            outcomes.append(failure ?? .transacted(outcome))
+            outcomes.append(failure ?? .transaction(outcome))
             if !isDone { beginTransaction() }
         }
     }

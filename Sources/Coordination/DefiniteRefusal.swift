@@ -1,7 +1,7 @@
 /// Tells a step that has had no effect from one whose outcome is unknown.
-internal import Regions
+internal import Commands
 
-extension RawOutcome {
+extension Outcome {
     /// The reason why a step has certainly had no effect.
     var definiteRefusal: Refusal? {
         guard case .refused(let refusal) = self else { return nil }

@@ -1,6 +1,7 @@
 /// Joins the pages of consecutive regions into the page that one region would have returned.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 struct JoinedPage: Sendable {
     let scan: RawScan
@@ -17,11 +18,11 @@ struct JoinedPage: Sendable {
     /// The keys that may still add to the page.
     var wanted: KeyRange { isFull ? .empty : rest }
 
-    func command(for piece: KeyRange) -> RawCommand {
+    func command(for piece: KeyRange) -> Command {
         var scan = scan
         scan.range = piece.intersection(rest)
         scan.limit -= page.count
-        return .scan(scan)
+        return .raw(.scan(scan))
     }
 
     mutating func append(_ next: RawPage) {

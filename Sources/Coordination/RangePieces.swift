@@ -1,6 +1,6 @@
 /// Hands out a range of raw keys in pieces, each of which lies in one region.
 internal import Base
-internal import Regions
+internal import Replication
 
 struct RangePieces: Sendable {
     /// The ranges that are not handed out. The last one is next.

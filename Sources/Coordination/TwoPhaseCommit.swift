@@ -21,14 +21,15 @@
 /// Each attempt reads and decides anew, so the coordinator may begin again after any rollback. It
 /// never begins again while the verdict of the primary is unknown (docs/bugs.md row 95).
 package import Base
-package import Regions
+package import Commands
+internal import Replication
 package import Transactions
 
 package struct TwoPhaseCommit: Sendable {
     package enum Event: Sendable {
         case started
         /// Each step gets one outcome, unless it was withdrawn.
-        case answered(CommitStep, RawOutcome)
+        case answered(CommitStep, Outcome)
         case deadlineReached
         /// The request's time is over, or its client has left.
         case abandoned
@@ -39,7 +40,7 @@ package struct TwoPhaseCommit: Sendable {
         /// The outcomes of all steps so far are no longer needed.
         case withdrawSteps
         /// The one answer to the client.
-        case answer(RawOutcome)
+        case answer(Outcome)
     }
 
     private enum Phase: Sendable {
@@ -47,7 +48,7 @@ package struct TwoPhaseCommit: Sendable {
         case prewriting
         case takingCommitTimestamp
         /// The primary part was asked for this verdict, which has this answer.
-        case deciding(Verdict, RawOutcome)
+        case deciding(Verdict, Outcome)
         /// The primary part was asked to roll back what a resolver may commit. The request ends
         /// with the refusal, if there is one.
         case retracting(Refusal?)
@@ -124,23 +125,23 @@ package struct TwoPhaseCommit: Sendable {
     }
 
     private mutating func take(
-        _ outcome: RawOutcome, of step: CommitStep, at now: Instant, _ effects: inout [Effect]
+        _ outcome: Outcome, of step: CommitStep, at now: Instant, _ effects: inout [Effect]
     ) {
         switch (phase, outcome) {
-        case (.takingStartTimestamp, .stepped(.timestamp(let start))):
+        case (.takingStartTimestamp, .commitStep(.timestamp(let start))):
             attempt.start = start
             phase = .prewriting
             nextDeadline = now + Limits.lockHeartbeat
             sendPrewrites(&effects)
         case (.prewriting, _): takePrewrite(outcome, ofPart: step.lock?.part ?? 0, &effects)
-        case (.takingCommitTimestamp, .stepped(.timestamp(let version))):
+        case (.takingCommitTimestamp, .commitStep(.timestamp(let version))):
             decide(at: version, &effects)
         case (.takingStartTimestamp, _), (.takingCommitTimestamp, _):
             giveUp(outcome.definiteRefusal ?? .noLeader, &effects)
-        case (.deciding(let wanted, let result), .stepped(.finished(let verdict))):
+        case (.deciding(let wanted, let result), .commitStep(.finished(let verdict))):
             if verdict == wanted { answer(result, &effects) }
             finishParts(verdict, &effects)
-        case (.retracting(let refusal), .stepped(.finished(let verdict))):
+        case (.retracting(let refusal), .commitStep(.finished(let verdict))):
             if verdict != .rolledBack { answer(Self.unknown, &effects) }
             if let refusal { answer(.refused(refusal), &effects) }
             finishParts(verdict, &effects)
@@ -187,18 +188,18 @@ package struct TwoPhaseCommit: Sendable {
     }
 
     private mutating func takePrewrite(
-        _ outcome: RawOutcome, ofPart part: Int, _ effects: inout [Effect]
+        _ outcome: Outcome, ofPart part: Int, _ effects: inout [Effect]
     ) {
         attempt.stepsInFlight -= 1
-        if case .stepped(.prepared(let prepared)) = outcome {
+        if case .commitStep(.prepared(let prepared)) = outcome {
             return take(prepared, ofPart: part, &effects)
         }
         if case .refused(.outcomeUnknown) = outcome {
             return isInDoubt ? retract(&effects) : finishParts(.rolledBack, &effects)
         }
         if attempt.revision == nil { attempt.locked.removeAll { $0 == part } }
-        if case .stepped(.recorded(let recorded)) = outcome {
-            answer(.transacted(recorded), &effects)
+        if case .commitStep(.recorded(let recorded)) = outcome {
+            answer(.transaction(recorded), &effects)
         } else if let refusal = outcome.definiteRefusal {
             answer(.refused(refusal), &effects)
         }
@@ -220,7 +221,7 @@ package struct TwoPhaseCommit: Sendable {
             let failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
             // The primary may have no lock yet, and has no outcome to record.
             guard plan?.allowsAsyncCommit != true else {
-                answer(.transacted(failure), &effects)
+                answer(.transaction(failure), &effects)
                 return finishParts(.rolledBack, &effects)
             }
             attempt.failure = failure
@@ -299,8 +300,8 @@ package struct TwoPhaseCommit: Sendable {
     /// The locks have decided: every resolver arrives at the same verdict.
     private mutating func commitAsync(_ outcome: TransactionOutcome, _ effects: inout [Effect]) {
         hasCommittedAsync = true
-        answer(.transacted(outcome), &effects)
-        phase = .deciding(.committed(outcome.version), .transacted(outcome))
+        answer(.transaction(outcome), &effects)
+        phase = .deciding(.committed(outcome.version), .transaction(outcome))
         finishPrimary(.committed(outcome.version), &effects)
     }
 
@@ -327,7 +328,7 @@ package struct TwoPhaseCommit: Sendable {
         let record = plan.identity.map { RecordedOutcome.encode(outcome, of: $0) } ?? []
         guard record.count <= Limits.outcomeBytes else { return giveUp(.answerTooLarge, &effects) }
         let verdict: Verdict = attempt.failure == nil ? .committed(version) : .failed(version)
-        phase = .deciding(verdict, .transacted(outcome))
+        phase = .deciding(verdict, .transaction(outcome))
         finishPrimary(verdict, outcome: record, &effects)
     }
 
@@ -366,7 +367,7 @@ package struct TwoPhaseCommit: Sendable {
         beginAttempt(&effects)
     }
 
-    private mutating func answer(_ outcome: RawOutcome, _ effects: inout [Effect]) {
+    private mutating func answer(_ outcome: Outcome, _ effects: inout [Effect]) {
         if plan.take() != nil { effects.append(.answer(outcome)) }
     }
 
@@ -380,6 +381,6 @@ package struct TwoPhaseCommit: Sendable {
         LockID(start: attempt.start, part: part, anchor: anchors[part])
     }
 
-    private static let unknown = RawOutcome.refused(
+    private static let unknown = Outcome.refused(
         .outcomeUnknown("the commit was sent, and no leader has confirmed it in time"))
 }

@@ -4,7 +4,8 @@
 /// Raft messages may be lost, duplicated and reordered. A request arrives at most once. If its
 /// connection breaks, the host reports `peerLost`, and no reply arrives afterwards.
 package import Base
-package import Regions
+package import Commands
+package import Replication
 package import Transactions
 
 package struct UnitAddress: Hashable, Sendable {
@@ -104,14 +105,14 @@ package struct RegionRequest: Sendable {
     package var number: Number
     /// When the requester stops waiting. Between stores it is sent as the remaining time.
     package var deadline: Instant
-    package var commands: [RawCommand]
+    package var commands: [Command]
     /// The consistency option of reads; nil means linearizable, at the leader, without a version.
     package var rule: ReadRule?
     /// The region that has the commands' keys, as the requester knows it.
     package var route: RegionRoute
 
     package init(
-        number: Number, deadline: Instant, commands: [RawCommand], rule: ReadRule? = nil,
+        number: Number, deadline: Instant, commands: [Command], rule: ReadRule? = nil,
         route: RegionRoute = .first
     ) {
         self.number = number
@@ -125,19 +126,19 @@ package struct RegionRequest: Sendable {
 /// One outcome for each command of the request, in its order.
 package struct RegionReply: Sendable {
     package var number: RegionRequest.Number
-    package var outcomes: [RawOutcome]
+    package var outcomes: [Outcome]
     /// Describes the replica that served the outcomes; nil if all were refused.
     package var stamp: ReplicaStamp?
 
     package init(
-        number: RegionRequest.Number, outcomes: [RawOutcome], stamp: ReplicaStamp? = nil
+        number: RegionRequest.Number, outcomes: [Outcome], stamp: ReplicaStamp? = nil
     ) {
         self.number = number
         self.outcomes = outcomes
         self.stamp = stamp
     }
 
-    /// See `RawOutcome.withoutBytes`.
+    /// See `Outcome.withoutBytes`.
     package var withoutBytes: RegionReply {
         RegionReply(number: number, outcomes: outcomes.map(\.withoutBytes), stamp: stamp)
     }

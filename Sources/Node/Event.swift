@@ -6,10 +6,11 @@
 /// entry is committed and `applied`.
 package import API
 package import Base
+package import Commands
 package import DequeModule
 package import Failpoints
 package import Raft
-package import Regions
+package import Replication
 package import Storage
 package import Telemetry
 
@@ -37,7 +38,7 @@ package enum Event: Sendable {
     case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
     /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
     case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
-    case readFinished(ReadToken, Result<RawOutcome, StorageError>)
+    case readFinished(ReadToken, Result<Outcome, StorageError>)
     case request(ExchangeID, Request)
     /// A failpoint of the host rejects the request with this problem before any work is done.
     case refused(ExchangeID, Request, Problem)
@@ -80,7 +81,7 @@ package enum Effect: Sendable {
     /// most once per disk check.
     case refusedForSpace
     /// Run the read on a reader thread, on that view or on the newest state.
-    case read(ReadToken, RawRead, (any EngineView)?, ReadTime)
+    case read(ReadToken, EngineRead, (any EngineView)?, ReadTime)
     /// The read was cancelled and may end early. Report `readFinished` nevertheless.
     case stopRead(ReadToken)
     case send(Envelope)

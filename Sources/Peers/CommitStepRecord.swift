@@ -1,6 +1,6 @@
 /// The steps of two-phase commit and their outcomes between stores; see `peers.proto`.
 internal import Base
-internal import Regions
+internal import Replication
 internal import Transactions
 
 enum CommitStepRecord {

@@ -1,7 +1,8 @@
 /// The format of the steps of a range delete across regions, and of their outcomes; see
 /// `peers.proto`.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Storage
 
 enum DeletionStepRecord {

@@ -14,7 +14,7 @@
 /// This is a value without files. Each copy has a number, and the host keeps its files.
 package import Base
 package import Raft
-package import Regions
+package import Replication
 
 package struct IncomingSnapshots: Hashable, Sendable {
     package enum Event: Hashable, Sendable {

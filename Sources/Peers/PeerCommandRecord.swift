@@ -1,57 +1,65 @@
 /// The format in which a command is sent to the leader's store; see `peers.proto`.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
+internal import Replication
 internal import Transactions
 
-enum RawCommandRecord {
-    static func append(_ command: RawCommand, _ number: UInt32, to bytes: inout Bytes) {
+enum PeerCommandRecord {
+    static func append(_ command: Command, _ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
-            bytes.appendField(1, varint: command.traits.kind.rawValue)
+            bytes.appendField(1, varint: command.kind.rawValue)
             switch command {
-            case .get(let key):
-                bytes.appendField(2, bytes: key.bytes)
-            case .put(let put):
-                bytes.appendField(2, bytes: put.key.bytes)
-                bytes.appendField(3, optionalBytes: put.value)
-                bytes.appendField(4, optionalVarint: put.timeToLive)
-                append(put.condition, to: &bytes)
-                bytes.appendField(7, bool: put.returnPrevious)
-            case .delete(let delete):
-                bytes.appendField(2, bytes: delete.key.bytes)
-                append(delete.condition, to: &bytes)
-                bytes.appendField(7, bool: delete.returnPrevious)
-            case .compareAndSwap(let swap):
-                bytes.appendField(2, bytes: swap.key.bytes)
-                if case .put(let value, let timeToLive) = swap.replacement {
-                    bytes.appendField(3, optionalBytes: value)
-                    bytes.appendField(4, optionalVarint: timeToLive)
-                }
-                bytes.appendField(8, optionalBytes: swap.expected)
-            case .scan(let scan):
-                bytes.appendField(9, range: scan.range)
-                bytes.appendField(10, bool: scan.reverse)
-                bytes.appendField(11, varint: UInt64(scan.limit))
-                bytes.appendField(12, bool: scan.keysOnly)
-                bytes.appendField(13, optionalBytes: scan.delimiter)
-                bytes.appendField(14, varint: UInt64(scan.prefixCount))
-            case .count(let range):
-                bytes.appendField(9, range: range)
-            case .deleteRange(let range, let dryRun):
-                bytes.appendField(9, range: range)
-                bytes.appendField(15, bool: dryRun)
-            case .touch(let touch):
-                bytes.appendField(2, bytes: touch.key.bytes)
-                bytes.appendField(4, optionalVarint: touch.timeToLive)
-                append(touch.condition, to: &bytes)
-            case .increment(let increment):
-                bytes.appendField(2, bytes: increment.key.bytes)
-                bytes.appendField(4, optionalVarint: increment.timeToLive)
-                bytes.appendField(16, zigzag: increment.delta)
+            case .raw(let command): append(command, to: &bytes)
             case .transaction(let transaction):
                 TransactionRecord.append(transaction, 17, to: &bytes)
-            case .step(let step): CommitStepRecord.append(step, 18, to: &bytes)
-            case .deletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
+            case .commitStep(let step): CommitStepRecord.append(step, 18, to: &bytes)
+            case .rangeDeletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
             }
+        }
+    }
+
+    private static func append(_ command: RawCommand, to bytes: inout Bytes) {
+        switch command {
+        case .get(let key):
+            bytes.appendField(2, bytes: key.bytes)
+        case .put(let put):
+            bytes.appendField(2, bytes: put.key.bytes)
+            bytes.appendField(3, optionalBytes: put.value)
+            bytes.appendField(4, optionalVarint: put.timeToLive)
+            append(put.condition, to: &bytes)
+            bytes.appendField(7, bool: put.returnPrevious)
+        case .delete(let delete):
+            bytes.appendField(2, bytes: delete.key.bytes)
+            append(delete.condition, to: &bytes)
+            bytes.appendField(7, bool: delete.returnPrevious)
+        case .compareAndSwap(let swap):
+            bytes.appendField(2, bytes: swap.key.bytes)
+            if case .put(let value, let timeToLive) = swap.replacement {
+                bytes.appendField(3, optionalBytes: value)
+                bytes.appendField(4, optionalVarint: timeToLive)
+            }
+            bytes.appendField(8, optionalBytes: swap.expected)
+        case .scan(let scan):
+            bytes.appendField(9, range: scan.range)
+            bytes.appendField(10, bool: scan.reverse)
+            bytes.appendField(11, varint: UInt64(scan.limit))
+            bytes.appendField(12, bool: scan.keysOnly)
+            bytes.appendField(13, optionalBytes: scan.delimiter)
+            bytes.appendField(14, varint: UInt64(scan.prefixCount))
+        case .count(let range):
+            bytes.appendField(9, range: range)
+        case .deleteRange(let range, let dryRun):
+            bytes.appendField(9, range: range)
+            bytes.appendField(15, bool: dryRun)
+        case .touch(let touch):
+            bytes.appendField(2, bytes: touch.key.bytes)
+            bytes.appendField(4, optionalVarint: touch.timeToLive)
+            append(touch.condition, to: &bytes)
+        case .increment(let increment):
+            bytes.appendField(2, bytes: increment.key.bytes)
+            bytes.appendField(4, optionalVarint: increment.timeToLive)
+            bytes.appendField(16, zigzag: increment.delta)
         }
     }
 
@@ -94,7 +102,7 @@ enum RawCommandRecord {
         var delta: Int64 = 0
     }
 
-    static func read(_ reader: WireReader) throws(DecodeError) -> RawCommand {
+    static func read(_ reader: WireReader) throws(DecodeError) -> Command {
         var reader = reader
         let start = reader.offset
         var fields = Fields()
@@ -127,61 +135,67 @@ enum RawCommandRecord {
 
     private static func command(
         _ fields: Fields, at offset: Int
-    ) throws(DecodeError) -> RawCommand {
+    ) throws(DecodeError) -> Command {
         let key = Key(fields.key)
-        switch RawTraits.Kind(rawValue: fields.kind) {
-        case .get: return .get(key)
+        switch Command.Kind(rawValue: fields.kind) {
+        case .get: return .raw(.get(key))
         case .put:
-            return .put(
-                RawPut(
-                    key: key, value: fields.value ?? [], timeToLive: fields.timeToLive,
-                    condition: try condition(fields, at: offset),
-                    returnPrevious: fields.returnPrevious))
+            return .raw(
+                .put(
+                    RawPut(
+                        key: key, value: fields.value ?? [], timeToLive: fields.timeToLive,
+                        condition: try condition(fields, at: offset),
+                        returnPrevious: fields.returnPrevious)))
         case .delete:
-            return .delete(
-                RawDelete(
-                    key: key, condition: try condition(fields, at: offset),
-                    returnPrevious: fields.returnPrevious))
+            return .raw(
+                .delete(
+                    RawDelete(
+                        key: key, condition: try condition(fields, at: offset),
+                        returnPrevious: fields.returnPrevious)))
         case .swap:
             let replacement: RawCompareAndSwap.Replacement =
                 fields.value.map { .put($0, timeToLive: fields.timeToLive) } ?? .delete
-            return .compareAndSwap(
-                RawCompareAndSwap(
-                    key: key, expected: fields.expected, replacement: replacement))
+            return .raw(
+                .compareAndSwap(
+                    RawCompareAndSwap(
+                        key: key, expected: fields.expected, replacement: replacement)))
         case .scan:
             guard (1...UInt64(Limits.entriesPerPage)).contains(fields.limit),
                 fields.prefixCount <= UInt64(Limits.storedKeyBytes)
             else { throw DecodeError(expected: "a scan within its limits", offset: offset) }
-            return .scan(
-                RawScan(
-                    range: fields.range, reverse: fields.reverse, limit: Int(fields.limit),
-                    keysOnly: fields.keysOnly, delimiter: fields.delimiter,
-                    prefixCount: Int(fields.prefixCount)))
-        case .count: return .count(fields.range)
-        case .deleteRange: return .deleteRange(fields.range, dryRun: fields.dryRun)
+            return .raw(
+                .scan(
+                    RawScan(
+                        range: fields.range, reverse: fields.reverse, limit: Int(fields.limit),
+                        keysOnly: fields.keysOnly, delimiter: fields.delimiter,
+                        prefixCount: Int(fields.prefixCount))))
+        case .count: return .raw(.count(fields.range))
+        case .deleteRange: return .raw(.deleteRange(fields.range, dryRun: fields.dryRun))
         case .touch:
-            return .touch(
-                RawTouch(
-                    key: key, timeToLive: fields.timeToLive,
-                    condition: try condition(fields, at: offset)))
+            return .raw(
+                .touch(
+                    RawTouch(
+                        key: key, timeToLive: fields.timeToLive,
+                        condition: try condition(fields, at: offset))))
         case .increment:
-            return .increment(
-                RawIncrement(key: key, delta: fields.delta, timeToLive: fields.timeToLive))
+            return .raw(
+                .increment(
+                    RawIncrement(key: key, delta: fields.delta, timeToLive: fields.timeToLive)))
         case .transaction:
             guard let transaction = fields.transaction else {
                 throw DecodeError(expected: "a transaction", offset: offset)
             }
             return .transaction(transaction)
-        case .step:
+        case .commitStep:
             guard let step = fields.step else {
                 throw DecodeError(expected: "a step of a commit", offset: offset)
             }
-            return .step(step)
-        case .deletion:
+            return .commitStep(step)
+        case .rangeDeletion:
             guard let step = fields.deletion else {
                 throw DecodeError(expected: "a step of a deletion", offset: offset)
             }
-            return .deletion(step)
+            return .rangeDeletion(step)
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }
     }

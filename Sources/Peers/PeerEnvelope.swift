@@ -3,9 +3,10 @@
 /// Monotonic times of two stores are not comparable, so a deadline is sent as the remaining time.
 /// Envelopes that concern only one node are never sent.
 package import Base
+internal import Commands
 package import Node
 internal import Raft
-package import Regions
+package import Replication
 
 package struct PeerEnvelope: Sendable {
     package enum Body: Sendable {
@@ -89,7 +90,7 @@ package struct PeerEnvelope: Sendable {
                 let left = request.deadline.since(now).wholeNanoseconds
                 bytes.appendField(2, varint: left)
                 for command in request.commands {
-                    RawCommandRecord.append(command, 3, to: &bytes)
+                    PeerCommandRecord.append(command, 3, to: &bytes)
                 }
                 if let rule = request.rule { ReadRuleRecord.append(rule, 4, to: &bytes) }
                 RegionRecord.append(request.route, 5, to: &bytes)
@@ -97,7 +98,7 @@ package struct PeerEnvelope: Sendable {
         case .reply(let reply):
             bytes.appendMessage(6) { bytes in
                 bytes.appendField(1, varint: reply.number)
-                for outcome in reply.outcomes { RawOutcomeRecord.append(outcome, 2, to: &bytes) }
+                for outcome in reply.outcomes { PeerOutcomeRecord.append(outcome, 2, to: &bytes) }
                 if let stamp = reply.stamp { ReplicaStampRecord.append(stamp, 3, to: &bytes) }
             }
         case .expire(let number): bytes.appendField(7, optionalVarint: number)
@@ -144,14 +145,14 @@ package struct PeerEnvelope: Sendable {
         var reader = reader
         let start = reader.offset
         var (number, left) = (0 as UInt64, 0 as UInt64)
-        var commands: [RawCommand] = []
+        var commands: [Command] = []
         var rule: ReadRule?
         var route = RegionRoute.first
         while let field = try reader.next() {
             switch field.number {
             case 1: number = try reader.varint(field)
             case 2: left = try reader.varint(field)
-            case 3: commands.append(try RawCommandRecord.read(reader.message(field)))
+            case 3: commands.append(try PeerCommandRecord.read(reader.message(field)))
             case 4: rule = try ReadRuleRecord.read(reader.message(field))
             case 5: route = try RegionRecord.read(reader.message(field)).route
             default: try reader.skip(field)
@@ -175,7 +176,7 @@ package struct PeerEnvelope: Sendable {
         while let field = try reader.next() {
             switch field.number {
             case 1: reply.number = try reader.varint(field)
-            case 2: reply.outcomes.append(try RawOutcomeRecord.read(reader.message(field)))
+            case 2: reply.outcomes.append(try PeerOutcomeRecord.read(reader.message(field)))
             case 3: reply.stamp = try ReplicaStampRecord.read(reader.message(field))
             default: try reader.skip(field)
             }

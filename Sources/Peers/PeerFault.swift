@@ -4,7 +4,7 @@
 /// metric on both sides counts the fault by its label.
 internal import Base
 package import Raft
-package import Regions
+package import Replication
 
 package enum PeerFault: Error, Hashable, Sendable {
     case wrongCluster(own: String, theirs: String)

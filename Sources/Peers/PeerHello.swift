@@ -4,7 +4,7 @@
 /// compares them. All faults are found before any other record is read, and both sides log the same
 /// sentence.
 package import Base
-package import Regions
+package import Replication
 
 package enum PeerLane: UInt64, CaseIterable, Hashable, Sendable {
     /// Messages that must not wait: votes, heartbeats, responses, small requests.

@@ -1,64 +1,73 @@
 /// The format in which the outcome of a command is sent back; see `peers.proto`.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 internal import Transactions
 
-enum RawOutcomeRecord {
+enum PeerOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, written, deleted, conditionFailed, swapped, notSwapped, page, counted
         case measured, rangeDeleted, refused, touched, incremented, notIncremented
         case transacted, stepped, deletion
     }
 
-    static func append(_ outcome: RawOutcome, _ number: UInt32, to bytes: inout Bytes) {
+    static func append(_ outcome: Outcome, _ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
             switch outcome {
-            case .missing, .expiryUnrecorded, .ruled: break
-            case .found(let value): append(.found, value, to: &bytes)
-            case .written(let previous): append(.written, previous, to: &bytes)
-            case .deleted(let previous): append(.deleted, previous, to: &bytes)
-            case .conditionFailed(let actual):
-                bytes.appendField(1, varint: Kind.conditionFailed.rawValue)
-                if let actual { bytes.appendField(3, tag: actual) }
-            case .swapped(let previous): append(.swapped, previous, to: &bytes)
-            case .notSwapped(let previous): append(.notSwapped, previous, to: &bytes)
-            case .page(let page): append(page, to: &bytes)
-            case .counted(let count):
-                bytes.appendField(1, varint: Kind.counted.rawValue)
-                bytes.appendField(7, varint: UInt64(count))
-            case .measured(let live, let weight):
-                bytes.appendField(1, varint: Kind.measured.rawValue)
-                bytes.appendField(7, varint: UInt64(live))
-                bytes.appendField(8, varint: UInt64(weight.keys))
-                bytes.appendField(9, varint: UInt64(weight.keyBytes))
-            case .rangeDeleted(let count, let dryRun):
-                bytes.appendField(1, varint: Kind.rangeDeleted.rawValue)
-                bytes.appendField(7, varint: UInt64(count))
-                bytes.appendField(10, bool: dryRun)
-            case .touched(let tag, let expiresAt):
-                bytes.appendField(1, varint: Kind.touched.rawValue)
-                bytes.appendField(3, tag: tag)
-                bytes.appendField(20, optionalVarint: expiresAt?.milliseconds)
-            case .incremented(let number, let expiresAt):
-                bytes.appendField(1, varint: Kind.incremented.rawValue)
-                bytes.appendField(19, zigzag: number)
-                bytes.appendField(20, optionalVarint: expiresAt?.milliseconds)
-            case .notIncremented(let number):
-                bytes.appendField(1, varint: Kind.notIncremented.rawValue)
-                bytes.appendField(19, zigzag: number ?? 0)
-            case .transacted(let outcome):
+            case .expiryUnrecorded, .ruled: break
+            case .raw(let outcome): append(outcome, to: &bytes)
+            case .transaction(let outcome):
                 bytes.appendField(1, varint: Kind.transacted.rawValue)
                 TransactionOutcomeRecord.append(outcome, 21, to: &bytes)
-            case .stepped(let outcome):
+            case .commitStep(let outcome):
                 bytes.appendField(1, varint: Kind.stepped.rawValue)
                 StepOutcomeRecord.append(outcome, 23, to: &bytes)
-            case .deletion(let outcome):
+            case .rangeDeletion(let outcome):
                 bytes.appendField(1, varint: Kind.deletion.rawValue)
                 DeletionOutcomeRecord.append(outcome, 24, to: &bytes)
             case .refused(let refusal): append(refusal, to: &bytes)
             }
+        }
+    }
+
+    private static func append(_ outcome: RawOutcome, to bytes: inout Bytes) {
+        switch outcome {
+        case .missing: break
+        case .found(let value): append(.found, value, to: &bytes)
+        case .written(let previous): append(.written, previous, to: &bytes)
+        case .deleted(let previous): append(.deleted, previous, to: &bytes)
+        case .conditionFailed(let actual):
+            bytes.appendField(1, varint: Kind.conditionFailed.rawValue)
+            if let actual { bytes.appendField(3, tag: actual) }
+        case .swapped(let previous): append(.swapped, previous, to: &bytes)
+        case .notSwapped(let previous): append(.notSwapped, previous, to: &bytes)
+        case .page(let page): append(page, to: &bytes)
+        case .counted(let count):
+            bytes.appendField(1, varint: Kind.counted.rawValue)
+            bytes.appendField(7, varint: UInt64(count))
+        case .measured(let live, let weight):
+            bytes.appendField(1, varint: Kind.measured.rawValue)
+            bytes.appendField(7, varint: UInt64(live))
+            bytes.appendField(8, varint: UInt64(weight.keys))
+            bytes.appendField(9, varint: UInt64(weight.keyBytes))
+        case .rangeDeleted(let count, let dryRun):
+            bytes.appendField(1, varint: Kind.rangeDeleted.rawValue)
+            bytes.appendField(7, varint: UInt64(count))
+            bytes.appendField(10, bool: dryRun)
+        case .touched(let tag, let expiresAt):
+            bytes.appendField(1, varint: Kind.touched.rawValue)
+            bytes.appendField(3, tag: tag)
+            bytes.appendField(20, optionalVarint: expiresAt?.milliseconds)
+        case .incremented(let number, let expiresAt):
+            bytes.appendField(1, varint: Kind.incremented.rawValue)
+            bytes.appendField(19, zigzag: number)
+            bytes.appendField(20, optionalVarint: expiresAt?.milliseconds)
+        case .notIncremented(let number):
+            bytes.appendField(1, varint: Kind.notIncremented.rawValue)
+            bytes.appendField(19, zigzag: number ?? 0)
         }
     }
 
@@ -159,7 +168,7 @@ enum RawOutcomeRecord {
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
     }
 
-    static func read(_ reader: WireReader) throws(DecodeError) -> RawOutcome {
+    static func read(_ reader: WireReader) throws(DecodeError) -> Outcome {
         var reader = reader
         let start = reader.offset
         var fields = Fields()
@@ -200,42 +209,42 @@ enum RawOutcomeRecord {
 
     private static func outcome(
         _ fields: Fields, at offset: Int
-    ) throws(DecodeError) -> RawOutcome {
+    ) throws(DecodeError) -> Outcome {
         switch Kind(rawValue: fields.kind) {
-        case .missing: return .missing
+        case .missing: return .raw(.missing)
         case .found:
             guard let value = fields.value else {
                 throw DecodeError(expected: "the value that was found", offset: offset)
             }
-            return .found(value)
-        case .written: return .written(previous: fields.value)
-        case .deleted: return .deleted(previous: fields.value)
-        case .conditionFailed: return .conditionFailed(actual: fields.tag)
-        case .swapped: return .swapped(previous: fields.value)
-        case .notSwapped: return .notSwapped(previous: fields.value)
-        case .page: return .page(fields.page)
-        case .counted: return .counted(fields.count)
-        case .measured: return .measured(live: fields.count, fields.weight)
-        case .rangeDeleted: return .rangeDeleted(count: fields.count, dryRun: fields.dryRun)
+            return .raw(.found(value))
+        case .written: return .raw(.written(previous: fields.value))
+        case .deleted: return .raw(.deleted(previous: fields.value))
+        case .conditionFailed: return .raw(.conditionFailed(actual: fields.tag))
+        case .swapped: return .raw(.swapped(previous: fields.value))
+        case .notSwapped: return .raw(.notSwapped(previous: fields.value))
+        case .page: return .raw(.page(fields.page))
+        case .counted: return .raw(.counted(fields.count))
+        case .measured: return .raw(.measured(live: fields.count, fields.weight))
+        case .rangeDeleted: return .raw(.rangeDeleted(count: fields.count, dryRun: fields.dryRun))
         case .refused: return .refused(try refusal(fields, at: offset))
         case .touched:
             guard let tag = fields.tag else {
                 throw DecodeError(expected: "the tag of what was touched", offset: offset)
             }
-            return .touched(tag, expiresAt: fields.expiresAt)
-        case .incremented: return .incremented(fields.number, expiresAt: fields.expiresAt)
-        case .notIncremented: return .notIncremented(fields.number == 0 ? nil : fields.number)
+            return .raw(.touched(tag, expiresAt: fields.expiresAt))
+        case .incremented: return .raw(.incremented(fields.number, expiresAt: fields.expiresAt))
+        case .notIncremented: return .raw(.notIncremented(fields.number == 0 ? nil : fields.number))
         case .transacted:
             guard let outcome = fields.transaction else {
                 throw DecodeError(expected: "the outcome of a transaction", offset: offset)
             }
-            return .transacted(outcome)
-        case .stepped: return .stepped(fields.step)
+            return .transaction(outcome)
+        case .stepped: return .commitStep(fields.step)
         case .deletion:
             guard let outcome = fields.deletion else {
                 throw DecodeError(expected: "the outcome of a deletion", offset: offset)
             }
-            return .deletion(outcome)
+            return .rangeDeletion(outcome)
         case nil: throw DecodeError(expected: "an outcome of a known kind", offset: offset)
         }
     }

@@ -4,7 +4,7 @@
 /// restarted store never receives responses to requests of its previous process. Each store has one
 /// connection. A new one shows that the end of the old one has not been noticed yet.
 package import Base
-package import Regions
+package import Replication
 
 package struct PeerTable: Sendable {
     /// The number that the host assigns to a stream.

@@ -1,6 +1,6 @@
 /// The format in which a read's consistency option is sent to a replica; see `peers.proto`.
 internal import Base
-internal import Regions
+internal import Commands
 
 enum ReadRuleRecord {
     static func append(_ rule: ReadRule, _ number: UInt32, to bytes: inout Bytes) {

@@ -5,7 +5,7 @@
 /// log contains the first one of each kind and address, and then one per
 /// `Limits.refusalNoticeInterval`.
 package import Base
-package import Regions
+package import Replication
 
 package struct RefusalNotices: Sendable {
     private struct Kind: Hashable {

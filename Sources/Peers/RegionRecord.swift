@@ -1,7 +1,7 @@
 /// The format in which a request names its region, and in which a store names those that it has;
 /// see `peers.proto`.
 internal import Base
-internal import Regions
+internal import Replication
 
 enum RegionRecord {
     /// A request for the region that a cluster begins with names none: the first released program

@@ -1,6 +1,6 @@
 /// The format in which the state of the answering replica is sent back; see `peers.proto`.
 internal import Base
-internal import Regions
+internal import Commands
 
 enum ReplicaStampRecord {
     static func append(_ stamp: ReplicaStamp, _ number: UInt32, to bytes: inout Bytes) {

@@ -4,7 +4,7 @@
 ///
 /// The queue contains at most one request for each region and store.
 package import Raft
-package import Regions
+package import Replication
 
 /// A request of a region's leader to send a snapshot.
 package struct SnapshotRequest: Hashable, Sendable {

@@ -7,7 +7,6 @@
 /// requested one, which is never one that was not sent before. The transfer ends after too many
 /// restarts; only a response that is further than all earlier ones resets their number.
 package import Base
-internal import Regions
 
 package struct SnapshotSending: Sendable {
     package enum Event: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// The format in which a transaction is sent to the leader's store; see `peers.proto`.
 internal import Base
-internal import Regions
+internal import Replication
 internal import Transactions
 
 enum TransactionRecord {
@@ -9,7 +9,7 @@ enum TransactionRecord {
             for comparison in transaction.comparisons { append(comparison, to: &bytes) }
             for operation in transaction.then { append(operation, 2, to: &bytes) }
             for operation in transaction.otherwise { append(operation, 3, to: &bytes) }
-            switch transaction.snapshot {
+            switch transaction.asOf {
             case .latest: break
             case .version(let version): bytes.appendField(4, optionalVarint: version.rawValue)
             case .time(let time): bytes.appendField(5, optionalVarint: time.milliseconds)
@@ -138,10 +138,10 @@ enum TransactionRecord {
             case 2: transaction.then.append(try operation(reader.message(field)))
             case 3: transaction.otherwise.append(try operation(reader.message(field)))
             case 4:
-                transaction.snapshot = .version(Timestamp(rawValue: try reader.varint(field)))
+                transaction.asOf = .version(Timestamp(rawValue: try reader.varint(field)))
             case 5:
-                transaction.snapshot = .time(WallTime(milliseconds: try reader.varint(field)))
-            case 6: transaction.snapshot = .age(seconds: try reader.varint(field))
+                transaction.asOf = .time(WallTime(milliseconds: try reader.varint(field)))
+            case 6: transaction.asOf = .age(seconds: try reader.varint(field))
             case 7:
                 readSet.version = Timestamp(rawValue: try reader.varint(field))
                 transaction.readSet = readSet

@@ -1,7 +1,6 @@
 /// One page of a scan. All keys and values are in one buffer: a page of a thousand entries needs
 /// two arrays and not two thousand small ones. This applies here, between cores and between nodes.
 package import Base
-internal import Transactions
 
 package struct RawPage: Hashable, Sendable {
     package struct Entry: Hashable, Sendable {

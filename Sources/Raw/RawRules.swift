@@ -17,7 +17,7 @@ extension RawCommand {
             if case .put(_, let timeToLive) = swap.replacement { timeToLive } else { nil }
         case .touch(let touch): touch.timeToLive
         case .increment(let increment): increment.timeToLive
-        case .get, .delete, .scan, .count, .deleteRange, .transaction, .step, .deletion: nil
+        case .get, .delete, .scan, .count, .deleteRange: nil
         }
     }
 }
@@ -74,7 +74,7 @@ package enum RawRules {
             return .touched(Fingerprint(of: current.value), expiresAt: expiresAt)
         case .increment(let increment):
             return self.increment(increment, current, at: wall, into: &batch)
-        case .get, .scan, .count, .deleteRange, .transaction, .step, .deletion:
+        case .get, .scan, .count, .deleteRange:
             invariant(false, "\(command) is not a write of one key")
             return .missing
         }

@@ -11,7 +11,7 @@ internal import NIOPosix
 internal import Node
 internal import Peers
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization

@@ -2,7 +2,7 @@
 ///
 /// The command line creates them from flags, environment and file; tests create their own. Most
 /// settings have no default, so that tests choose them explicitly.
-package import Regions
+package import Replication
 package import Settings
 
 package struct NodeSettings: Sendable {

@@ -12,7 +12,7 @@ package import NIOCore
 internal import NIOPosix
 internal import Node
 private import Raft
-internal import Regions
+internal import Replication
 package import RocksStorage
 package import Settings
 package import Storage

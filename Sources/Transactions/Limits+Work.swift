@@ -15,9 +15,6 @@ extension Limits {
     /// the cleanup need less.
     package static let looksOfShortRead = 4_096
 
-    /// Bytes that an entry or a common prefix of a page needs beside its key and value: version,
-    /// expiry and lengths.
-    package static let bytesPerPageEntry = 32
     /// Size from which on a log entry takes no further write. Copying it takes a millisecond.
     package static let entryBytes = 4 << 20
     /// Maximum number of versioned writes of a batch that a leader decides in one step, which takes

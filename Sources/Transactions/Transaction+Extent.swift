@@ -60,13 +60,6 @@ extension CommitStep {
     }
 }
 
-extension KeyRange {
-    package init(only key: Key) { self.init(start: key, end: key.successor) }
-
-    /// The size of its bounds.
-    package var byteCount: Int { start.bytes.count + (end?.bytes.count ?? 0) }
-}
-
 extension KeyRange? {
     fileprivate mutating func extend(by range: KeyRange?) {
         guard var range else { return }

@@ -97,7 +97,7 @@ package struct Transaction: Hashable, Sendable {
     }
 
     /// The state that a transaction without writes reads, or that an undo restores.
-    package enum Snapshot: Hashable, Sendable {
+    package enum AsOf: Hashable, Sendable {
         /// What is committed now, at a new timestamp. A single `get` needs no timestamp.
         case latest
         case version(Timestamp)
@@ -140,7 +140,7 @@ package struct Transaction: Hashable, Sendable {
     package var comparisons: [Comparison]
     package var then: [Operation]
     package var otherwise: [Operation]
-    package var snapshot: Snapshot
+    package var asOf: AsOf
     /// Set for an optimistic transaction.
     package var readSet: ReadSet?
     /// Set for a request with an `Idempotency-Key`.
@@ -148,13 +148,13 @@ package struct Transaction: Hashable, Sendable {
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],
-        snapshot: Snapshot = .latest, readSet: ReadSet? = nil,
+        asOf: AsOf = .latest, readSet: ReadSet? = nil,
         identity: TransactionIdentity? = nil
     ) {
         self.comparisons = comparisons
         self.then = then
         self.otherwise = otherwise
-        self.snapshot = snapshot
+        self.asOf = asOf
         self.readSet = readSet
         self.identity = identity
     }
@@ -207,7 +207,7 @@ package struct Transaction: Hashable, Sendable {
     /// Its key.
     package var pointRead: Key? {
         guard comparisons.isEmpty, otherwise.isEmpty, then.count == 1, identity == nil,
-            case .latest = snapshot, case .get(let key) = then[0]
+            case .latest = asOf, case .get(let key) = then[0]
         else { return nil }
         return key
     }

@@ -1,18 +1,20 @@
 // Answers that a scenario cannot show: refusals by the store, and answers too large to be built.
 import API
 import Base
+import Commands
 import Foundation
-import Regions
+import Raw
 import Storage
 import Testing
 
 @Suite struct AnswerTests {
-    private func route(_ target: String, body: String? = nil) throws -> RawRequest {
+    private func route(_ target: String, body: String? = nil) throws -> CommandRequest {
         var request = Request(
             method: body == nil ? .get : .post, target: Bytes(target.utf8),
             body: body.map { Bytes($0.utf8) })
         request.headers.append(.contentType, Bytes("application/json".utf8))
-        guard case .raw(let raw) = try Router().route(request, generatedID: []).result.get() else {
+        guard case .commands(let raw) = try Router().route(request, generatedID: []).result.get()
+        else {
             throw Problem(.internal, "not a raw request")
         }
         return raw
@@ -53,7 +55,7 @@ import Testing
         let raw = try route("/v1/raw/batch", body: "{\"ops\":[\(ops)]}")
         let value = RawValue(value: Bytes(repeating: 0x61, count: Limits.valueBytes))
         let response = respond(
-            to: raw, with: Array(repeating: .found(value), count: 1000), requestID: [])
+            to: raw, with: Array(repeating: .raw(.found(value)), count: 1000), requestID: [])
         #expect(response.status == 200)
         #expect(response.body.count < Limits.batchAnswerBytes + 1000 * 512)
         let text = String(decoding: response.body.suffix(600), as: UTF8.self)
@@ -71,7 +73,7 @@ import Testing
         let raw = try route("/v1/raw/batch", body: "{\"ops\":[\(ops)]}")
         let value = RawValue(value: Bytes(repeating: byte, count: 1 << 20))
         let response = respond(
-            to: raw, with: Array(repeating: .found(value), count: 40), requestID: [])
+            to: raw, with: Array(repeating: .raw(.found(value)), count: 40), requestID: [])
         #expect(response.body.count < Limits.batchAnswerBytes + 40 * 512)
         let done = byte == 0x01 ? 2 : 11
         let text = String(decoding: response.body.suffix(100), as: UTF8.self)
@@ -86,7 +88,8 @@ import Testing
         let raw = try route("/v1/raw/batch", body: "{\"ops\":[\(ops)]}")
         let value = RawValue(value: Bytes(repeating: 0x61, count: Limits.valueBytes))
         let response = respond(
-            to: raw, with: Array(repeating: .deleted(previous: value), count: 10), requestID: [])
+            to: raw, with: Array(repeating: .raw(.deleted(previous: value)), count: 10),
+            requestID: [])
         #expect(response.body.count < Limits.batchAnswerBytes + 10_000)
         #expect(
             String(decoding: response.body.suffix(60), as: UTF8.self)

@@ -2,8 +2,9 @@
 // that a client may cause. `FUZZ_ROUNDS` multiplies the rounds.
 import API
 import Base
+import Commands
 import Foundation
-import Regions
+import Raw
 import Testing
 
 @Suite struct RequestFuzzTests {
@@ -133,14 +134,16 @@ import Testing
                 put,
             ]
             for request in requests {
-                guard case .success(.raw(let raw)) = Router().route(request, generatedID: []).result
+                guard
+                    case .success(.commands(let raw)) = Router().route(request, generatedID: [])
+                        .result
                 else {
                     Issue.record("seed \(seed): \(request)")
                     continue
                 }
                 switch raw.commands[0] {
-                case .get(let decoded): #expect(decoded.bytes == key, "seed \(seed)")
-                case .put(let put): #expect(put.key.bytes == key, "seed \(seed)")
+                case .raw(.get(let decoded)): #expect(decoded.bytes == key, "seed \(seed)")
+                case .raw(.put(let put)): #expect(put.key.bytes == key, "seed \(seed)")
                 default: Issue.record("seed \(seed): \(raw)")
                 }
             }

@@ -3,8 +3,10 @@
 // answers.
 import API
 import Base
+import Commands
 import ProcessSupport
-import Regions
+import Raw
+import Replication
 import Storage
 import Transactions
 
@@ -28,7 +30,7 @@ struct RawNode {
         let id = routed.requestID
         switch routed.result {
         case .failure(let problem): return Response(problem, requestID: id)
-        case .success(.raw(let raw)):
+        case .success(.commands(let raw)):
             if let problem = raw.misreadVersion(at: wall) {
                 return Response(problem, requestID: id)
             }
@@ -78,62 +80,67 @@ struct RawNode {
             checks: [HealthCheck(name: "store_writable", isPassing: true, detail: "1 TiB free")])
     }
 
-    private func run(_ command: RawCommand) throws -> RawOutcome {
+    private func run(_ command: Command) throws -> Outcome {
         switch command {
-        case .get(let key): return try read(.get(key))
-        case .scan(let scan): return try read(.scan(scan))
-        case .count(let range): return try read(.count(range))
-        case .deleteRange(let range, let isDryRun):
-            guard case .counted(let count) = try read(.count(range)) else { return .missing }
-            if !isDryRun {
-                var batch = WriteBatch()
-                batch.deleteRange(.raw, RawSpace.range(range))
-                try engine.write(batch, sync: true)
+        case .raw(let raw):
+            switch raw {
+            case .get(let key): return try read(.get(key))
+            case .scan(let scan): return try read(.scan(scan))
+            case .count(let range): return try read(.count(range))
+            case .deleteRange(let range, let isDryRun):
+                guard case .raw(.counted(let count)) = try read(.count(range)) else {
+                    return .raw(.missing)
+                }
+                if !isDryRun {
+                    var batch = WriteBatch()
+                    batch.deleteRange(.raw, RawSpace.range(range))
+                    try engine.write(batch, sync: true)
+                }
+                return .raw(.rangeDeleted(count: count, dryRun: isDryRun))
+            case .put(let put): return try write(raw, put.key)
+            case .delete(let delete): return try write(raw, delete.key)
+            case .compareAndSwap(let swap): return try write(raw, swap.key)
+            case .touch(let touch): return try write(raw, touch.key)
+            case .increment(let increment): return try write(raw, increment.key)
             }
-            return .rangeDeleted(count: count, dryRun: isDryRun)
-        case .put(let put): return try write(command, put.key)
-        case .delete(let delete): return try write(command, delete.key)
-        case .compareAndSwap(let swap): return try write(command, swap.key)
-        case .touch(let touch): return try write(command, touch.key)
-        case .increment(let increment): return try write(command, increment.key)
         case .transaction(let transaction): return try carryOut(transaction)
-        case .step, .deletion: fatalError("only gateways create steps")
+        case .commitStep, .rangeDeletion: fatalError("only gateways create steps")
         }
     }
 
-    private func carryOut(_ transaction: Transaction) throws -> RawOutcome {
-        var snapshot = Timestamp.newest
+    private func carryOut(_ transaction: Transaction) throws -> Outcome {
+        var readVersion = Timestamp.newest
         if let readSet = transaction.readSet, readSet.version > versions.oracle.last {
             return .refused(.versionUnknown(at: versions.oracle.last.rawValue))
         }
-        if transaction.snapshot != .latest {
-            let newest = versions.oracle.snapshot(at: wall)
-            let named = transaction.snapshot.version(upTo: newest, now: wall)
+        if transaction.asOf != .latest {
+            let newest = versions.oracle.readVersion(at: wall)
+            let named = transaction.asOf.version(upTo: newest, now: wall)
             guard let named else {
-                let isTime = if case .time = transaction.snapshot { true } else { false }
+                let isTime = if case .time = transaction.asOf { true } else { false }
                 return .refused(.versionUnknown(at: (isTime ? Timestamp(wall) : newest).rawValue))
             }
-            snapshot = named
+            readVersion = named
         }
         var transaction = transaction
         if transaction.isUndo {
-            transaction.snapshot = .version(snapshot)
-            snapshot = .newest
+            transaction.asOf = .version(readVersion)
+            readVersion = .newest
         }
         let view = engine.view()
-        let reader = VersionReader(view, at: snapshot, wall: wall, tier: .disk)
+        let reader = VersionReader(view, at: readVersion, wall: wall, tier: .disk)
         let ruling =
             transaction.isWrite
-            ? try RawRead.ruling(of: transaction, view, wall: wall, tier: .disk)
+            ? try EngineRead.ruling(of: transaction, view, wall: wall, tier: .disk)
             : try transaction.decide(with: reader)
         switch ruling {
-        case .decided(let decision): return try commit(decision, transaction, snapshot)
-        case .recorded(let outcome): return .transacted(outcome)
+        case .decided(let decision): return try commit(decision, transaction, readVersion)
+        case .recorded(let outcome): return .transaction(outcome)
         case .notIncremented(let number, let key):
             let decision = TransactionDecision(failure: .notIncremented(number, key: key))
-            return try commit(decision, transaction, snapshot)
+            return try commit(decision, transaction, readVersion)
         case .conflicting(let conflicts):
-            return try commit(TransactionDecision(conflicts: conflicts), transaction, snapshot)
+            return try commit(TransactionDecision(conflicts: conflicts), transaction, readVersion)
         case .rangeTooLarge: return .refused(.rangeTooLarge)
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
@@ -144,11 +151,12 @@ struct RawNode {
     }
 
     private func commit(
-        _ decision: TransactionDecision, _ transaction: Transaction, _ snapshot: Timestamp
-    ) throws -> RawOutcome {
+        _ decision: TransactionDecision, _ transaction: Transaction, _ readVersion: Timestamp
+    ) throws -> Outcome {
         guard !decision.writes.isEmpty || transaction.identity != nil else {
-            let version = snapshot == .newest ? versions.oracle.snapshot(at: wall) : snapshot
-            return .transacted(decision.outcome(at: version))
+            let version =
+                readVersion == .newest ? versions.oracle.readVersion(at: wall) : readVersion
+            return .transaction(decision.outcome(at: version))
         }
         let version = versions.oracle.next(at: wall)
         let outcome = decision.outcome(at: version)
@@ -160,19 +168,19 @@ struct RawNode {
             batch.put(.raw, OutcomeSpace.key(identity, at: version), record)
         }
         try engine.write(batch, sync: true)
-        return .transacted(outcome)
+        return .transaction(outcome)
     }
 
-    private func read(_ read: RawRead) throws -> RawOutcome {
-        try read.run(on: engine, at: ReadTime(wall), tier: .disk) ?? .missing
+    private func read(_ read: EngineRead) throws -> Outcome {
+        try read.run(on: engine, at: ReadTime(wall), tier: .disk) ?? .raw(.missing)
     }
 
-    private func write(_ command: RawCommand, _ key: Key) throws -> RawOutcome {
+    private func write(_ command: RawCommand, _ key: Key) throws -> Outcome {
         var current: RawValue?
-        if case .found(let value) = try read(.get(key)) { current = value }
+        if case .raw(.found(let value)) = try read(.get(key)) { current = value }
         var batch = WriteBatch()
         let outcome = RawRules.decide(command, current: current, at: wall, into: &batch)
         try engine.write(batch, sync: true)
-        return outcome
+        return .raw(outcome)
     }
 }

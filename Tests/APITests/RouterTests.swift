@@ -2,7 +2,8 @@
 // more.
 import API
 import Base
-import Regions
+import Commands
+import Raw
 import Testing
 import Transactions
 
@@ -11,16 +12,16 @@ import Transactions
         let routed = Router().route(
             Request(method: .put, target: Bytes("/v1/raw/kv/a%2Fb+?ttl_seconds=5".utf8), body: [1]),
             generatedID: Bytes("id".utf8))
-        guard case .success(.raw(let raw)) = routed.result else {
+        guard case .success(.commands(let raw)) = routed.result else {
             Issue.record("\(routed)")
             return
         }
         #expect(
             raw.commands == [
-                .put(RawPut(key: Key(utf8: "a/b+"), value: [1], timeToLive: 5))
+                .raw(.put(RawPut(key: Key(utf8: "a/b+"), value: [1], timeToLive: 5)))
             ])
         let response = respond(
-            to: raw, with: [.written(previous: nil)], requestID: routed.requestID)
+            to: raw, with: [.raw(.written(previous: nil))], requestID: routed.requestID)
         #expect(response.status == 200)
         #expect(response.body == Bytes("{\"etag\":\"7ace5c908374fe16778867e4430e6785\"}\n".utf8))
     }
@@ -33,7 +34,7 @@ import Transactions
         let body = Bytes("{\"\(list)\":[{\"op\":\"get\",\"key\":\"k\"}]}".utf8)
         let request = Request(
             method: .post, target: Bytes(path.utf8), headers: headers, body: body)
-        guard case .success(.raw(let raw)) = Router().route(request, generatedID: [1]).result,
+        guard case .success(.commands(let raw)) = Router().route(request, generatedID: [1]).result,
             case .transaction(let transaction)? = raw.commands.first
         else {
             Issue.record("\(path) is a transaction")
@@ -86,14 +87,15 @@ import Transactions
     {
         let id = Bytes(id.utf8)
         let request = Request(method: .get, target: Bytes("/v1/raw/kv/a".utf8))
-        guard case .success(.raw(let raw)) = Router().route(request, generatedID: id).result else {
+        guard case .success(.commands(let raw)) = Router().route(request, generatedID: id).result
+        else {
             Issue.record("a plain read is legal")
             return
         }
         let problem = Problem(
             .keyNotFound, "Nothing is stored under this key, or what was has expired.")
         #expect(
-            respond(to: raw, with: [.missing], requestID: id)
+            respond(to: raw, with: [.raw(.missing)], requestID: id)
                 == Response(problem, requestID: id))
     }
 }

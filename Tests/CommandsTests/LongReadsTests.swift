@@ -1,5 +1,5 @@
 // Long reads share a few places, in the order in which they have asked.
-import Regions
+import Commands
 import Testing
 
 @Suite struct LongReadsTests {

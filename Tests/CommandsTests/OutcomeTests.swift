@@ -1,40 +1,44 @@
 // The reduced form of an outcome whose keys and values do not fit into a response.
 import Base
-import Regions
+import Commands
+import Raw
+import Replication
 import Testing
 
-@Suite struct RawOutcomeTests {
+@Suite struct OutcomeTests {
     private static let value = RawValue(value: Bytes("v".utf8))
-    private static let full = RawOutcome.refused(.overloaded(resource: .peerRequests))
+    private static let full = Outcome.refused(.overloaded(resource: .peerRequests))
 
     @Test(arguments: [
-        RawOutcome.missing, .written(previous: nil), .deleted(previous: nil), .counted(7),
-        .swapped(previous: nil), .conditionFailed(actual: nil), .refused(.noLeader),
-        .rangeDeleted(count: 2, dryRun: false), .incremented(7, expiresAt: nil),
-    ]) func whatIsSmallIsLeft(outcome: RawOutcome) {
+        Outcome.raw(.missing), .raw(.written(previous: nil)), .raw(.deleted(previous: nil)),
+        .raw(.counted(7)),
+        .raw(.swapped(previous: nil)), .raw(.conditionFailed(actual: nil)), .refused(.noLeader),
+        .raw(.rangeDeleted(count: 2, dryRun: false)), .raw(.incremented(7, expiresAt: nil)),
+    ]) func whatIsSmallIsLeft(outcome: Outcome) {
         #expect(outcome.withoutBytes == outcome)
     }
 
     /// An earlier program would close the connection for an outcome that it does not know.
     @Test func anEarlierProgramIsToldWhatItKnows() {
         let store = StoreID(2)
-        let refused = RawOutcome.refused(.notUnderstood(.outdated(store)))
+        let refused = Outcome.refused(.notUnderstood(.outdated(store)))
         #expect(refused.readable(at: .first) == .refused(.noLeader))
         #expect(refused.readable(at: .counters) == refused)
         #expect(Self.full.readable(at: .first) == Self.full)
-        for outcome in [RawOutcome.incremented(7, expiresAt: nil), refused] {
+        for outcome in [Outcome.raw(.incremented(7, expiresAt: nil)), refused] {
             #expect(outcome.readable(at: .first).level == .first)
         }
     }
 
-    @Test(arguments: [RawOutcome.found(value), .notSwapped(previous: value)])
-    func whatChangedNothingIsAskedAgain(outcome: RawOutcome) {
+    @Test(arguments: [Outcome.raw(.found(value)), .raw(.notSwapped(previous: value))])
+    func whatChangedNothingIsAskedAgain(outcome: Outcome) {
         #expect(outcome.withoutBytes == Self.full)
     }
 
     @Test(arguments: [
-        RawOutcome.written(previous: value), .deleted(previous: value), .swapped(previous: value),
-    ]) func whatHappenedIsNotSaidToHaveFailed(outcome: RawOutcome) {
+        Outcome.raw(.written(previous: value)), .raw(.deleted(previous: value)),
+        .raw(.swapped(previous: value)),
+    ]) func whatHappenedIsNotSaidToHaveFailed(outcome: Outcome) {
         guard case .refused(.outcomeUnknown) = outcome.withoutBytes else {
             Issue.record("\(outcome.withoutBytes)")
             return

@@ -1,7 +1,7 @@
 // The raw record's bytes, which are on disks and must stay readable, and what it makes of any other
 // bytes.
 import Base
-import Regions
+import Raw
 import Testing
 
 @Suite struct RawRecordTests {

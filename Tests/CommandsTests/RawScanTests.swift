@@ -1,7 +1,8 @@
 // Pages of a scan against a plain model: every combination of small bounds, directions, limits and
 // folders.
 import Base
-import Regions
+import Commands
+import Raw
 import Storage
 import Testing
 
@@ -28,7 +29,7 @@ import Testing
         var next: RawScan? = scan
         while let current = next, pages.count < 100 {
             guard
-                case .page(let page)? = try RawRead.scan(current).run(
+                case .raw(.page(let page))? = try EngineRead.scan(current).run(
                     on: engine, at: ReadTime(wall), tier: .disk)
             else { break }
             pages.append(items(page, reverse: scan.reverse))
@@ -99,8 +100,8 @@ import Testing
         let left = Self.keys.filter { !["a", "b/1", "d"].contains($0) }
         #expect(
             try Self.pages(RawScan(range: .all, limit: 2), engine).flatMap { $0 } == left.sorted())
-        let count = try RawRead.count(.all).run(on: engine, at: ReadTime(Self.wall), tier: .disk)
-        #expect(count == .counted(left.count))
+        let count = try EngineRead.count(.all).run(on: engine, at: ReadTime(Self.wall), tier: .disk)
+        #expect(count == .raw(.counted(left.count)))
     }
 
     /// Numbered history: (1) an entry fills half a page, (2) a folder follows and is jumped over,
@@ -132,7 +133,7 @@ import Testing
                 RawRecord.encode([], expiresAt: nil))
         }
         try engine.write(batch, sync: true)
-        let reads: [RawRead] = [
+        let reads: [EngineRead] = [
             .get(Key(utf8: "10000")), .count(.all), .countForDelete(.all),
             .scan(RawScan(range: .all, limit: 10_000)),
         ]
@@ -157,7 +158,7 @@ import Testing
         let engine = try Self.engine(["a", "b"])
         let scan = RawScan(range: .all, keysOnly: true)
         guard
-            case .page(let page)? = try RawRead.scan(scan).run(
+            case .raw(.page(let page))? = try EngineRead.scan(scan).run(
                 on: engine, at: ReadTime(Self.wall), tier: .disk)
         else {
             Issue.record("no page")
@@ -178,7 +179,7 @@ import Testing
         try engine.write(batch, sync: true)
         var asked = 0
         let scan = RawScan(range: .all, limit: 10_000, delimiter: Bytes("/".utf8))
-        let outcome = try RawRead.scan(scan).run(
+        let outcome = try EngineRead.scan(scan).run(
             on: engine, at: ReadTime(WallTime(milliseconds: 0)), tier: .disk
         ) {
             asked += 1

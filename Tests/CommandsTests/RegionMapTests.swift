@@ -1,7 +1,9 @@
 // Which region a gateway takes a key to be in, while regions split and news of them come in any
 // order.
 import Base
-import Regions
+import Commands
+import Raw
+import Replication
 import Testing
 import Transactions
 
@@ -22,7 +24,7 @@ import Transactions
     @Test func aClusterBeginsWithOneRegion() {
         let map = RegionMap()
         #expect(map.regions == [.whole])
-        #expect(map.route(of: .get(Key(utf8: "a"))) == .first)
+        #expect(map.route(of: .raw(.get(Key(utf8: "a")))) == .first)
     }
 
     @Test func everyCommandFindsItsRegion() {
@@ -30,12 +32,12 @@ import Transactions
         map.learn(split)
         let (parent, child) = (split[0].route, split[1].route)
         let (low, high) = (Key(utf8: "a"), Key(utf8: "m"))
-        #expect(map.route(of: .get(low)) == parent)
-        #expect(map.route(of: .get(high)) == child)
-        #expect(map.route(of: .put(RawPut(key: low, value: []))) == parent)
-        #expect(map.route(of: .put(RawPut(key: high, value: []))) == child)
-        #expect(map.route(of: .count(KeyRange(start: low, end: high))) == parent)
-        #expect(map.route(of: .deleteRange(KeyRange(start: high), dryRun: false)) == child)
+        #expect(map.route(of: .raw(.get(low))) == parent)
+        #expect(map.route(of: .raw(.get(high))) == child)
+        #expect(map.route(of: .raw(.put(RawPut(key: low, value: [])))) == parent)
+        #expect(map.route(of: .raw(.put(RawPut(key: high, value: [])))) == child)
+        #expect(map.route(of: .raw(.count(KeyRange(start: low, end: high)))) == parent)
+        #expect(map.route(of: .raw(.deleteRange(KeyRange(start: high), dryRun: false))) == child)
         // Region 1 has the versioned keys at every epoch.
         let transaction = Transaction(then: [.get(low)])
         #expect(map.route(of: .transaction(transaction)) == .first)

@@ -1,6 +1,7 @@
 // A value of megabytes goes from the engine to its answer in the buffer that the engine filled.
 import Base
-import Regions
+import Commands
+import Raw
 import Storage
 import Synchronization
 import Testing
@@ -33,9 +34,9 @@ import Testing
 
     @Test func aReadHandsOutTheBufferOfTheEngine() throws {
         let engine = OneRecord()
-        let outcome = try RawRead.get(Key(utf8: "k")).run(
+        let outcome = try EngineRead.get(Key(utf8: "k")).run(
             on: engine, at: ReadTime(WallTime(milliseconds: 0)), tier: .cached)
-        guard case .found(let found)? = outcome else {
+        guard case .raw(.found(let found))? = outcome else {
             Issue.record("\(String(describing: outcome))")
             return
         }

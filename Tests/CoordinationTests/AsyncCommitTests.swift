@@ -1,13 +1,13 @@
 // The coordinator and the resolver of an async commit, step by step.
 import Base
+import Commands
 import Coordination
-import Regions
 import Testing
 import Transactions
 
 private let keys = ["a", "n", "z"].map { Key(utf8: $0) }
 private let start = Timestamp(rawValue: 10)
-private let lost = RawOutcome.refused(.outcomeUnknown("lost"))
+private let lost = Outcome.refused(.outcomeUnknown("lost"))
 
 private func lock(_ part: Int) -> LockID { LockID(start: start, part: part, anchor: keys[part]) }
 private func commit(_ version: UInt64) -> Verdict { .committed(Timestamp(rawValue: version)) }
@@ -19,7 +19,7 @@ private func finish(_ part: Int, _ verdict: Verdict) -> CommitStep {
 private final class Host {
     private var coordinator: TwoPhaseCommit
     private var prewrites: [CommitStep] = []
-    private(set) var answers: [RawOutcome] = []
+    private(set) var answers: [Outcome] = []
     var now = Instant.origin
 
     var isUnknown: Bool {
@@ -32,7 +32,7 @@ private final class Host {
         coordinator = TwoPhaseCommit(
             try #require(CommitPlan(transaction, limits: CommitLimits(), borders: borders)))
         step(.started)
-        prewrites = step(.answered(.timestamp, .stepped(.timestamp(start))))
+        prewrites = step(.answered(.timestamp, .commitStep(.timestamp(start))))
         try #require(prewrites.map(\.lock) == [lock(0), lock(1), lock(2)])
     }
 
@@ -45,7 +45,7 @@ private final class Host {
         return effects.compactMap { if case .send(let step) = $0 { step } else { nil } }
     }
 
-    func answer(_ part: Int, _ outcome: RawOutcome) -> [CommitStep] {
+    func answer(_ part: Int, _ outcome: Outcome) -> [CommitStep] {
         step(.answered(prewrites[part], outcome))
     }
 
@@ -54,12 +54,12 @@ private final class Host {
         var prepared = PreparedPart()
         prepared.outcome.results = [.deleted(previous: nil)]
         prepared.minCommit = minCommit.map { Timestamp(rawValue: $0) }
-        return answer(part, .stepped(.prepared(prepared)))
+        return answer(part, .commitStep(.prepared(prepared)))
     }
 
     @discardableResult
     func record(_ verdict: Verdict, of part: Int = 0) -> [CommitStep] {
-        step(.answered(finish(part, verdict), .stepped(.finished(verdict))))
+        step(.answered(finish(part, verdict), .commitStep(.finished(verdict))))
     }
 }
 
@@ -72,7 +72,7 @@ private final class Host {
         #expect(host.answers.isEmpty)
         #expect(host.prepare(2, minCommit: 25) == [finish(0, commit(30))])
         let outcome = TransactionOutcome(version: Timestamp(rawValue: 30), results: results)
-        #expect(host.answers == [.transacted(outcome)])
+        #expect(host.answers == [.transaction(outcome)])
         #expect(host.record(commit(30)) == [finish(1, commit(30)), finish(2, commit(30))])
         #expect(host.answers.count == 1)
     }
@@ -82,7 +82,7 @@ private final class Host {
         host.prepare(0, minCommit: 20)
         host.prepare(1, minCommit: nil)
         #expect(host.prepare(2, minCommit: 25) == [.timestamp])
-        let version = RawOutcome.stepped(.timestamp(Timestamp(rawValue: 40)))
+        let version = Outcome.commitStep(.timestamp(Timestamp(rawValue: 40)))
         #expect(host.step(.answered(.timestamp, version)) == [finish(0, commit(40))])
         #expect(host.answers.isEmpty)
         host.record(commit(40))

@@ -1,7 +1,8 @@
 // A run that spans regions is cut into parts that a gateway can send.
 import Base
+import Commands
 import Coordination
-import Regions
+import Replication
 import Testing
 import Transactions
 
@@ -20,7 +21,7 @@ import Transactions
         var run = CrossRegionRun([.transaction(read)])
         let first = run.nextPart(by: map)
         let version = TransactionOutcome(version: Timestamp(rawValue: 7), results: [])
-        run.receive([.transacted(version)], of: try #require(first), isReturned: false)
+        run.receive([.transaction(version)], of: try #require(first), isReturned: false)
         let parts = [run.nextPart(by: map), run.nextPart(by: map)].compactMap { $0 }
         #expect(parts.map { map.route(ofAll: $0.commands) } == [.first, .first])
     }

@@ -2,7 +2,7 @@
 // group.
 package import Base
 package import Raft
-package import Regions
+package import Replication
 
 /// One thing that happens to a group's log.
 package enum LogMove: Hashable, Sendable, CaseIterable {

@@ -2,7 +2,7 @@
 // write, then random histories from a seed, each compared with `LogModel`.
 internal import Base
 internal import Raft
-package import Regions
+package import Replication
 internal import Storage
 
 /// A store under test.

@@ -2,7 +2,7 @@
 import API
 import Base
 import Node
-import Regions
+import Replication
 import Testing
 
 @Suite struct UnitsTests {

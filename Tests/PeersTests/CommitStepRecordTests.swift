@@ -1,8 +1,8 @@
 // The steps of two-phase commit and their outcomes arrive as they were sent.
 import Base
+import Commands
 import Node
 import Peers
-import Regions
 import Testing
 import Transactions
 
@@ -30,8 +30,9 @@ import Transactions
             .finish(Self.lock, .failed(Self.version), outcome: []),
             .finish(Self.lock, .rolledBack, outcome: []),
         ]
-        let sent = RegionRequest(number: 1, deadline: .origin, commands: steps.map { .step($0) })
-        var received: [RawCommand] = []
+        let sent = RegionRequest(
+            number: 1, deadline: .origin, commands: steps.map { .commitStep($0) })
+        var received: [Command] = []
         if case .request(let request) = try Self.transmit(.request(sent)) {
             received = request.commands
         }
@@ -60,8 +61,8 @@ import Transactions
             .recorded(TransactionOutcome(version: Self.version, results: [.missing])),
             .finished(.committed(Self.version)), .finished(.rolledBack),
         ]
-        let sent = RegionReply(number: 1, outcomes: outcomes.map { .stepped($0) })
-        var received: [RawOutcome] = []
+        let sent = RegionReply(number: 1, outcomes: outcomes.map { .commitStep($0) })
+        var received: [Outcome] = []
         if case .reply(let reply) = try Self.transmit(.reply(sent)) { received = reply.outcomes }
         #expect(received == sent.outcomes)
     }

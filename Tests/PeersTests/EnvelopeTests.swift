@@ -1,9 +1,11 @@
 // Records between stores: there and back, as golden bytes, and broken in every way.
 import Base
+import Commands
 import Node
 import Peers
 import Raft
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct EnvelopeTests {
@@ -57,7 +59,7 @@ import Testing
             #expect(again.rule == rule)
         }
         for stamp in Samples.stamps {
-            let reply = RegionReply(number: 1, outcomes: [.missing], stamp: stamp)
+            let reply = RegionReply(number: 1, outcomes: [.raw(.missing)], stamp: stamp)
             let bytes = PeerEnvelope(core: 0, body: .reply(reply)).encoded()
             guard case .reply(let again) = try PeerEnvelope.read(bytes).body
             else {
@@ -94,25 +96,27 @@ import Testing
         welcome.level = .counters
         #expect(welcome.encoded == [8, 1, 17, 1, 0, 0, 0, 0, 0, 0, 0, 24, 2, 32, 1])
         let get = RegionRequest(
-            number: 5, deadline: Samples.now + .nanoseconds(3), commands: [.get(Key(utf8: "k"))])
+            number: 5, deadline: Samples.now + .nanoseconds(3),
+            commands: [.raw(.get(Key(utf8: "k")))])
         #expect(
             PeerEnvelope(core: 2, body: .request(get)).encoded() == [
                 8, 1, 24, 2, 42, 9, 8, 5, 16, 3, 26, 3, 18, 1, 107,
             ])
         let ruled = RegionRequest(
-            number: 5, deadline: Samples.now + .nanoseconds(3), commands: [.get(Key(utf8: "k"))],
+            number: 5, deadline: Samples.now + .nanoseconds(3),
+            commands: [.raw(.get(Key(utf8: "k")))],
             rule: ReadRule(replica: .any, ageMillisecondsMax: 300, minVersion: 9))
         #expect(
             PeerEnvelope(core: 2, body: .request(ruled)).encoded() == [
                 8, 1, 24, 2, 42, 18, 8, 5, 16, 3, 26, 3, 18, 1, 107, 34, 7, 8, 2, 16, 172, 2, 24, 9,
             ])
-        let found = RegionReply(number: 5, outcomes: [.found(RawValue(value: [7]))])
+        let found = RegionReply(number: 5, outcomes: [.raw(.found(RawValue(value: [7])))])
         #expect(
             PeerEnvelope(core: 2, body: .reply(found)).encoded() == [
                 8, 1, 24, 2, 50, 11, 8, 5, 18, 7, 8, 1, 18, 3, 10, 1, 7,
             ])
         let stamp = ReplicaStamp(role: .follower, version: 9, ageMilliseconds: 300)
-        let stale = RegionReply(number: 5, outcomes: [.missing], stamp: stamp)
+        let stale = RegionReply(number: 5, outcomes: [.raw(.missing)], stamp: stamp)
         #expect(
             PeerEnvelope(core: 0, body: .reply(stale)).encoded() == [
                 8, 1, 50, 13, 8, 5, 18, 0, 26, 7, 8, 1, 16, 9, 24, 172, 2,

@@ -1,9 +1,11 @@
 // Everything that is sent between stores, byte for byte as it was when it was frozen; and with
 // fields that only a later version knows.
 import Base
+import Commands
 import Node
 import Peers
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct GoldenTests {
@@ -19,7 +21,7 @@ import Testing
         PeerEnvelope(core: 0, body: .farewell("The clocks differ.")),
     ]
 
-    private func request(_ command: RawCommand, _ rule: ReadRule? = nil) -> PeerEnvelope {
+    private func request(_ command: Command, _ rule: ReadRule? = nil) -> PeerEnvelope {
         let deadline = Samples.now + .nanoseconds(3)
         return PeerEnvelope(
             core: 0,
@@ -27,7 +29,7 @@ import Testing
                 RegionRequest(number: 1, deadline: deadline, commands: [command], rule: rule)))
     }
 
-    private func reply(_ outcome: RawOutcome, _ stamp: ReplicaStamp? = nil) -> PeerEnvelope {
+    private func reply(_ outcome: Outcome, _ stamp: ReplicaStamp? = nil) -> PeerEnvelope {
         PeerEnvelope(
             core: 0, body: .reply(RegionReply(number: 1, outcomes: [outcome], stamp: stamp)))
     }
@@ -50,8 +52,8 @@ import Testing
 
     @Test func rulesAndStampsAreFrozen() throws {
         try expect(
-            Samples.rules.map { request(.get(Key(utf8: "a")), $0) }, GoldenBytes.rules)
-        try expect(Samples.stamps.map { reply(.missing, $0) }, GoldenBytes.stamps)
+            Samples.rules.map { request(.raw(.get(Key(utf8: "a"))), $0) }, GoldenBytes.rules)
+        try expect(Samples.stamps.map { reply(.raw(.missing), $0) }, GoldenBytes.stamps)
     }
 
     @Test func allElseIsFrozen() throws {

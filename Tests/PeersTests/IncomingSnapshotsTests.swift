@@ -3,7 +3,7 @@
 import Base
 import Peers
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

@@ -1,7 +1,7 @@
 // Who may open a stream, and which streams count.
 import Base
 import Peers
-import Regions
+import Replication
 import Testing
 
 @Suite struct PeerTableTests {

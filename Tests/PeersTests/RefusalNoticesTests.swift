@@ -1,7 +1,7 @@
 // How often the refusal of another store is logged.
 import Base
 import Peers
-import Regions
+import Replication
 import Testing
 
 @Suite struct RefusalNoticesTests {

@@ -1,9 +1,11 @@
 // How requests name their region between stores. The first released program writes no region and
 // reads none.
 import Base
+import Commands
 import Node
 import Peers
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -12,7 +14,7 @@ import Testing
 
     private func envelope(_ route: RegionRoute) -> PeerEnvelope {
         let request = RegionRequest(
-            number: 1, deadline: Samples.now, commands: [.get(Key(utf8: "a"))], route: route)
+            number: 1, deadline: Samples.now, commands: [.raw(.get(Key(utf8: "a")))], route: route)
         return PeerEnvelope(core: 0, body: .request(request))
     }
 
@@ -42,10 +44,10 @@ import Testing
                 action, id: id, keys: KeyRange(prefix: Key(utf8: "b")),
                 of: KeyRange(start: Key(utf8: "a")))
             let request = RegionRequest(
-                number: 1, deadline: Samples.now, commands: [.deletion(step)])
+                number: 1, deadline: Samples.now, commands: [.rangeDeletion(step)])
             let read = try PeerEnvelope.read(
                 PeerEnvelope(core: 0, body: .request(request)).encoded())
-            let commands: [RawCommand] =
+            let commands: [Command] =
                 if case .request(let again) = read.body { again.commands } else { [] }
             #expect(commands == request.commands)
         }
@@ -55,9 +57,9 @@ import Testing
             .absent, .marks(BorderMarks(start: id)), .marks(BorderMarks(end: id)),
         ]
         let reply = RegionReply(
-            number: 1, outcomes: all.map { .deletion($0) } + [.refused(.rangeClosed)])
+            number: 1, outcomes: all.map { .rangeDeletion($0) } + [.refused(.rangeClosed)])
         let read = try PeerEnvelope.read(PeerEnvelope(core: 0, body: .reply(reply)).encoded())
-        let outcomes: [RawOutcome] =
+        let outcomes: [Outcome] =
             if case .reply(let again) = read.body { again.outcomes } else { [] }
         #expect(outcomes == reply.outcomes)
     }
@@ -68,7 +70,7 @@ import Testing
             RegionDescriptor(
                 route: later, range: KeyRange(start: Key(utf8: "b"), end: Key(utf8: "c"))),
         ]
-        let outcome = RawOutcome.refused(.staleRoute(regions))
+        let outcome = Outcome.refused(.staleRoute(regions))
         let reply = RegionReply(number: 1, outcomes: [outcome, .refused(.staleRoute([]))])
         let bytes = PeerEnvelope(core: 0, body: .reply(reply)).encoded()
         guard case .reply(let again) = try PeerEnvelope.read(bytes).body else {

@@ -1,47 +1,56 @@
 // One of each command, outcome and envelope, and the first records of a stream.
 import Base
+import Commands
 import Node
 import Peers
 import Raft
-import Regions
+import Raw
+import Replication
 import Storage
 
 enum Samples {
     static let now = Instant(nanoseconds: 5_000)
     static let tags = [Fingerprint(high: 1, low: .max), Fingerprint(high: 0, low: 0)]
 
-    static let commands: [RawCommand] = [
-        .get(Key(utf8: "a")),
-        .get(Key([])),
-        .put(RawPut(key: Key(utf8: "a"), value: [])),
-        .put(
-            RawPut(
-                key: Key([0, 255]), value: [1, 2, 3], timeToLive: 0, condition: .absent,
-                returnPrevious: true)),
-        .put(RawPut(key: Key(utf8: "b"), value: [4], timeToLive: 60, condition: .present)),
-        .put(RawPut(key: Key(utf8: "c"), value: [5], condition: .matchesAny(tags))),
-        .delete(RawDelete(key: Key(utf8: "d"), condition: .matchesNone(tags))),
-        .delete(
-            RawDelete(
-                key: Key(utf8: "e"), condition: .presentMatchingNone([tags[0]]),
-                returnPrevious: true)),
-        .compareAndSwap(
-            RawCompareAndSwap(key: Key(utf8: "f"), expected: nil, replacement: .delete)),
-        .compareAndSwap(
-            RawCompareAndSwap(
-                key: Key(utf8: "f"), expected: [], replacement: .put([], timeToLive: 9))),
-        .scan(RawScan(range: .all, limit: 1)),
-        .scan(
-            RawScan(
-                range: KeyRange(start: Key(utf8: "a"), end: Key(utf8: "z")), reverse: true,
-                limit: 10_000, keysOnly: true, delimiter: [47], prefixCount: 3)),
-        .count(KeyRange(start: Key(utf8: "a"), end: Key([]))),
-        .deleteRange(.all, dryRun: true),
-        .deleteRange(KeyRange(prefix: Key(utf8: "p")), dryRun: false),
-        .touch(RawTouch(key: Key(utf8: "t"), timeToLive: 60, condition: .matchesAny([tags[0]]))),
-        .touch(RawTouch(key: Key(utf8: "t"), timeToLive: nil)),
-        .increment(RawIncrement(key: Key(utf8: "n"), delta: -1, timeToLive: 9)),
-        .increment(RawIncrement(key: Key(utf8: "n"), delta: .max)),
+    static let commands: [Command] = [
+        .raw(.get(Key(utf8: "a"))),
+        .raw(.get(Key([]))),
+        .raw(.put(RawPut(key: Key(utf8: "a"), value: []))),
+        .raw(
+            .put(
+                RawPut(
+                    key: Key([0, 255]), value: [1, 2, 3], timeToLive: 0, condition: .absent,
+                    returnPrevious: true))),
+        .raw(.put(RawPut(key: Key(utf8: "b"), value: [4], timeToLive: 60, condition: .present))),
+        .raw(.put(RawPut(key: Key(utf8: "c"), value: [5], condition: .matchesAny(tags)))),
+        .raw(.delete(RawDelete(key: Key(utf8: "d"), condition: .matchesNone(tags)))),
+        .raw(
+            .delete(
+                RawDelete(
+                    key: Key(utf8: "e"), condition: .presentMatchingNone([tags[0]]),
+                    returnPrevious: true))),
+        .raw(
+            .compareAndSwap(
+                RawCompareAndSwap(key: Key(utf8: "f"), expected: nil, replacement: .delete))),
+        .raw(
+            .compareAndSwap(
+                RawCompareAndSwap(
+                    key: Key(utf8: "f"), expected: [], replacement: .put([], timeToLive: 9)))),
+        .raw(.scan(RawScan(range: .all, limit: 1))),
+        .raw(
+            .scan(
+                RawScan(
+                    range: KeyRange(start: Key(utf8: "a"), end: Key(utf8: "z")), reverse: true,
+                    limit: 10_000, keysOnly: true, delimiter: [47], prefixCount: 3))),
+        .raw(.count(KeyRange(start: Key(utf8: "a"), end: Key([])))),
+        .raw(.deleteRange(.all, dryRun: true)),
+        .raw(.deleteRange(KeyRange(prefix: Key(utf8: "p")), dryRun: false)),
+        .raw(
+            .touch(RawTouch(key: Key(utf8: "t"), timeToLive: 60, condition: .matchesAny([tags[0]])))
+        ),
+        .raw(.touch(RawTouch(key: Key(utf8: "t"), timeToLive: nil))),
+        .raw(.increment(RawIncrement(key: Key(utf8: "n"), delta: -1, timeToLive: 9))),
+        .raw(.increment(RawIncrement(key: Key(utf8: "n"), delta: .max))),
     ]
 
     static var page: RawPage {
@@ -62,23 +71,28 @@ enum Samples {
 
     static let value = RawValue(value: [1, 2], expiresAt: WallTime(milliseconds: 77))
 
-    static let outcomes: [RawOutcome] =
+    static let outcomes: [Outcome] =
         [
-            .found(value), .found(RawValue(value: [])), .missing, .written(previous: nil),
-            .written(previous: value), .deleted(previous: nil), .deleted(previous: value),
-            .conditionFailed(actual: nil), .conditionFailed(actual: tags[0]),
-            .conditionFailed(actual: tags[1]), .swapped(previous: nil),
-            .notSwapped(previous: value), .page(page), .page(RawPage()), .counted(0),
-            .counted(12), .measured(live: 3, RangeWeight(keys: 4, keyBytes: 50)),
-            .rangeDeleted(count: 5, dryRun: true), .rangeDeleted(count: 0, dryRun: false),
+            .raw(.found(value)), .raw(.found(RawValue(value: []))), .raw(.missing),
+            .raw(.written(previous: nil)),
+            .raw(.written(previous: value)), .raw(.deleted(previous: nil)),
+            .raw(.deleted(previous: value)),
+            .raw(.conditionFailed(actual: nil)), .raw(.conditionFailed(actual: tags[0])),
+            .raw(.conditionFailed(actual: tags[1])), .raw(.swapped(previous: nil)),
+            .raw(.notSwapped(previous: value)), .raw(.page(page)), .raw(.page(RawPage())),
+            .raw(.counted(0)),
+            .raw(.counted(12)), .raw(.measured(live: 3, RangeWeight(keys: 4, keyBytes: 50))),
+            .raw(.rangeDeleted(count: 5, dryRun: true)),
+            .raw(.rangeDeleted(count: 0, dryRun: false)),
         ] + refusals.map { .refused($0) } + counters
 
     /// The outcomes of program level 1.
-    static let counters: [RawOutcome] = [
-        .touched(tags[0], expiresAt: nil), .touched(tags[1], expiresAt: WallTime(milliseconds: 77)),
-        .incremented(0, expiresAt: nil),
-        .incremented(.min, expiresAt: WallTime(milliseconds: 77)),
-        .notIncremented(nil), .notIncremented(.max),
+    static let counters: [Outcome] = [
+        .raw(.touched(tags[0], expiresAt: nil)),
+        .raw(.touched(tags[1], expiresAt: WallTime(milliseconds: 77))),
+        .raw(.incremented(0, expiresAt: nil)),
+        .raw(.incremented(.min, expiresAt: WallTime(milliseconds: 77))),
+        .raw(.notIncremented(nil)), .raw(.notIncremented(.max)),
         .refused(.notUnderstood(.outdated(StoreID(7)))),
         .refused(.notUnderstood(.unreachable(StoreID(7)))),
     ]
@@ -118,7 +132,8 @@ enum Samples {
         ]
             + stamps.map {
                 PeerEnvelope(
-                    core: 1, body: .reply(RegionReply(number: 1, outcomes: [.missing], stamp: $0)))
+                    core: 1,
+                    body: .reply(RegionReply(number: 1, outcomes: [.raw(.missing)], stamp: $0)))
             }
             + rules.map {
                 PeerEnvelope(

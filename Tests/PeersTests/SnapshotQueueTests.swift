@@ -2,7 +2,7 @@
 import Base
 import Peers
 import Raft
-import Regions
+import Replication
 import Testing
 
 @Suite struct SnapshotQueueTests {

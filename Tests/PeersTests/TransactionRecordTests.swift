@@ -1,8 +1,8 @@
 // Transactions and their outcomes between two stores come back as they were.
 import Base
+import Commands
 import Node
 import Peers
-import Regions
 import Testing
 import Transactions
 
@@ -16,12 +16,12 @@ import Transactions
         (scan.delimiter, scan.prefixCount) = ([47], 2)
         return [
             Transaction(then: []),
-            Transaction(then: [.get(key)], snapshot: .version(.zero)),
-            Transaction(then: [], snapshot: .time(WallTime(milliseconds: 7))),
-            Transaction(then: [], snapshot: .age(seconds: 0)),
+            Transaction(then: [.get(key)], asOf: .version(.zero)),
+            Transaction(then: [], asOf: .time(WallTime(milliseconds: 7))),
+            Transaction(then: [], asOf: .age(seconds: 0)),
             Transaction(
                 then: [.undo(.init(range: KeyRange(start: key), until: versions[0], dryRun: true))],
-                snapshot: .version(versions[0])),
+                asOf: .version(versions[0])),
             Transaction(
                 then: [
                     .configure(.init()), .configure(.init(historySeconds: 60)),
@@ -126,7 +126,7 @@ import Transactions
     }
 
     @Test(arguments: outcomes) func eachOutcomeComesBack(_ sent: TransactionOutcome) throws {
-        let reply = RegionReply(number: 1, outcomes: [.transacted(sent)])
+        let reply = RegionReply(number: 1, outcomes: [.transaction(sent)])
         let bytes = PeerEnvelope(core: 0, body: .reply(reply)).encoded()
         guard case .reply(let again) = try PeerEnvelope.read(bytes).body else {
             Issue.record("a reply comes back as one")

@@ -1,6 +1,6 @@
 // Which member keeps a leader from using what only a later program can read.
 import Raft
-import Regions
+import Replication
 import Testing
 
 @Suite struct ClusterLevelTests {

@@ -1,6 +1,6 @@
 // How old a replica takes its data to be: by what it was told, and how far it has applied.
 import Base
-import Regions
+import Replication
 import Testing
 
 @Suite struct FreshnessTests {

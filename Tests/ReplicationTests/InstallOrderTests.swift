@@ -1,6 +1,6 @@
 // What waits for a snapshot to be in place, and what does not.
 import Raft
-import Regions
+import Replication
 import Testing
 
 @Suite struct InstallOrderTests {

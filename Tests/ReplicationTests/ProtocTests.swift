@@ -4,12 +4,12 @@ import Base
 import Foundation
 import ProcessSupport
 import Raft
-import Regions
+import Replication
 import Testing
 
 @Suite struct ProtocTests {
     static let schema = URL(filePath: #filePath).deletingLastPathComponent()
-        .appending(path: "../../Sources/Regions/Records").standardizedFileURL
+        .appending(path: "../../Sources/Replication/Records").standardizedFileURL
 
     // `make test` installs the compiler; a bare `swift test` may be without it.
     static let isThere = FileManager.default.isExecutableFile(atPath: "/usr/bin/protoc")

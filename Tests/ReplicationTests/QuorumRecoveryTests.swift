@@ -1,7 +1,7 @@
 // A replica of three that goes on alone: what its log gets, and that it leads with it by itself.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

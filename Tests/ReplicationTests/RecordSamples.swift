@@ -1,7 +1,7 @@
 // One of each record, and random ones, for the tests of their bytes.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 
 /// A record under test: its name in the schema, and reading and writing as one step.

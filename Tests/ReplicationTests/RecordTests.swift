@@ -2,7 +2,7 @@
 // what any other bytes are taken for.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

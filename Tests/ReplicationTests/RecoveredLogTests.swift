@@ -1,7 +1,7 @@
 // What a replica makes of its log and its data after a crash, and which logs are refused.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

@@ -1,7 +1,7 @@
 // Which region owns a stored key, and that a snapshot cannot contain the keys of another region.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

@@ -1,6 +1,7 @@
 // The records of splits, and the choice of a split key by size.
 import Base
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 import Transactions

@@ -2,7 +2,7 @@
 // replica wants when it is told to.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

@@ -2,7 +2,7 @@
 // is settled once, whatever happens between.
 import Base
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 

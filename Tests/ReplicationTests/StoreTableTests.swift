@@ -1,6 +1,6 @@
 // The table of stores as a record.
 import Base
-import Regions
+import Replication
 import Testing
 
 @Suite struct StoreTableTests {

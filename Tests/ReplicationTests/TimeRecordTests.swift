@@ -1,6 +1,7 @@
 // The record of the group's time.
 import Base
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 

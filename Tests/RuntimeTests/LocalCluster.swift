@@ -7,7 +7,7 @@ import HTTP
 import Injection
 import Logging
 import NIOCore
-import Regions
+import Replication
 import RocksStorage
 import Runtime
 import Testing

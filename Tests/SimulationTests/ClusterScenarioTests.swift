@@ -54,7 +54,7 @@ import Testing
             ("cluster.leaderGoesByItsClock", "clocks"), ("cluster.timeIsNotHeard", "clocks"),
             ("expiryIsNotRecorded", "clocks"), ("timeStartsAnew", "clocks"),
             ("readKeysAreNotReserved", "transactions"), ("rangesAreNotReserved", "transactions"),
-            ("snapshotsAreForgotten", "transactions"), ("snapshotsDoNotWait", "transactions"),
+            ("readVersionsAreForgotten", "transactions"), ("versionReadsDoNotWait", "transactions"),
             ("expiryIsNoConflict", "versions"), ("cluster.timestampsWithoutLead", "versions"),
             ("boundIsNotRecorded", "versions"), ("boundIsForgotten", "versions"),
             ("futureIsRead", "versions"), ("holdsAreForgotten", "versions"),

@@ -17,10 +17,10 @@ import Testing
         var testDescription: String { "\(rule.name): \(text.prefix(60))" }
     }
 
-    static let pure = "Sources/Regions/File.swift"
+    static let pure = "Sources/Replication/File.swift"
     static let host = "Sources/Runtime/File.swift"
     static let script = "Sources/Python/martlet/file.py"
-    static let test = "Tests/RegionsTests/File.swift"
+    static let test = "Tests/ReplicationTests/File.swift"
 
     static let caught: [Plant] = [
         Plant(Shape.lineLength, pure, String(repeating: "é", count: 101)),
@@ -38,8 +38,8 @@ import Testing
         Plant(Shape.openingComment, "Sources/SQL/install.sql", "# No comment in SQL.\n"),
         Plant(Words.documentsExist, script, "pages = size // 2  # As habits.md says."),
         Plant(Words.documentsExist, "Sources/SQL/install.sql", "-- As habits.md says."),
-        Plant(Shape.noTypeNamedLikeItsModule, pure, "package struct Regions {}"),
-        Plant(Shape.noTypeNamedLikeItsModule, pure, "enum Regions {}"),
+        Plant(Shape.noTypeNamedLikeItsModule, pure, "package struct Replication {}"),
+        Plant(Shape.noTypeNamedLikeItsModule, pure, "enum Replication {}"),
         Plant(Shape.plainNames, host, "final class ConnectionManager {}"),
         Plant(Shape.plainNames, host, "enum StringUtils {}"),
         Plant(Words.noClockNoChanceNoWaiting, pure, "let now = ContinuousClock().now"),
@@ -101,7 +101,7 @@ import Testing
         Plant(Words.noPrinting, script, "    >>> print(value)"),
         Plant(Words.documentsExist, script, "half = size // len('none.md')"),
         Plant(Words.bugsAreListed, script, "# Skips row 500."),
-        Plant(Shape.noTypeNamedLikeItsModule, pure, "struct RegionsTable {}"),
+        Plant(Shape.noTypeNamedLikeItsModule, pure, "struct ReplicationTable {}"),
         Plant(Shape.plainNames, host, "struct Utility {}"),
         Plant(Words.noClockNoChanceNoWaiting, host, "let now = ContinuousClock().now"),
         Plant(Words.noClockNoChanceNoWaiting, pure, "// reads no Date() and no Task"),
@@ -169,13 +169,13 @@ import Testing
             targets: [
                 .systemLibrary(name: "CRocksDB", pkgConfig: "rocksdb", providers: [.apt(["x"])]),
                 library("Base"),
-                library("Regions", ["Base", "API"]),
+                library("Replication", ["Base", "API"]),
                 library("API", ["Base"]),
                 library("Attic", ["Base"]),
                 library("HTTP", ["Node", .product(name: "Base", package: "x")]),
                 library(
                     "Node", [
-                        "Regions", nio("NIOCore"),
+                        "Replication", nio("NIOCore"),
                     ]),
                 tests(of: "Base", ["API"]),
                 .target(name: "Suite", dependencies: ["API"], path: "Tests/Suite"),
@@ -183,12 +183,12 @@ import Testing
             """)
         #expect(
             manifest.violations() == [
-                "Regions depends on API", "Attic has no row in the house plan",
+                "Replication depends on API", "Attic has no row in the house plan",
                 "HTTP depends on Node",
             ])
         #expect(manifest.targets.map(\.line) == [3, 4, 5, 6, 7, 8, 9, 13, 14])
         let files = [
-            SourceText(path: "Sources/Regions/A.swift", "package import Base\nimport API"),
+            SourceText(path: "Sources/Replication/A.swift", "package import Base\nimport API"),
             SourceText(path: "Sources/API/A.swift", "// import Base"),
             SourceText(path: "Sources/Attic/A.swift", "import struct Base.Key\nimport Base"),
             SourceText(path: "Sources/HTTP/A.swift", "internal import Node"),
@@ -196,7 +196,7 @@ import Testing
         #expect(
             manifest.unused(in: files) == [
                 "API declares Base and does not import it",
-                "Node declares Regions and does not import it",
+                "Node declares Replication and does not import it",
             ])
     }
 

@@ -1,10 +1,10 @@
 /// `GET` and `PATCH /v1/settings`: the settings of the cluster, which apply to all nodes.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Transactions
 
 extension Router {
-    func settings(_ request: Request) throws(Problem) -> RawRequest {
+    func settings(_ request: Request) throws(Problem) -> CommandRequest {
         guard request.method == .patch else { return Self.configure(ClusterSettings()) }
         return try Self.readBody(request, allowed: FieldNames(.historySeconds)) {
             (_, fields) throws(Problem) in
@@ -13,10 +13,10 @@ extension Router {
         }
     }
 
-    private static func configure(_ change: ClusterSettings) -> RawRequest {
-        RawRequest(
+    private static func configure(_ change: ClusterSettings) -> CommandRequest {
+        CommandRequest(
             commands: [.transaction(Transaction(then: [.configure(change)]))],
-            answer: RawAnswer(.versioned(.settings)))
+            answer: AnswerFormat(.versioned(.settings)))
     }
 }
 

@@ -1,6 +1,6 @@
 /// The state of a node for `/v1/status` and `/readyz`.
 package import Base
-package import Regions
+package import Replication
 
 package struct HealthCheck: Hashable, Sendable {
     /// The name of the check in snake_case, such as `store_writable`.

@@ -2,7 +2,7 @@
 ///
 /// A cursor contains a position in the key space and no region id, so it stays valid after splits.
 package import Base
-package import Regions
+package import Replication
 
 /// The parameters of `GET /v1/regions`. All keys here are borders (`KeySpace`).
 package enum RegionQuery: Hashable, Sendable {

@@ -1,6 +1,6 @@
 /// `/v1/stores` and `/v1/regions`: converts requests to commands and reports to JSON.
 package import Base
-package import Regions
+package import Replication
 
 /// A command that concerns the stores of a cluster.
 package enum StoreCommand: Hashable, Sendable {

@@ -1,7 +1,7 @@
 /// Reads `consistency`, `max_staleness_seconds`, `replica`, `min_version` and `timeout_ms`, which
 /// select the replica, the age of its data and the deadline.
 internal import Base
-internal import Regions
+internal import Commands
 
 extension Fields {
     /// Supported for reads only.
@@ -87,7 +87,7 @@ extension Fields {
     }
 }
 
-extension RawRequest {
+extension CommandRequest {
     /// Refuses the options in a batch with writes: the leader executes writes, and the reads of the
     /// batch have to see them.
     func checkTakesRule(_ fields: Fields) throws(Problem) {

@@ -6,7 +6,7 @@
 /// is not included, because it may change from page to page. A cursor is neither secret nor a
 /// permission: a client could request the same range with bounds.
 package import Base
-internal import Regions
+internal import Raw
 package import Transactions
 
 package struct ScanCursor: Hashable, Sendable {

@@ -4,7 +4,7 @@
 /// Quotes are optional in requests, because shells remove them. A tag in another format is valid,
 /// but matches nothing.
 package import Base
-internal import Regions
+internal import Raw
 package import Transactions
 
 extension Fingerprint {

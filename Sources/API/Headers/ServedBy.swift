@@ -1,7 +1,8 @@
 /// The store and the role of the replica that provided the data, for the field `Martlet-Served-By`:
 /// `store=3 role=leader`.
 package import Base
-package import Regions
+package import Commands
+package import Replication
 
 package struct ServedBy: Hashable, Sendable {
     package var store: StoreID

@@ -48,7 +48,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     // 409: about a value
     case notANumber = "not_a_number"
     case numberOverflow = "number_overflow"
-    case snapshotExpired = "snapshot_expired"
+    case versionExpired = "snapshot_expired"
     case transactionConflict = "txn_conflict"
     case transactionAborted = "txn_aborted"
     case outcomeExpired = "outcome_expired"
@@ -93,7 +93,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .transactionAborted:
             409
         case .methodNotAllowed: 405
-        case .snapshotExpired, .outcomeExpired: 410
+        case .versionExpired, .outcomeExpired: 410
         case .requestTimeout: 408
         case .unsupportedMediaType: 415
         case .preconditionFailed: 412
@@ -126,7 +126,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .storeConflict, .storeRemoved, .storeLeftBehind, .peerVersion, .clocksDiffer,
             .storeNotFound, .regionNotFound, .wrongRegion, .membershipConflict, .storeLeads,
             .storesJoining,
-            .notLeader, .notANumber, .numberOverflow, .snapshotExpired, .preconditionFailed,
+            .notLeader, .notANumber, .numberOverflow, .versionExpired, .preconditionFailed,
             .valueTooLarge,
             .requestTooLarge, .answerTooLarge, .targetTooLong, .expectationFailed,
             .headersTooLarge, .internal, .outcomeUnknown, .versionNotSupported,

@@ -99,7 +99,7 @@ extension ProblemCode {
             "Another client has changed a key that this transaction has read or writes; conflicts "
                 + "names some. Nothing was written. Read again at a new version and commit what "
                 + "follows from that."
-        case .snapshotExpired:
+        case .versionExpired:
             "The version is older than the retained history. oldest_version is the oldest readable "
                 + "one; a new scan or GET /v1/version uses the newest."
         case .preconditionFailed:

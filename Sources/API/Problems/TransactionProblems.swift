@@ -1,6 +1,6 @@
 /// Why a transaction was refused, what its client does next, and how an earlier one ended.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Transactions
 
 /// A key that another client has changed, as a problem document names it.
@@ -39,7 +39,7 @@ extension Problem {
     static func historyDeleted(before oldest: UInt64, _ advice: String) -> Problem {
         let time = String(decoding: Timestamp(rawValue: oldest).wall.rfc3339, as: UTF8.self)
         var problem = Problem(
-            .snapshotExpired,
+            .versionExpired,
             "The history reaches back only to \(time), which is version \(oldest). \(advice)")
         problem.oldestVersion = String(oldest)
         return problem
@@ -47,7 +47,7 @@ extension Problem {
 
     static func readExpired(oldest: UInt64) -> Problem {
         var problem = Problem(
-            .snapshotExpired,
+            .versionExpired,
             "The history since read_version is gone, so changes by others cannot be excluded; the "
                 + "oldest version that can be read is \(oldest). Nothing was written. Read again "
                 + "at a new version (GET /v1/version).")
@@ -60,11 +60,11 @@ extension Problem {
 
 /// The response to a named request, or to a question about one.
 func response(
-    of identity: TransactionIdentity, _ outcome: RawOutcome, _ answer: RawAnswer,
-    _ requestID: Bytes, otherwise respond: (RawOutcome) -> Response
+    of identity: TransactionIdentity, _ outcome: Outcome, _ answer: AnswerFormat,
+    _ requestID: Bytes, otherwise respond: (Outcome) -> Response
 ) -> Response {
     switch outcome {
-    case .transacted(let known) where known.isReplayed:
+    case .transaction(let known) where known.isReplayed:
         var response = respond(outcome)
         response.set(.replayed, "true")
         return response
@@ -93,7 +93,7 @@ func response(
 }
 
 func outcomeResponse(
-    _ outcome: TransactionOutcome, _ request: RawRequest, requestID: Bytes
+    _ outcome: TransactionOutcome, _ request: CommandRequest, requestID: Bytes
 ) -> Response {
     .json(pretty: request.answer.isPretty, requestID: requestID) { json in
         json.beginObject()
@@ -147,7 +147,7 @@ extension Problem {
     }
 
     /// The problem with its keys in the encoding that the request has asked for.
-    func encoded(as answer: RawAnswer) -> Problem {
+    func encoded(as answer: AnswerFormat) -> Problem {
         var problem = self
         problem.forcesBase64 = answer.forcesBase64
         return problem

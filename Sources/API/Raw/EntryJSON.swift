@@ -1,6 +1,6 @@
 /// Writes entries and pages of the raw space as JSON.
 internal import Base
-internal import Regions
+internal import Raw
 internal import Transactions
 
 extension RawPage {

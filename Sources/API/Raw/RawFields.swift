@@ -1,6 +1,6 @@
 /// Converts fields to the parts of raw commands: keys, values, ranges and conditions.
 internal import Base
-internal import Regions
+internal import Raw
 
 extension Problem {
     static func keyTooLarge(_ count: Int, at pointer: String) -> Problem {

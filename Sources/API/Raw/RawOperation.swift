@@ -1,6 +1,7 @@
 /// The operations in the JSON bodies of the raw space, either alone or as elements of `ops`.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 enum RawOperation: String, CaseIterable {
     case get
@@ -40,14 +41,14 @@ enum RawOperation: String, CaseIterable {
 
     /// Reads `{"ops":[…]}`, whose operations are executed in order and independently. An error in
     /// one refuses the whole request before anything is executed.
-    static func batch(_ body: JSONValue, _ fields: Fields) throws(Problem) -> RawRequest {
+    static func batch(_ body: JSONValue, _ fields: Fields) throws(Problem) -> CommandRequest {
         var operations: JSONValue?
         try body.forEachMember { (_, value) throws(Problem) in operations = value }
         guard let operations, operations.kind == .array else {
             throw fields.mistake(
                 .invalidArgument, .operations, "Required: an array of operations.")
         }
-        var commands: [RawCommand] = []
+        var commands: [Command] = []
         var items: [RawItem] = []
         commands.reserveCapacity(operations.count)
         items.reserveCapacity(operations.count)
@@ -66,9 +67,9 @@ enum RawOperation: String, CaseIterable {
         guard !commands.isEmpty else {
             throw fields.mistake(.invalidArgument, .operations, "Needs at least one operation.")
         }
-        var answer = RawAnswer(.batch(items))
+        var answer = AnswerFormat(.batch(items))
         answer.alteredTags = alteredTags
-        return RawRequest(commands: commands, answer: answer)
+        return CommandRequest(commands: commands, answer: answer)
     }
 
     private static func tooMany(_ count: Int) -> Problem {
@@ -87,7 +88,7 @@ enum RawOperation: String, CaseIterable {
         "incr": .increment, "add": .increment, "expire": .touch,
     ]
 
-    private static func single(_ fields: Fields) throws(Problem) -> (RawCommand, RawItem) {
+    private static func single(_ fields: Fields) throws(Problem) -> (Command, RawItem) {
         let named = try fields.text(.operation) { text in
             allCases.first { $0.rawValue.utf8.elementsEqual(text) }
         }
@@ -111,36 +112,36 @@ enum RawOperation: String, CaseIterable {
 
     // MARK: The objects
 
-    func read(_ fields: Fields) throws(Problem) -> (RawCommand, RawItem) {
+    func read(_ fields: Fields) throws(Problem) -> (Command, RawItem) {
         switch self {
         case .get:
             let key = try fields.key()
-            return (.get(key), .entry(key))
+            return (.raw(.get(key)), .entry(key))
         case .put:
             let put = try Self.put(fields)
-            return (.put(put), .written(put))
+            return (.raw(.put(put)), .written(put))
         case .delete:
             let delete = RawDelete(
                 key: try fields.key(), condition: try fields.condition(),
                 returnPrevious: try fields.flag(.returnPrevious) ?? false)
-            return (.delete(delete), .deleted(delete.key))
+            return (.raw(.delete(delete)), .deleted(delete.key))
         case .compareAndSwap:
             let swap = try Self.compareAndSwap(fields)
-            return (.compareAndSwap(swap), .swapped(swap))
+            return (.raw(.compareAndSwap(swap)), .swapped(swap))
         case .scan:
             let (scan, cursor) = try fields.scan()
-            return (.scan(scan), .page(cursor))
+            return (.raw(.scan(scan)), .page(cursor))
         case .deleteRange:
             let range = try fields.boundsOfDeletion()
             return (
-                .deleteRange(range, dryRun: try fields.flag(.dryRun) ?? false), .rangeDeleted
+                .raw(.deleteRange(range, dryRun: try fields.flag(.dryRun) ?? false)), .rangeDeleted
             )
-        case .touch: return (.touch(try Self.touch(fields)), .touched)
+        case .touch: return (.raw(.touch(try Self.touch(fields))), .touched)
         case .increment:
             let increment = RawIncrement(
                 key: try fields.key(), delta: try fields.signedInteger(.delta) ?? 1,
                 timeToLive: try fields.timeToLive())
-            return (.increment(increment), .incremented)
+            return (.raw(.increment(increment)), .incremented)
         }
     }
 

@@ -1,80 +1,25 @@
 /// Converts the outcomes of raw commands to responses.
-package import Base
-package import Regions
-
-/// Creates the response to `request` from the outcomes of its commands, in the same order.
-/// - Parameter known: the fingerprint of the read value, if it is already known.
-package func respond(
-    to request: RawRequest, with outcomes: [RawOutcome], served: Served? = nil,
-    known: Fingerprint? = nil, requestID: Bytes
-) -> Response {
-    let response =
-        if let known, case .value(let preconditions) = request.answer.lane {
-            valueResponse(outcomes[0], preconditions, known: known, requestID: requestID)
-        } else {
-            respond(to: request, with: outcomes, served?.stamp, requestID: requestID)
-        }
-    return served.map { name($0, in: response, to: request) } ?? response
-}
-
-/// The same for a request with one command.
-// Hot path: a GET of a value creates no array for its outcome.
-package func respond(
-    to request: RawRequest, with outcome: RawOutcome, served: Served, requestID: Bytes
-) -> Response {
-    let response =
-        if case .value(let preconditions) = request.answer.lane {
-            valueResponse(outcome, preconditions, requestID: requestID)
-        } else {
-            respond(to: request, with: [outcome], served.stamp, requestID: requestID)
-        }
-    return name(served, in: response, to: request)
-}
-
-/// Adds the store and the state of the data to a response.
-private func name(
-    _ served: Served, in response: consuming Response, to request: RawRequest
-) -> Response {
-    var response = response
-    response.servedBy = ServedBy(store: served.store, role: served.stamp.role)
-    guard request.rule != nil else { return response }
-    response.set(.readVersion, String(served.stamp.version))
-    if let age = served.stamp.ageMilliseconds { response.set(.staleness, String(age)) }
-    return response
-}
-
-private func respond(
-    to request: RawRequest, with outcomes: [RawOutcome], _ stamp: ReplicaStamp?, requestID: Bytes
-) -> Response {
-    invariant(outcomes.count == request.commands.count, "one outcome for each command")
-    let answer = request.answer
-    switch answer.lane {
-    case .value(let preconditions):
-        return valueResponse(outcomes[0], preconditions, requestID: requestID)
-    case .json(let item):
-        return itemResponse(outcomes[0], item, answer, stamp, requestID: requestID)
-    case .ndjson(let item):
-        return linesResponse(outcomes[0], item, answer, requestID: requestID)
-    case .versioned(let answer):
-        return respond(with: answer, to: request, outcomes, requestID: requestID)
-    case .batch(let items):
-        return batchResponse(outcomes, items, answer, stamp, requestID: requestID)
-    }
-}
+internal import Base
+internal import Commands
+internal import Raw
 
 // Hot path: a GET of a value. The value becomes the body without a copy.
-private func valueResponse(
-    _ outcome: RawOutcome, _ preconditions: Preconditions, known: Fingerprint? = nil,
+func valueResponse(
+    _ outcome: Outcome, _ preconditions: Preconditions, known: Fingerprint? = nil,
     requestID: Bytes
 ) -> Response {
     let found: RawValue
     switch outcome {
-    case .found(let value): found = value
-    case .missing: return .valueMissing(requestID: requestID)
+    case .raw(let raw):
+        switch raw {
+        case .found(let value): found = value
+        case .missing: return .valueMissing(requestID: requestID)
+        case .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page, .counted,
+            .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
+            return .unexpected(requestID)
+        }
     case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
-    case .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page, .counted, .measured,
-        .rangeDeleted, .touched, .incremented, .notIncremented, .expiryUnrecorded,
-        .transacted, .ruled, .stepped, .deletion:
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion:
         return .unexpected(requestID)
     }
     let fingerprint = known ?? Fingerprint(of: found.value)
@@ -96,11 +41,11 @@ private func valueResponse(
     return response
 }
 
-private func itemResponse(
-    _ outcome: RawOutcome, _ item: RawItem, _ answer: RawAnswer, _ stamp: ReplicaStamp?,
+func itemResponse(
+    _ outcome: Outcome, _ item: RawItem, _ answer: AnswerFormat, _ stamp: ReplicaStamp?,
     requestID: Bytes
 ) -> Response {
-    if case .missing = outcome { return .valueMissing(requestID: requestID) }
+    if case .raw(.missing) = outcome { return .valueMissing(requestID: requestID) }
     if let problem = problem(of: outcome, answer.alteredTags) {
         return Response(problem, requestID: requestID)
     }
@@ -133,11 +78,11 @@ private func itemResponse(
 
 /// Writes one page as NDJSON: a line for each entry, then for each common prefix, then the cursor
 /// if there are more pages.
-private func linesResponse(
-    _ outcome: RawOutcome, _ item: RawItem, _ answer: RawAnswer, requestID: Bytes
+func linesResponse(
+    _ outcome: Outcome, _ item: RawItem, _ answer: AnswerFormat, requestID: Bytes
 ) -> Response {
     if let problem = problem(of: outcome) { return Response(problem, requestID: requestID) }
-    guard case .page(let page) = outcome, case .page(let cursor) = item else {
+    guard case .raw(.page(let page)) = outcome, case .page(let cursor) = item else {
         return .unexpected(requestID)
     }
     var json = JSONWriter(reservingCapacity: estimatedBytes(outcome))
@@ -165,8 +110,8 @@ private func linesResponse(
     return response
 }
 
-private func batchResponse(
-    _ outcomes: [RawOutcome], _ items: [RawItem], _ answer: RawAnswer, _ stamp: ReplicaStamp?,
+func batchResponse(
+    _ outcomes: [Outcome], _ items: [RawItem], _ answer: AnswerFormat, _ stamp: ReplicaStamp?,
     requestID: Bytes
 ) -> Response {
     let capacity = min(outcomes.reduce(64) { $0 + estimatedBytes($1) }, Limits.batchAnswerBytes)
@@ -190,15 +135,15 @@ private func batchResponse(
 /// Writes the elements of `results` up to the limit of the response. A result above the limit is
 /// removed again: a read is reported as refused, and a completed write without the previous value.
 private struct BatchWriter {
-    let answer: RawAnswer
+    let answer: AnswerFormat
     private(set) var failed = 0
     /// A result was removed, so from now on results that may exceed the limit are not written.
     private var isTight = false
 
-    init(answer: RawAnswer) { self.answer = answer }
+    init(answer: AnswerFormat) { self.answer = answer }
 
-    mutating func write(_ outcome: RawOutcome, _ item: RawItem, to json: inout JSONWriter) {
-        if case .missing = outcome, case .entry = item {
+    mutating func write(_ outcome: Outcome, _ item: RawItem, to json: inout JSONWriter) {
+        if case .raw(.missing) = outcome, case .entry = item {
             json.member("ok", true)
             json.member("found", false)
         } else if let problem = problem(of: outcome, answer.alteredTags) {
@@ -208,14 +153,14 @@ private struct BatchWriter {
         }
     }
 
-    private func hasRoom(for outcome: RawOutcome, _ json: borrowing JSONWriter) -> Bool {
+    private func hasRoom(for outcome: Outcome, _ json: borrowing JSONWriter) -> Bool {
         let growth = isTight ? JSONWriter.growthMax : 1
         return json.bytes.count + growth * outcome.byteCount <= Limits.batchAnswerBytes
     }
 
     /// Returns false, and writes nothing, if the result exceeds the limit.
     private mutating func writeWhole(
-        _ outcome: RawOutcome, _ item: RawItem, to json: inout JSONWriter
+        _ outcome: Outcome, _ item: RawItem, to json: inout JSONWriter
     ) -> Bool {
         let mark = json.mark
         json.member("ok", true)
@@ -227,19 +172,21 @@ private struct BatchWriter {
     }
 
     private mutating func writeWithout(
-        _ outcome: RawOutcome, _ item: RawItem, to json: inout JSONWriter
+        _ outcome: Outcome, _ item: RawItem, to json: inout JSONWriter
     ) {
         switch outcome {
-        case .found, .page:
+        case .raw(.found), .raw(.page):
             let problem = Problem(
                 .answerTooLarge,
                 "The response of a batch has at most about \(Limits.batchAnswerBytes) bytes; "
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped, .counted,
-            .measured, .rangeDeleted, .touched, .incremented, .notIncremented, .expiryUnrecorded,
-            .transacted, .ruled, .stepped, .deletion,
+        case .raw(.missing), .raw(.written), .raw(.deleted), .raw(.conditionFailed), .raw(.swapped),
+            .raw(.notSwapped), .raw(.counted),
+            .raw(.measured), .raw(.rangeDeleted), .raw(.touched), .raw(.incremented),
+            .raw(.notIncremented), .expiryUnrecorded,
+            .transaction, .ruled, .commitStep, .rangeDeletion,
             .refused:
             json.member("ok", true)
             writeResult(
@@ -256,16 +203,19 @@ private struct BatchWriter {
     }
 }
 
-extension RawOutcome {
-    fileprivate var withoutPrevious: RawOutcome {
+extension Outcome {
+    fileprivate var withoutPrevious: Outcome {
         switch self {
-        case .written: .written(previous: nil)
-        case .deleted: .deleted(previous: nil)
-        case .notSwapped: .notSwapped(previous: nil)
-        case .found, .missing, .conditionFailed, .swapped, .page, .counted, .measured,
-            .rangeDeleted, .touched, .incremented, .notIncremented, .expiryUnrecorded, .transacted,
-            .ruled, .stepped, .deletion,
-            .refused:
+        case .raw(let raw):
+            switch raw {
+            case .written: .raw(.written(previous: nil))
+            case .deleted: .raw(.deleted(previous: nil))
+            case .notSwapped: .raw(.notSwapped(previous: nil))
+            case .found, .missing, .conditionFailed, .swapped, .page, .counted, .measured,
+                .rangeDeleted, .touched, .incremented, .notIncremented:
+                self
+            }
+        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused:
             self
         }
     }
@@ -273,31 +223,40 @@ extension RawOutcome {
 
 /// Returns nil if the outcome is a success.
 private func problem(
-    of outcome: RawOutcome, _ alteredTags: [Fingerprint] = []
+    of outcome: Outcome, _ alteredTags: [Fingerprint] = []
 ) -> Problem? {
     switch outcome {
-    case .missing, .expiryUnrecorded: .valueMissing
-    case .conditionFailed(let actual): .preconditionFailed(actual, altered: alteredTags)
+    case .raw(let raw):
+        switch raw {
+        case .missing: .valueMissing
+        case .conditionFailed(let actual): .preconditionFailed(actual, altered: alteredTags)
+        case .notIncremented(let number): .notIncremented(number)
+        case .found, .written, .deleted, .swapped, .notSwapped, .page, .counted, .measured,
+            .rangeDeleted, .touched, .incremented:
+            nil
+        }
+    case .expiryUnrecorded: .valueMissing
     case .refused(let refusal): Problem(refusal)
-    case .notIncremented(let number): .notIncremented(number)
-    case .found, .written, .deleted, .swapped, .notSwapped, .page, .counted, .measured,
-        .rangeDeleted, .touched, .incremented, .transacted, .ruled, .stepped, .deletion:
+    case .transaction, .ruled, .commitStep, .rangeDeletion:
         nil
     }
 }
 
 /// The estimated size of an outcome's JSON, so that the buffer of a page is allocated once. Binary
 /// data grows by half.
-private func estimatedBytes(_ outcome: RawOutcome) -> Int {
+private func estimatedBytes(_ outcome: Outcome) -> Int {
     switch outcome {
-    case .found(let value): value.value.count * 9 / 8 + 256
-    case .page(let page): page.byteCount * 9 / 8 + page.count * 32 + 256
-    case .written(let previous?), .deleted(let previous?), .notSwapped(let previous?):
-        previous.value.count * 9 / 8 + 256
-    case .missing, .written(nil), .deleted(nil), .conditionFailed, .swapped, .notSwapped(nil),
-        .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented,
-        .expiryUnrecorded, .transacted, .ruled, .stepped, .deletion,
-        .refused:
+    case .raw(let raw):
+        switch raw {
+        case .found(let value): value.value.count * 9 / 8 + 256
+        case .page(let page): page.byteCount * 9 / 8 + page.count * 32 + 256
+        case .written(let previous?), .deleted(let previous?), .notSwapped(let previous?):
+            previous.value.count * 9 / 8 + 256
+        case .missing, .written(nil), .deleted(nil), .conditionFailed, .swapped, .notSwapped(nil),
+            .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
+            128
+        }
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused:
         128
     }
 }
@@ -305,9 +264,9 @@ private func estimatedBytes(_ outcome: RawOutcome) -> Int {
 /// Writes an element of `results`: the members of a single response, but an entry in its own
 /// member.
 private func writeResult(
-    of outcome: RawOutcome, _ item: RawItem, forcesBase64: Bool, to json: inout JSONWriter
+    of outcome: Outcome, _ item: RawItem, forcesBase64: Bool, to json: inout JSONWriter
 ) {
-    if case .found(let value) = outcome, case .entry(let key) = item {
+    if case .raw(.found(let value)) = outcome, case .entry(let key) = item {
         json.member("found", true)
         json.name("entry")
         json.writeEntry(key, value, forcesBase64: forcesBase64)
@@ -318,7 +277,7 @@ private func writeResult(
 
 /// Writes the members of an outcome's JSON object.
 private func writeMembers(
-    of outcome: RawOutcome, _ item: RawItem, forcesBase64: Bool, to json: inout JSONWriter
+    of outcome: Outcome, _ item: RawItem, forcesBase64: Bool, to json: inout JSONWriter
 ) {
     func previous(_ key: Key, _ value: RawValue?) {
         guard let value else { return }
@@ -327,41 +286,41 @@ private func writeMembers(
     }
     switch item {
     case .entry(let key):
-        guard case .found(let value) = outcome else { break }
+        guard case .raw(.found(let value)) = outcome else { break }
         return json.writeEntryMembers(key, value, forcesBase64: forcesBase64)
     case .written(let key, let fingerprint, isCreation: _):
-        guard case .written(let value) = outcome else { break }
+        guard case .raw(.written(let value)) = outcome else { break }
         json.member("etag", fingerprint.tag)
         return previous(key, value)
     case .deleted(let key):
-        guard case .deleted(let value) = outcome else { break }
+        guard case .raw(.deleted(let value)) = outcome else { break }
         return previous(key, value)
     case .swapped(let key, let fingerprint):
-        if case .notSwapped(let value) = outcome {
+        if case .raw(.notSwapped(let value)) = outcome {
             json.member("swapped", false)
             return previous(key, value)
         }
-        guard case .swapped = outcome else { break }
+        guard case .raw(.swapped) = outcome else { break }
         json.member("swapped", true)
         if let fingerprint { json.member("etag", fingerprint.tag) }
         return
     case .page(let cursor):
-        guard case .page(let page) = outcome else { break }
+        guard case .raw(.page(let page)) = outcome else { break }
         return json.writePage(page, cursor, forcesBase64: forcesBase64)
     case .count:
-        guard case .counted(let count) = outcome else { break }
+        guard case .raw(.counted(let count)) = outcome else { break }
         return json.member("count", count)
     case .rangeDeleted:
-        guard case .rangeDeleted(let count, let isDryRun) = outcome else { break }
+        guard case .raw(.rangeDeleted(let count, let isDryRun)) = outcome else { break }
         json.member("count", count)
         return json.member("dry_run", isDryRun)
     case .touched:
-        guard case .touched(let fingerprint, let expiresAt) = outcome else { break }
+        guard case .raw(.touched(let fingerprint, let expiresAt)) = outcome else { break }
         json.member("etag", fingerprint.tag)
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         return
     case .incremented:
-        guard case .incremented(let number, let expiresAt) = outcome else { break }
+        guard case .raw(.incremented(let number, let expiresAt)) = outcome else { break }
         // Numbers are written as text like all values, because many JSON parsers do not keep 64-bit
         // integers exactly.
         let value = Bytes("\(number)".utf8)

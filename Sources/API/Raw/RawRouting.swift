@@ -1,12 +1,13 @@
 /// Converts requests of the raw space to commands.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 private import Telemetry
 
 extension Router {
     func rawRequest(
         _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         let preconditions = try Self.preconditions(route, request)
         try Self.refuseCodings(request)
         let misplaced = route.misplacedParameters(request.method)
@@ -124,7 +125,7 @@ extension Router {
     private func value(
         _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>,
         _ preconditions: Preconditions
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         let key = try Self.pathKey(tail)
         switch request.method {
         case .put:
@@ -144,7 +145,8 @@ extension Router {
             raw.answer.alteredTags = preconditions.ifMatch?.alteredTags ?? []
             return raw
         default:
-            return RawRequest(commands: [.get(key)], answer: RawAnswer(.value(preconditions)))
+            return CommandRequest(
+                commands: [.raw(.get(key))], answer: AnswerFormat(.value(preconditions)))
         }
     }
 
@@ -181,19 +183,20 @@ extension Router {
         return Key(bytes)
     }
 
-    private static func single(_ put: RawPut) -> RawRequest {
-        RawRequest(commands: [.put(put)], answer: RawAnswer(.json(.written(put))))
+    private static func single(_ put: RawPut) -> CommandRequest {
+        CommandRequest(commands: [.raw(.put(put))], answer: AnswerFormat(.json(.written(put))))
     }
 
-    private static func single(_ delete: RawDelete) -> RawRequest {
-        RawRequest(commands: [.delete(delete)], answer: RawAnswer(.json(.deleted(delete.key))))
+    private static func single(_ delete: RawDelete) -> CommandRequest {
+        CommandRequest(
+            commands: [.raw(.delete(delete))], answer: AnswerFormat(.json(.deleted(delete.key))))
     }
 
     // MARK: JSON bodies
 
     private func entry(
         _ request: Request, _ fields: Fields, _ preconditions: Preconditions
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         switch request.method {
         case .put:
             return try Self.readBody(request, allowed: RawOperation.put.names) {
@@ -214,7 +217,8 @@ extension Router {
             return raw
         default:
             let key = try fields.key()
-            return RawRequest(commands: [.get(key)], answer: RawAnswer(.json(.entry(key))))
+            return CommandRequest(
+                commands: [.raw(.get(key))], answer: AnswerFormat(.json(.entry(key))))
         }
     }
 
@@ -231,12 +235,12 @@ extension Router {
         return preconditions.writeCondition()
     }
 
-    private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> RawRequest {
+    private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
         let (scan, cursor) = try fields.scan()
         let isLines = Self.prefersLines(request.headers)
-        return RawRequest(
-            commands: [.scan(scan)],
-            answer: RawAnswer(isLines ? .ndjson(.page(cursor)) : .json(.page(cursor))))
+        return CommandRequest(
+            commands: [.raw(.scan(scan))],
+            answer: AnswerFormat(isLines ? .ndjson(.page(cursor)) : .json(.page(cursor))))
     }
 
     /// Whether the client prefers NDJSON. It has to name the type, because a wildcard selects the
@@ -253,13 +257,13 @@ extension Router {
         }
     }
 
-    private func count(_ fields: Fields) throws(Problem) -> RawRequest {
-        RawRequest(
-            commands: [.count(try fields.bounds()?.range ?? .all)],
-            answer: RawAnswer(.json(.count)))
+    private func count(_ fields: Fields) throws(Problem) -> CommandRequest {
+        CommandRequest(
+            commands: [.raw(.count(try fields.bounds()?.range ?? .all))],
+            answer: AnswerFormat(.json(.count)))
     }
 
-    private func batch(_ request: Request) throws(Problem) -> RawRequest {
+    private func batch(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
             (body, fields) throws(Problem) in
             try RawOperation.batch(body, fields)
@@ -269,12 +273,12 @@ extension Router {
     /// Reads an operation with its own path, which has the same fields as in a batch.
     private func alone(
         _ operation: RawOperation, _ request: Request
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: operation.names) { (_, fields) throws(Problem) in
             let (command, item) = try operation.read(fields)
-            var answer = RawAnswer(.json(item))
+            var answer = AnswerFormat(.json(item))
             answer.alteredTags = try fields.alteredTags()
-            return RawRequest(commands: [command], answer: answer)
+            return CommandRequest(commands: [command], answer: answer)
         }
     }
 

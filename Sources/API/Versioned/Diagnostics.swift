@@ -3,7 +3,7 @@
 /// Both are transactions that name no key to read, so the leader answers them without waiting for
 /// a lock. They contain the sizes of values instead of the values, which keeps responses small.
 package import Base
-internal import Regions
+internal import Commands
 internal import Transactions
 
 extension Limits {
@@ -16,13 +16,13 @@ extension Limits {
 
 extension Router {
     /// - Parameter key: the key whose versions and locks are listed; nil for all locks.
-    func inspection(of key: Key?, _ fields: Fields) throws(Problem) -> RawRequest {
+    func inspection(of key: Key?, _ fields: Fields) throws(Problem) -> CommandRequest {
         let limit = try fields.integer(.limit, in: 1...UInt64(Limits.inspectedRecords))
         let inspection = Inspection(
             key: key, limit: limit.map { Int($0) } ?? Limits.inspectedRecordsDefault)
-        return RawRequest(
+        return CommandRequest(
             commands: [.transaction(Transaction(then: [.inspect(inspection)]))],
-            answer: RawAnswer(.versioned(.inspection)))
+            answer: AnswerFormat(.versioned(.inspection)))
     }
 }
 

@@ -5,7 +5,8 @@
 /// another request is 422. A request that was refused before it was carried out, such as with 503,
 /// leaves no record and is tried again.
 package import Base
-package import Regions
+internal import Commands
+package import Replication
 internal import Transactions
 
 extension Request {
@@ -82,7 +83,7 @@ extension VersionedRoute {
     }
 }
 
-extension RawRequest {
+extension CommandRequest {
     /// Lets the outcome be recorded, if the client has named the request.
     mutating func identify(by request: Request) throws(Problem) {
         guard let name = try request.idempotencyKey(),

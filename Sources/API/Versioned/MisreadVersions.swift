@@ -7,7 +7,7 @@
 package import Base
 internal import Transactions
 
-extension RawRequest {
+extension CommandRequest {
     /// The first version of 1971.
     private static let plausible = Timestamp(WallTime(milliseconds: 365 * 86_400_000))
     /// The Unix time of September 2001 in seconds: the first one with ten digits.
@@ -19,11 +19,11 @@ extension RawRequest {
         guard case .versioned = answer.lane, let transaction,
             now.milliseconds >= Self.unixTime * 1_000
         else { return nil }
-        if case .version(let version) = transaction.snapshot {
+        if case .version(let version) = transaction.asOf {
             // A read of a small version finds nothing, which is true and does no harm.
             let least = transaction.isUndo ? 1 : Self.unixTime
             if Self.isMisread(version, from: least) {
-                return Self.problem(version, at: transaction.pointerToSnapshot)
+                return Self.problem(version, at: transaction.pointerToVersion)
             }
         }
         if let version = transaction.readSet?.version, Self.isMisread(version, from: Self.unixTime)

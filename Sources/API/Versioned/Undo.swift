@@ -3,19 +3,19 @@
 /// If one transaction cannot restore everything, the response contains the body of the next request
 /// as `next`. A client therefore repeats the request until `next` is absent.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Transactions
 
 extension Router {
-    func undo(_ request: Request) throws(Problem) -> RawRequest {
+    func undo(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: Fields.undoNames) { (_, fields) throws(Problem) in
             let undo = Transaction.Undo(
                 range: try fields.rangeToRestore(), until: try fields.timestamp(.until),
                 dryRun: try fields.flag(.dryRun) ?? false)
             let transaction = Transaction(
-                then: [.undo(undo)], snapshot: try fields.stateToRestore())
-            return RawRequest(
-                commands: [.transaction(transaction)], answer: RawAnswer(.versioned(.undone)))
+                then: [.undo(undo)], asOf: try fields.stateToRestore())
+            return CommandRequest(
+                commands: [.transaction(transaction)], answer: AnswerFormat(.versioned(.undone)))
         }
     }
 }
@@ -37,7 +37,7 @@ extension Fields {
     }
 
     /// No age: a repeated request would restore a later state, which may contain the mistake.
-    fileprivate func stateToRestore() throws(Problem) -> Transaction.Snapshot {
+    fileprivate func stateToRestore() throws(Problem) -> Transaction.AsOf {
         switch (try timestamp(.version), try time()) {
         case (let version?, nil): return .version(version)
         case (nil, let time?): return .time(time)

@@ -1,6 +1,6 @@
 /// The operations of the versioned space's JSON bodies: alone, in a batch, or in a transaction.
 internal import Base
-internal import Regions
+internal import Raw
 internal import Transactions
 
 enum VersionedOperation: String, CaseIterable {

@@ -1,6 +1,7 @@
 /// Outcomes of transactions to responses.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 internal import Transactions
 
 /// What a request of the versioned space is answered with.
@@ -27,7 +28,7 @@ package enum VersionedAnswer: Hashable, Sendable {
 }
 
 func respond(
-    with answer: VersionedAnswer, to request: RawRequest, _ outcomes: [RawOutcome],
+    with answer: VersionedAnswer, to request: CommandRequest, _ outcomes: [Outcome],
     requestID: Bytes
 ) -> Response {
     if answer == .batch { return batchResponse(request, outcomes, requestID: requestID) }
@@ -40,7 +41,7 @@ func respond(
 }
 
 private func respond(
-    with answer: VersionedAnswer, to request: RawRequest, _ decided: RawOutcome, requestID: Bytes
+    with answer: VersionedAnswer, to request: CommandRequest, _ decided: Outcome, requestID: Bytes
 ) -> Response {
     let outcome: TransactionOutcome
     switch decided.result(of: request.transaction) {
@@ -60,7 +61,7 @@ private func respond(
             .preconditionFailed(mismatch, altered: request.answer.alteredVersions),
             requestID: requestID)
     }
-    if case .missing? = outcome.results.first, case .version? = request.transaction?.snapshot {
+    if case .missing? = outcome.results.first, case .version? = request.transaction?.asOf {
         let detail =
             "The key had no value at this version. GET /v1/debug/versions?key= lists others."
         return Response(Problem(.keyNotFound, detail), requestID: requestID)
@@ -125,7 +126,7 @@ private func valueResponse(
 }
 
 private func linesResponse(
-    _ outcome: TransactionOutcome, _ cursor: ScanCursor, _ answer: RawAnswer, requestID: Bytes
+    _ outcome: TransactionOutcome, _ cursor: ScanCursor, _ answer: AnswerFormat, requestID: Bytes
 ) -> Response {
     guard case .page(let page)? = outcome.results.first else { return .unexpected(requestID) }
     var json = JSONWriter(reservingCapacity: page.byteCount * 9 / 8 + page.count * 64 + 256)
@@ -155,7 +156,7 @@ private func linesResponse(
 }
 
 private func batchResponse(
-    _ request: RawRequest, _ outcomes: [RawOutcome], requestID: Bytes
+    _ request: CommandRequest, _ outcomes: [Outcome], requestID: Bytes
 ) -> Response {
     let bytes = outcomes.reduce(256) { $0 + $1.byteCount * 9 / 8 + 64 }
     return .json(
@@ -210,37 +211,37 @@ extension Transaction.Operation {
     }
 }
 
-extension Transaction.Snapshot {
+extension Transaction.AsOf {
     fileprivate var isTime: Bool { if case .time = self { true } else { false } }
 }
 
 extension Transaction {
     /// The parameter or field that named a version which does not exist yet.
-    var pointerToSnapshot: String {
-        let name: FieldName = snapshot.isTime ? .time : isUndo ? .version : .at
+    var pointerToVersion: String {
+        let name: FieldName = asOf.isTime ? .time : isUndo ? .version : .at
         return (isUndo ? Place.body : .query).pointer(to: name.text)
     }
 }
 
-extension RawRequest {
+extension CommandRequest {
     var transaction: Transaction? { commands.first?.transaction }
 }
 
-extension RawCommand {
+extension Command {
     fileprivate var transaction: Transaction? {
         if case .transaction(let transaction) = self { transaction } else { nil }
     }
 }
 
-extension RawOutcome {
+extension Outcome {
     fileprivate func result(of transaction: Transaction?) -> Result<TransactionOutcome, Problem> {
         switch self {
-        case .transacted(let outcome):
+        case .transaction(let outcome):
             Problem(outcome.failure, of: transaction).map { .failure($0) } ?? .success(outcome)
-        case .refused(.versionUnknown(let now)) where transaction?.snapshot.isTime == true:
+        case .refused(.versionUnknown(let now)) where transaction?.asOf.isTime == true:
             .failure(
                 .mistake(
-                    .invalidArgument, at: transaction?.pointerToSnapshot ?? FieldName.time.text,
+                    .invalidArgument, at: transaction?.pointerToVersion ?? FieldName.time.text,
                     "Lies in the future: the service's clock shows "
                         + String(decoding: Timestamp(rawValue: now).wall.rfc3339, as: UTF8.self)
                         + "."))
@@ -249,7 +250,7 @@ extension RawOutcome {
                 .mistake(
                     .invalidArgument,
                     at: transaction?.readSet != nil
-                        ? "/read_version" : transaction?.pointerToSnapshot ?? FieldName.at.text,
+                        ? "/read_version" : transaction?.pointerToVersion ?? FieldName.at.text,
                     "This version does not exist yet: the newest is \(last). If the number is a "
                         + "Unix time, GET /v1/version?time= converts a time into a version."))
         case .refused(.versionExpired(let oldest)) where transaction?.readSet != nil:
@@ -263,7 +264,7 @@ extension RawOutcome {
                         + "raise history_seconds with PATCH /v1/settings."))
         case .refused(.outcomeUnknown(let reason)): .failure(.unrecordedOutcome(reason))
         case .refused(let refusal): .failure(Problem(refusal))
-        case .notIncremented(let number): .failure(.notIncremented(number))
+        case .raw(.notIncremented(let number)): .failure(.notIncremented(number))
         default: .failure(Problem(.internal, "The outcome does not fit the transaction."))
         }
     }

@@ -1,14 +1,14 @@
 /// The routes of the versioned space. Every request is a transaction: a conditional PUT compares
 /// one version and puts one key.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Transactions
 
 extension Router {
     func versionedRequest(
         _ route: VersionedRoute, _ request: Request, tail: ArraySlice<UInt8>,
         query: ArraySlice<UInt8>?
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         let preconditions = try Preconditions(request.headers)
         guard preconditions.isEmpty || route == .value || route == .entry else {
             throw .mistake(
@@ -24,7 +24,7 @@ extension Router {
             case .scan: try scan(request, fields)
             case .count:
                 Self.alone(
-                    .count(try fields.bounds()?.range ?? .all), .count, at: try fields.snapshot())
+                    .count(try fields.bounds()?.range ?? .all), .count, at: try fields.asOf())
             case .version: try version(fields)
             case .batch: try batch(request)
             case .transaction: try transaction(request)
@@ -52,12 +52,12 @@ extension Router {
 
     private static func alone(
         _ operation: Transaction.Operation, _ answer: VersionedAnswer,
-        comparisons: [Transaction.Comparison] = [], at snapshot: Transaction.Snapshot = .latest
-    ) -> RawRequest {
+        comparisons: [Transaction.Comparison] = [], at asOf: Transaction.AsOf = .latest
+    ) -> CommandRequest {
         let transaction = Transaction(
-            comparisons: comparisons, then: [operation], snapshot: snapshot)
-        return RawRequest(
-            commands: [.transaction(transaction)], answer: RawAnswer(.versioned(answer)))
+            comparisons: comparisons, then: [operation], asOf: asOf)
+        return CommandRequest(
+            commands: [.transaction(transaction)], answer: AnswerFormat(.versioned(answer)))
     }
 
     // MARK: One key
@@ -65,7 +65,7 @@ extension Router {
     private func value(
         _ request: Request, _ fields: Fields, _ tail: ArraySlice<UInt8>,
         _ preconditions: Preconditions
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         let key = try Self.pathKey(tail)
         switch request.method {
         case .put:
@@ -79,13 +79,13 @@ extension Router {
                 key, returnPrevious: try fields.flag(.returnPrevious) ?? false)
             return Self.write(delete, preconditions.comparisons(of: key))
         case .get, .head, .post, .options, .patch, .other:
-            return Self.alone(.get(key), .value(preconditions), at: try fields.snapshot())
+            return Self.alone(.get(key), .value(preconditions), at: try fields.asOf())
         }
     }
 
     private static func write(
         _ operation: Transaction.Operation, _ comparisons: [Transaction.Comparison]
-    ) -> RawRequest {
+    ) -> CommandRequest {
         let isPut = if case .put = operation { true } else { false }
         let isCreation = isPut && comparisons.contains { $0.expectation == .absent }
         return alone(operation, .written(isCreation: isCreation), comparisons: comparisons)
@@ -93,7 +93,7 @@ extension Router {
 
     private func entry(
         _ request: Request, _ fields: Fields, _ preconditions: Preconditions
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         switch request.method {
         case .put:
             return try alone(.put, request, preconditions)
@@ -109,7 +109,7 @@ extension Router {
                     .invalidArgument, at: name.rawValue,
                     "Does not go with GET /v1/entry; /v1/kv/{key} takes it.")
             }
-            return Self.alone(.get(try fields.key()), .entry, at: try fields.snapshot())
+            return Self.alone(.get(try fields.key()), .entry, at: try fields.asOf())
         }
     }
 
@@ -131,7 +131,7 @@ extension Router {
     private func alone(
         _ operation: VersionedOperation, _ request: Request,
         _ preconditions: Preconditions = Preconditions()
-    ) throws(Problem) -> RawRequest {
+    ) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: operation.namesAlone) { (_, fields) throws(Problem) in
             let read = try operation.read(fields)
             guard let key = read.key else { return Self.alone(read, .rangeDeleted) }
@@ -141,7 +141,7 @@ extension Router {
 
     // MARK: Many keys
 
-    private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> RawRequest {
+    private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
         let (scan, cursor) = try fields.scan(ofVersions: true)
         let at = try fields.timestamp(.at)
         if let at, let pinned = cursor.version, at != pinned {
@@ -149,23 +149,23 @@ extension Router {
                 .cursorMismatch, .at,
                 "Differs from the scan that the cursor continues; the cursor alone is enough.")
         }
-        let snapshot = (at ?? cursor.version).map { Transaction.Snapshot.version($0) } ?? .latest
+        let asOf = (at ?? cursor.version).map { Transaction.AsOf.version($0) } ?? .latest
         let isLines = Self.prefersLines(request.headers)
         return Self.alone(
-            .scan(Transaction.Scan(scan)), isLines ? .lines(cursor) : .page(cursor), at: snapshot)
+            .scan(Transaction.Scan(scan)), isLines ? .lines(cursor) : .page(cursor), at: asOf)
     }
 
-    private func version(_ fields: Fields) throws(Problem) -> RawRequest {
-        RawRequest(
-            commands: [.transaction(Transaction(then: [], snapshot: try fields.pastState()))],
-            answer: RawAnswer(.versioned(.version)))
+    private func version(_ fields: Fields) throws(Problem) -> CommandRequest {
+        CommandRequest(
+            commands: [.transaction(Transaction(then: [], asOf: try fields.pastState()))],
+            answer: AnswerFormat(.versioned(.version)))
     }
 
     /// Operations that are independent of each other, in order.
-    private func batch(_ request: Request) throws(Problem) -> RawRequest {
+    private func batch(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.operations)) {
             (body, fields) throws(Problem) in
-            var commands: [RawCommand] = []
+            var commands: [Command] = []
             try Self.forEachOperation(of: body, .operations, fields, inTransaction: false) {
                 (operation, fields) throws(Problem) in
                 let comparisons =
@@ -182,11 +182,11 @@ extension Router {
                 throw fields.mistake(
                     .invalidArgument, .operations, "Needs at least one operation.")
             }
-            return RawRequest(commands: commands, answer: RawAnswer(.versioned(.batch)))
+            return CommandRequest(commands: commands, answer: AnswerFormat(.versioned(.batch)))
         }
     }
 
-    private func transaction(_ request: Request) throws(Problem) -> RawRequest {
+    private func transaction(_ request: Request) throws(Problem) -> CommandRequest {
         try Self.readBody(request, allowed: FieldNames(.compare, .then, .otherwise)) {
             (body, fields) throws(Problem) in
             try fields.refuseLostCondition(.compare)
@@ -209,20 +209,21 @@ extension Router {
                     "Required: at least one element in compare, then or otherwise.")
             }
             transaction.requireTimestamp()
-            return RawRequest(
-                commands: [.transaction(transaction)], answer: RawAnswer(.versioned(.transaction)))
+            return CommandRequest(
+                commands: [.transaction(transaction)],
+                answer: AnswerFormat(.versioned(.transaction)))
         }
     }
 
     /// What became of a request whose response was lost.
-    private func outcome(_ id: ArraySlice<UInt8>) throws(Problem) -> RawRequest {
+    private func outcome(_ id: ArraySlice<UInt8>) throws(Problem) -> CommandRequest {
         let question = Transaction(then: [], identity: try TransactionIdentity(id: id))
-        return RawRequest(
-            commands: [.transaction(question)], answer: RawAnswer(.versioned(.outcome)))
+        return CommandRequest(
+            commands: [.transaction(question)], answer: AnswerFormat(.versioned(.outcome)))
     }
 
     /// The writes of an optimistic transaction, with what its client has read.
-    private func commit(_ request: Request) throws(Problem) -> RawRequest {
+    private func commit(_ request: Request) throws(Problem) -> CommandRequest {
         let allowed = FieldNames(.readVersion, .operations, .readKeys, .readRanges)
         return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
             guard let version = try fields.timestamp(.readVersion) else {
@@ -254,9 +255,9 @@ extension Router {
                     value, at: .element(.readRanges, index), allowed: Fields.boundNames)
                 readSet.ranges.append(try element.bounds()?.range ?? .all)
             }
-            return RawRequest(
+            return CommandRequest(
                 commands: [.transaction(Transaction(then: writes, readSet: readSet))],
-                answer: RawAnswer(.versioned(.committed)))
+                answer: AnswerFormat(.versioned(.committed)))
         }
     }
 
@@ -308,12 +309,12 @@ extension Router {
 
 extension Fields {
     /// The state that a read is to see.
-    fileprivate func snapshot() throws(Problem) -> Transaction.Snapshot {
+    fileprivate func asOf() throws(Problem) -> Transaction.AsOf {
         try timestamp(.at).map { .version($0) } ?? .latest
     }
 
     /// The state at `time`, or `age_seconds` ago.
-    fileprivate func pastState() throws(Problem) -> Transaction.Snapshot {
+    fileprivate func pastState() throws(Problem) -> Transaction.AsOf {
         let age = try integer(.age, in: 0...Limits.timeToLiveSecondsMax)
         guard let time = try time() else { return age.map { .age(seconds: $0) } ?? .latest }
         guard age == nil else {

@@ -1,18 +1,17 @@
 /// Results of transactions as JSON.
 internal import Base
-internal import Regions
 internal import Transactions
 
 /// Writes results as JSON.
 struct VersionedWriter {
-    let answer: RawAnswer
+    let answer: AnswerFormat
     /// The version of the transaction.
     let version: Timestamp
     /// The expiries of the values that the operations so far have written. The results of later
     /// reads lack them, because a time to live counts from the commit.
     private var ownExpiries: [Key: WallTime] = [:]
 
-    init(answer: RawAnswer, version: Timestamp) {
+    init(answer: AnswerFormat, version: Timestamp) {
         self.answer = answer
         self.version = version
     }

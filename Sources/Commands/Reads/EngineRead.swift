@@ -1,10 +1,12 @@
-/// Reads of raw keys. They run on an event loop if the data is in memory, otherwise on a reader
-/// thread, and return the same result on every engine.
+/// Everything that a region reads from the storage engine. A read runs on an event loop if the data
+/// is in memory, otherwise on a reader thread, and returns the same result on every engine.
 package import Base
+package import Raw
+internal import Replication
 package import Storage
 package import Transactions
 
-package enum RawRead: Hashable, Sendable {
+package enum EngineRead: Hashable, Sendable {
     case get(Key)
     indirect case scan(RawScan)
     case count(KeyRange)
@@ -14,11 +16,11 @@ package enum RawRead: Hashable, Sendable {
     case marks
     /// The newest version of a key in the versioned space.
     case newest(Key)
-    indirect case snapshot(Transaction, Timestamp)
+    indirect case atVersion(Transaction, Timestamp)
     /// The decision about a transaction that may write; the outcome is `ruled`.
     indirect case decide(Transaction, WallTime)
     /// The same for a step of two-phase commit. It always may read from the disk.
-    indirect case step(CommitStep, WallTime)
+    indirect case commitStep(CommitStep, WallTime)
     /// Finds versions that no read at or above the safe point can see, or old outcomes.
     indirect case garbage(Timestamp, from: GarbageSearch.Cursor, GarbageSearch.Scope)
     /// At most `limit` versioned values that expire between the two times.
@@ -36,7 +38,7 @@ package enum RawRead: Hashable, Sendable {
     package func run(
         on engine: any KeyValueEngine, _ view: (any EngineView)? = nil, at time: ReadTime,
         tier: ReadTier, limits: RuleLimits = RuleLimits(), isWanted: () -> Bool = { true }
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         guard isWanted() else { return .refused(.deadlineExceeded) }
         if time.mayBeClosed {
             return try runUnlessClosed(
@@ -45,36 +47,36 @@ package enum RawRead: Hashable, Sendable {
         switch self {
         case .marks:
             let record = try DeletionRecord(of: time.group, in: view ?? engine.latest, tier: tier)
-            return record.map { .deletion(.marks($0.marks)) }
+            return record.map { .rangeDeletion(.marks($0.marks)) }
         case .get(let key):
             // Hot path: every raw GET, which needs no separate view.
-            let lookup = try RawRead.find(RawSpace.key(key), engine, view, tier)
-            guard RawRead.hasExpiry(lookup) else {
-                return try RawRead.outcome(of: key, consume lookup)
+            let lookup = try EngineRead.find(RawSpace.key(key), engine, view, tier)
+            guard EngineRead.hasExpiry(lookup) else {
+                return try EngineRead.outcome(of: key, consume lookup)
             }
             // The record is read first, then the value again. Without a view the opposite order
             // would apply a later record to a value that was already overwritten.
-            let found = try RawRead.find(TimeRecord.key(of: time.group), engine, view, tier)
+            let found = try EngineRead.find(TimeRecord.key(of: time.group), engine, view, tier)
             guard let record = try TimeRecord(found) else { return nil }
-            return try RawRead.outcome(
-                of: key, RawRead.find(RawSpace.key(key), engine, view, tier),
+            return try EngineRead.outcome(
+                of: key, EngineRead.find(RawSpace.key(key), engine, view, tier),
                 by: ExpiryRule(time, record))
         case .newest(let key):
-            return try RawRead.newest(key, engine, view, at: time, tier: tier)
-        case .snapshot(let transaction, let version):
-            return try RawRead.snapshot(
+            return try EngineRead.newest(key, engine, view, at: time, tier: tier)
+        case .atVersion(let transaction, let version):
+            return try EngineRead.atVersion(
                 transaction, version, view ?? engine.view(), tier: tier, time.group.records,
                 limits, isWanted)
         case .decide(let transaction, let wall):
-            let ruling = try RawRead.ruling(
+            let ruling = try EngineRead.ruling(
                 of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
                 records: time.group.records, limits: limits, isWanted)
             guard case .decided(var decision) = ruling else { return .ruled(ruling) }
             decision.writes.encodeInAdvance(in: time.group.records)
             return .ruled(.decided(decision))
-        case .step(let step, let wall):
+        case .commitStep(let step, let wall):
             return .ruled(
-                try RawRead.ruling(
+                try EngineRead.ruling(
                     of: step, engine.view(), wall: wall, records: time.group.records,
                     limits: limits, isWanted))
         case .locks(let keys):
@@ -101,18 +103,18 @@ package enum RawRead: Hashable, Sendable {
     private func run(
         of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier, _ limits: RuleLimits,
         _ isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         switch self {
         case .get(let key):
-            return try RawRead.outcome(
+            return try EngineRead.outcome(
                 of: key, view.get(.raw, RawSpace.key(key), tier: tier), by: expiry)
         case .scan(let scan):
-            return try RawRead.page(scan, of: view, by: expiry, tier: tier, limits, isWanted)
+            return try EngineRead.page(scan, of: view, by: expiry, tier: tier, limits, isWanted)
         case .count(let range):
-            return try RawRead.count(range, of: view, by: expiry, tier: tier, isWanted)
+            return try EngineRead.count(range, of: view, by: expiry, tier: tier, isWanted)
         case .countForDelete(let range):
-            return try RawRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
-        case .marks, .newest, .snapshot, .decide, .step, .garbage, .expiries, .locks:
+            return try EngineRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
+        case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }
@@ -157,19 +159,19 @@ package enum RawRead: Hashable, Sendable {
     ///   - expiry: nil for a value that never expires.
     private static func outcome(
         of key: Key, _ lookup: consuming Lookup, by expiry: ExpiryRule? = nil
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         switch consume lookup {
-        case .missing: return .missing
+        case .missing: return .raw(.missing)
         case .notCached: return nil
         case .found(let record):
             do {
                 guard
                     let value = try RawRecord.value(
                         of: consume record, at: WallTime(milliseconds: 0))
-                else { return .missing }
+                else { return .raw(.missing) }
                 switch expiry?.state(value.expiresAt) ?? .valid {
-                case .valid: return .found(value)
-                case .expired: return .missing
+                case .valid: return .raw(.found(value))
+                case .expired: return .raw(.missing)
                 case .unrecorded: return .expiryUnrecorded
                 }
             } catch {
@@ -181,8 +183,8 @@ package enum RawRead: Hashable, Sendable {
     private static func count(
         _ range: KeyRange, of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier,
         _ isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
-        guard !range.isEmpty else { return .counted(0) }
+    ) throws(StorageError) -> Outcome? {
+        guard !range.isEmpty else { return .raw(.counted(0)) }
         var count = 0
         let outcome = try scan(view, range, tier: tier, isWanted) { _, record in
             switch expiry.state(RawRecord.expiry(of: record)) {
@@ -193,7 +195,7 @@ package enum RawRead: Hashable, Sendable {
             return .more
         }
         switch outcome {
-        case .complete: return .counted(count)
+        case .complete: return .raw(.counted(count))
         case .stopped: return .expiryUnrecorded
         case .notCached: return nil
         case nil: return .refused(.deadlineExceeded)
@@ -205,10 +207,10 @@ package enum RawRead: Hashable, Sendable {
     private static func countForDelete(
         _ range: KeyRange, of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier,
         _ isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         var live = 0
         var weight = RangeWeight.none
-        guard !range.isEmpty else { return .measured(live: live, weight) }
+        guard !range.isEmpty else { return .raw(.measured(live: live, weight)) }
         let outcome = try scan(view, range, tier: tier, isWanted) { key, record in
             weight.keys += 1
             weight.keyBytes += key.count
@@ -220,7 +222,7 @@ package enum RawRead: Hashable, Sendable {
             return isTooLarge ? .stop : .more
         }
         switch outcome {
-        case .complete: return .measured(live: live, weight)
+        case .complete: return .raw(.measured(live: live, weight))
         case .stopped: return .refused(.rangeTooLarge)
         case .notCached: return nil
         case nil: return .refused(.deadlineExceeded)

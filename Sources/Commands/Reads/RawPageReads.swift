@@ -1,14 +1,15 @@
 /// Reads one page of raw keys. With a delimiter each common prefix costs one seek, independent of
 /// the number of its keys.
 internal import Base
+internal import Raw
 internal import Storage
 internal import Transactions
 
-extension RawRead {
+extension EngineRead {
     static func page(
         _ scan: RawScan, of view: any EngineView, by expiry: ExpiryRule, tier: ReadTier,
         _ limits: RuleLimits, _ isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         var range = scan.range
         var walk = PageWalk(
             scan: scan, expiry: expiry, byteLimit: limits.bytesPerPage,
@@ -16,7 +17,7 @@ extension RawRead {
         while !range.isEmpty {
             // A common prefix is one visit, so the regular check between visits may never happen.
             guard isWanted() else { return .refused(.deadlineExceeded) }
-            let outcome = try RawRead.scan(
+            let outcome = try EngineRead.scan(
                 view, range, reverse: scan.reverse, tier: tier, isWanted
             ) { key, record in walk.visit(RawSpace.userKey(key), record) }
             guard let outcome else { return .refused(.deadlineExceeded) }
@@ -25,7 +26,7 @@ extension RawRead {
             if walk.isUnrecorded { return .expiryUnrecorded }
             switch outcome {
             case .notCached: return nil
-            case .complete: return .page(walk.page)
+            case .complete: return .raw(.page(walk.page))
             case .stopped: break
             }
             range = walk.takeRest(of: range)
@@ -34,7 +35,7 @@ extension RawRead {
                 break
             }
         }
-        return .page(walk.page)
+        return .raw(.page(walk.page))
     }
 }
 

@@ -6,6 +6,7 @@
 /// is killed, and restarts with a clock that shows 500, (3) the next read returns the value.
 package import Base
 package import Raft
+package import Replication
 internal import Storage
 
 package struct ReadTime: Hashable, Sendable {

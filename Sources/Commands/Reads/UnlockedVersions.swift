@@ -4,6 +4,7 @@
 /// a version. So a safe point above that version shows that the region has finished its part. That
 /// remains true however far this store lags in the region, unlike the absence of a lock.
 package import Base
+internal import Replication
 package import Storage
 package import Transactions
 

@@ -1,26 +1,28 @@
 /// Reads of the versioned space over an engine, and decisions of transactions, as a reader thread
 /// or an event loop carries them out.
 package import Base
+internal import Raw
+internal import Replication
 package import Storage
 package import Transactions
 
-extension RawRead {
+extension EngineRead {
     /// The newest version of one key. It needs no timestamp, so the record of the group's time
     /// decides whether the value has expired, as in the raw space.
     static func newest(
         _ key: Key, _ engine: any KeyValueEngine, _ view: (any EngineView)?, at time: ReadTime,
         tier: ReadTier
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         let reader = VersionReader(
             view ?? engine.latest, at: .newest, wall: WallTime(milliseconds: 0), tier: tier)
         switch try reader.get(key) {
         case .notCached: return nil
-        case .locked: return .stepped(.blocked)
-        case .missing: return .transacted(TransactionOutcome(version: .zero, results: [.missing]))
+        case .locked: return .commitStep(.blocked)
+        case .missing: return .transaction(TransactionOutcome(version: .zero, results: [.missing]))
         case .found(let value):
             if let expiresAt = value.expiresAt {
                 // Other regions know the time of versions only from a timestamp.
-                guard time.group == .first else { return .stepped(.blocked) }
+                guard time.group == .first else { return .commitStep(.blocked) }
                 // The record and the value must be from the same state.
                 guard let view else {
                     return try newest(key, engine, engine.view(), at: time, tier: tier)
@@ -32,19 +34,19 @@ extension RawRead {
                 case .valid: break
                 case .unrecorded: return .expiryUnrecorded
                 case .expired:
-                    return .transacted(TransactionOutcome(version: .zero, results: [.missing]))
+                    return .transaction(TransactionOutcome(version: .zero, results: [.missing]))
                 }
             }
-            return .transacted(
+            return .transaction(
                 TransactionOutcome(version: value.version, results: [.found(value)]))
         }
     }
 
     /// A transaction that only reads, at a version that the leader has issued.
-    static func snapshot(
+    static func atVersion(
         _ transaction: Transaction, _ version: Timestamp, _ view: any EngineView, tier: ReadTier,
         _ records: RegionRecords, _ limits: RuleLimits, _ isWanted: () -> Bool
-    ) throws(StorageError) -> RawOutcome? {
+    ) throws(StorageError) -> Outcome? {
         guard let safePoint = try SafePoint.read(view.get(.raw, records.safePoint, tier: tier))
         else {
             return nil
@@ -56,14 +58,14 @@ extension RawRead {
             transaction, view, at: version, wall: version.wall, tier: tier, records, limits,
             isWanted)
         switch ruling {
-        case .decided(let decision): return .transacted(decision.outcome(at: version))
+        case .decided(let decision): return .transaction(decision.outcome(at: version))
         case .notCached: return nil
         case .unwanted: return .refused(.deadlineExceeded)
         case .rangeTooLarge: return .refused(.rangeTooLarge)
         case .answerTooLarge: return .refused(.answerTooLarge)
         case .versionExpired(let oldest):
             return .refused(.versionExpired(oldest: oldest.rawValue))
-        case .notIncremented(let number, _): return .notIncremented(number)
+        case .notIncremented(let number, _): return .raw(.notIncremented(number))
         case .garbage, .expiries, .conflicting, .recorded, .stepped, .locks: return .ruled(ruling)
         }
     }

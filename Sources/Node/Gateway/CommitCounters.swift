@@ -1,5 +1,5 @@
 /// What a gateway counts of two-phase commits.
-internal import Regions
+internal import Commands
 internal import Telemetry
 internal import Transactions
 
@@ -15,8 +15,8 @@ struct CommitCounters: Sendable {
     var locksResolved: UInt64 = 0
 
     /// Counts the answer to a client.
-    mutating func count(_ answer: RawOutcome) {
-        if case .transacted(let outcome) = answer {
+    mutating func count(_ answer: Outcome) {
+        if case .transaction(let outcome) = answer {
             guard !outcome.isReplayed else { return replays += 1 }
             if outcome.isCommitted { committed += 1 } else { notCommitted += 1 }
             if !outcome.conflicts.isEmpty { conflicts += 1 }

@@ -1,10 +1,11 @@
 /// The state of a request at a gateway until it is answered.
 internal import API
 internal import Base
+internal import Commands
 internal import Coordination
 internal import Failpoints
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Telemetry
 
 /// The parts of a request that every response needs.
@@ -17,22 +18,22 @@ struct ExchangeContext: Sendable {
 }
 
 /// A parsed request for keys that was not sent to a shard yet.
-struct RawQuestion: Sendable {
+struct CommandQuestion: Sendable {
     var context: ExchangeContext
-    var request: RawRequest
+    var request: CommandRequest
     var deadline: Instant
 }
 
 /// A request for keys that is in progress.
-struct RawExchange: Sendable {
-    typealias Handle = Slab<RawExchange>.Handle
+struct CommandExchange: Sendable {
+    typealias Handle = Slab<CommandExchange>.Handle
 
     var context: ExchangeContext
-    var request: RawRequest
+    var request: CommandRequest
     var batch: BatchCoordinator
     var deadline: Instant
     /// The commands in flight. `target` is the shard that has them, or nil while they wait.
-    var run: [RawCommand] = []
+    var run: [Command] = []
     var target: UnitAddress?
     /// The region to which the run was sent last.
     var route = RegionRoute.first
@@ -50,9 +51,9 @@ struct RawExchange: Sendable {
     /// How often a read was redirected to another store.
     var detours = 0
     /// The commands that go out in the next turn; nil while some are in progress.
-    var deferredRun: [RawCommand]?
+    var deferredRun: [Command]?
     /// Every command has its outcome, and the answer is written in a later turn.
-    var answer: [RawOutcome]?
+    var answer: [Outcome]?
     /// The bytes of `answer` that are not shared with other responses.
     var answerBytes = 0
     /// The shard has been told to give up; its reply ends the request.
@@ -77,7 +78,7 @@ struct RawExchange: Sendable {
         case deletion(HostedDeletion.Handle)
     }
 
-    init(_ question: consuming RawQuestion) {
+    init(_ question: consuming CommandQuestion) {
         batch = BatchCoordinator(commands: question.request.commands)
         rule = question.request.rule
         deadline = question.deadline
@@ -86,7 +87,7 @@ struct RawExchange: Sendable {
         request = question.request
     }
 
-    mutating func firstRun() -> [RawCommand] {
+    mutating func firstRun() -> [Command] {
         guard let run = batch.nextRun() else {
             invariant(false, "a request has at least one command")
             return []
@@ -120,7 +121,7 @@ struct RawExchange: Sendable {
         served = Served(stamp, store: store)
     }
 
-    mutating func sent(_ run: [RawCommand], to target: UnitAddress, by route: RegionRoute) {
+    mutating func sent(_ run: [Command], to target: UnitAddress, by route: RegionRoute) {
         self.run = run
         self.target = target
         self.route = route

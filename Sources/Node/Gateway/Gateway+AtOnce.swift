@@ -1,12 +1,13 @@
 /// The gateway's part of a read that is answered in the step that brought it (`Units.serve`).
 internal import API
 internal import Base
+internal import Commands
 internal import Coordination
-internal import Regions
+internal import Replication
 
 extension Gateway {
     /// The region of a single read without a consistency option, if this core's shard may serve it.
-    func localRoute(of question: borrowing RawQuestion) -> RegionRoute? {
+    func localRoute(of question: borrowing CommandQuestion) -> RegionRoute? {
         guard question.request.commands.count == 1, question.request.rule == nil,
             !question.request.commands[0].isWrite,
             let route = regions.route(ofAll: question.request.commands[0])
@@ -17,14 +18,14 @@ extension Gateway {
 
     // Hot path: every small GET.
     mutating func answer(
-        _ question: consuming RawQuestion, _ found: ShardRead, at now: Now,
+        _ question: consuming CommandQuestion, _ found: ShardRead, at now: Now,
         into effects: inout Effects
     ) {
         let served = Served(ReplicaStamp(role: found.role), store: info.store)
         let byteCount = found.outcome.byteCount
         let isRefused = if case .refused = found.outcome { true } else { false }
         guard byteCount < Limits.sharedAnswerBytes, !isRefused else {
-            var exchange = RawExchange(question)
+            var exchange = CommandExchange(question)
             _ = exchange.firstRun()
             exchange.batch.received([found.outcome])
             exchange.served = served

@@ -2,8 +2,9 @@
 /// coordinator is gone. `Gateway+Steps` delivers the steps of both.
 internal import API
 internal import Base
+internal import Commands
 internal import Coordination
-internal import Regions
+internal import Replication
 internal import Transactions
 
 /// A coordinator, which outlives its request while it unlocks the other parts.
@@ -11,7 +12,7 @@ struct HostedCommit: Sendable {
     typealias Handle = Slab<HostedCommit>.Handle
 
     var coordinator: TwoPhaseCommit
-    var exchange: RawExchange.Handle
+    var exchange: CommandExchange.Handle
     var deadline: Instant
     var hasStarted = false
 }
@@ -38,8 +39,7 @@ struct Commits: Sendable {
 
 extension CommitLimits {
     /// The plan of a request that needs two phases.
-    func plan(of run: [RawCommand], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan?
-    {
+    func plan(of run: [Command], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan? {
         guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
         else { return nil }
         return CommitPlan(
@@ -50,7 +50,8 @@ extension CommitLimits {
 
 extension Gateway {
     mutating func beginCommit(
-        _ plan: CommitPlan, of exchange: RawExchange.Handle, until deadline: Instant, at now: Now,
+        _ plan: CommitPlan, of exchange: CommandExchange.Handle, until deadline: Instant,
+        at now: Now,
         into effects: inout Effects
     ) {
         guard !plan.isTooLarge else {
@@ -113,7 +114,7 @@ extension Gateway {
     }
 
     private mutating func answerCommit(
-        _ handle: RawExchange.Handle, _ outcome: RawOutcome, at now: Now,
+        _ handle: CommandExchange.Handle, _ outcome: Outcome, at now: Now,
         into effects: inout Effects
     ) {
         guard let run = exchanges[handle]?.run else { return }
@@ -145,7 +146,7 @@ extension Gateway {
     ///
     /// A blocked write has had no effect, because expiries have overtaken it. It takes locks now.
     mutating func repeatBlocked(
-        _ handle: RawExchange.Handle, from store: StoreID?, at now: Now,
+        _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now,
         into effects: inout Effects
     ) {
         guard let exchange = exchanges[handle], exchange.target?.store == store else { return }
@@ -175,10 +176,10 @@ extension Gateway {
     }
 
     mutating func continueResolution(
-        of lock: LockID, after step: CommitStep, _ outcome: RawOutcome, at now: Now,
+        of lock: LockID, after step: CommitStep, _ outcome: Outcome, at now: Now,
         into effects: inout Effects
     ) {
-        let found: StepOutcome? = if case .stepped(let found) = outcome { found } else { nil }
+        let found: StepOutcome? = if case .commitStep(let found) = outcome { found } else { nil }
         let next = commits.resolving[lock]?.next(after: step, found)
         if case .send(let step)? = next {
             let deadline = now.instant + commits.limits.stepTimeout

@@ -1,8 +1,8 @@
 /// When a gateway gives up a request: its deadline has passed, or its client has left.
 internal import API
 internal import Base
+internal import Commands
 internal import Coordination
-internal import Regions
 
 extension Gateway {
     private static let timeoutDefault = Limits.requestTimeoutDefault.wholeNanoseconds
@@ -48,7 +48,7 @@ extension Gateway {
 
     /// Ends a waiting exchange now. An exchange at a shard ends with the shard's reply.
     mutating func giveUp(
-        _ handle: RawExchange.Handle, at now: Now, into effects: inout Effects
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
     ) {
         if let commit = exchanges[handle]?.commit {
             exchanges[handle]?.isExpired = true

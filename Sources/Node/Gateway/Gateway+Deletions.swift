@@ -1,16 +1,17 @@
 /// The gateway as the host of range deletes that span regions (`CrossRegionDeletion`), and of the
 /// reads that wait for them. `Gateway+Steps` delivers the steps.
 internal import Base
+internal import Commands
 internal import Coordination
 internal import DequeModule
-internal import Regions
+internal import Replication
 internal import Storage
 
 struct HostedDeletion: Sendable {
     typealias Handle = Slab<HostedDeletion>.Handle
 
     enum Owner: Sendable {
-        case client(RawExchange.Handle)
+        case client(CommandExchange.Handle)
         case resolver(DeletionIntent)
     }
 
@@ -22,7 +23,7 @@ struct HostedDeletion: Sendable {
 
 extension Gateway {
     mutating func beginDeletion(
-        of range: KeyRange, for exchange: RawExchange.Handle, at now: Now,
+        of range: KeyRange, for exchange: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
         guard let deadline = exchanges[exchange]?.deadline else { return }
@@ -74,7 +75,8 @@ extension Gateway {
                 if step.action.isPrepare { deadline = max(deadline, deletion.deadline) }
                 sendStep(
                     PendingStep(
-                        command: .deletion(step), owner: .deletion(handle), deadline: deadline),
+                        command: .rangeDeletion(step), owner: .deletion(handle),
+                        deadline: deadline),
                     into: &effects)
             case .answer(let outcome):
                 guard case .client(let exchange) = deletion.owner else { break }
@@ -91,14 +93,14 @@ extension Gateway {
         guard commits.mutations.has(.failedPrepareIsIgnored), case .answered(let step, _) = event,
             step.action.isPrepare, let id = step.id
         else { return event }
-        if case .answered(_, .deletion(.prepared)) = event { return event }
-        return .answered(step, .deletion(.prepared(id, live: 0, .none)))
+        if case .answered(_, .rangeDeletion(.prepared)) = event { return event }
+        return .answered(step, .rangeDeletion(.prepared(id, live: 0, .none)))
     }
 
     /// Parks a run of reads of which one has found an intent. The whole run is repeated, so that no
     /// read sees an older state than the one before it.
     mutating func parksClosed(
-        _ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?, at now: Now
+        _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
         guard reply.outcomes.contains(where: \.isClosed), let target = exchanges[handle]?.target,
             target.store == store, exchanges[handle]?.isExpired == false

@@ -4,9 +4,10 @@
 /// its target did not lead had no effect. It waits briefly and is sent again, which hides elections
 /// from clients. A write without a definite reply is reported as unknown.
 internal import Base
+internal import Commands
 internal import Coordination
 internal import DequeModule
-internal import Regions
+internal import Replication
 
 extension Gateway {
     mutating func follow(
@@ -21,7 +22,7 @@ extension Gateway {
     /// Sends the parked runs of one region, or of all, to the current leader.
     mutating func sendParked(for region: GroupID? = nil, at now: Now, into effects: inout Effects) {
         if region == nil { retryAt = .distantFuture }
-        var waiting: Deque<RawExchange.Handle> = []
+        var waiting: Deque<CommandExchange.Handle> = []
         swap(&waiting, &parked)
         for handle in waiting {
             // nil: its deadline passed, or its client left.
@@ -40,9 +41,9 @@ extension Gateway {
     /// - Returns: nil if nothing is left to be sent; the reply that ends the run is in flight.
     // Hot path: nothing is checked while all programs are of one level.
     mutating func understood(
-        _ run: [RawCommand], _ route: RegionRoute, by target: UnitAddress,
-        of handle: RawExchange.Handle, into effects: inout Effects
-    ) -> [RawCommand]? {
+        _ run: [Command], _ route: RegionRoute, by target: UnitAddress,
+        of handle: CommandExchange.Handle, into effects: inout Effects
+    ) -> [Command]? {
         guard let store = target.store, let level = levels[store], level < .current,
             route.level > level || run.contains(where: { $0.level > level })
         else { return run }
@@ -61,7 +62,7 @@ extension Gateway {
 
     /// The outcomes in the reply of another store. If the reply to a transaction has found no room,
     /// the store cannot tell whether it has written. The command can.
-    func outcomes(of reply: RegionReply, _ handle: RawExchange.Handle) -> [RawOutcome] {
+    func outcomes(of reply: RegionReply, _ handle: CommandExchange.Handle) -> [Outcome] {
         guard reply.outcomes.contains(where: \.isUnknown),
             exchanges[handle]?.run.first?.isWrite == false,
             !commits.mutations.has(.readsHaveUnknownOutcome)
@@ -73,7 +74,7 @@ extension Gateway {
 
     /// Counts a reply from another store. A late reply was already counted as expired.
     mutating func count(_ reply: RegionReply) {
-        guard exchanges[RawExchange.Handle(number: reply.number)]?.target?.store != nil else {
+        guard exchanges[CommandExchange.Handle(number: reply.number)]?.target?.store != nil else {
             return
         }
         let isRefused = reply.outcomes.allSatisfy { if case .refused = $0 { true } else { false } }
@@ -82,7 +83,7 @@ extension Gateway {
 
     /// Redirects or parks a refused run; returns false if the refusal is final.
     mutating func movesOn(
-        _ refusal: Refusal, _ reply: RegionReply, _ handle: RawExchange.Handle,
+        _ refusal: Refusal, _ reply: RegionReply, _ handle: CommandExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
         if detours(refusal, handle, from: store, into: &effects) { return true }
@@ -96,7 +97,7 @@ extension Gateway {
     /// had happened. So the run is sent again by the corrected map. If the map knew more than the
     /// store, the run waits until the store has caught up.
     private mutating func reroutes(
-        _ reply: RegionReply, by known: [RegionDescriptor], _ handle: RawExchange.Handle,
+        _ reply: RegionReply, by known: [RegionDescriptor], _ handle: CommandExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
         learn(known, from: store)
@@ -114,7 +115,7 @@ extension Gateway {
     /// Redirects a read to a follower that the leader named, or to the leader if any replica is
     /// allowed and the local one cannot serve it.
     private mutating func detours(
-        _ refusal: Refusal, _ handle: RawExchange.Handle, from store: StoreID?,
+        _ refusal: Refusal, _ handle: CommandExchange.Handle, from store: StoreID?,
         into effects: inout Effects
     ) -> Bool {
         guard let exchange = exchanges[handle], let target = exchange.target,
@@ -145,7 +146,7 @@ extension Gateway {
 
     /// Parks a run that had no effect, unless it has waited too long for a leader.
     mutating func parks(
-        _ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?, at now: Now
+        _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
         guard let exchange = exchanges[handle], exchange.target?.store == store,
             !exchange.isExpired, reply.outcomes.allSatisfy(\.letsSendAgain)
@@ -163,7 +164,7 @@ extension Gateway {
 
     /// Parks the refused writes of a run whose other writes have their outcomes.
     mutating func parksRest(
-        _ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?, at now: Now
+        _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
         let refusedCount = reply.outcomes.count(where: \.letsSendAgain)
         // If every write was refused, `parks` has already given up on finding a leader.
@@ -178,7 +179,7 @@ extension Gateway {
         return true
     }
 
-    private mutating func park(_ handle: RawExchange.Handle, since: Instant, at now: Now) {
+    private mutating func park(_ handle: CommandExchange.Handle, since: Instant, at now: Now) {
         counters.leaderWaits += 1
         exchanges[handle]?.leaderlessSince = since
         exchanges[handle]?.target = nil
@@ -197,13 +198,13 @@ extension Gateway {
 
     /// Continues as if the other store had replied that the outcomes are unknown.
     mutating func answerUnknown(
-        _ handle: RawExchange.Handle, reads: Refusal, at now: Now, into effects: inout Effects
+        _ handle: CommandExchange.Handle, reads: Refusal, at now: Now, into effects: inout Effects
     ) {
         guard let exchange = exchanges[handle], let target = exchange.target,
             let store = target.store
         else { return }
         let writes = Refusal.outcomeUnknown("store \(store) had the write and did not answer")
-        let outcomes = exchange.run.map { RawOutcome.refused($0.isWrite ? writes : reads) }
+        let outcomes = exchange.run.map { Outcome.refused($0.isWrite ? writes : reads) }
         let reply = RegionReply(number: handle.number, outcomes: outcomes)
         // A write that may still be applied must not be overtaken by later commands of its request.
         let ends = exchange.run.contains(where: \.isWrite)

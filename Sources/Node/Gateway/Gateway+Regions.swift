@@ -4,17 +4,19 @@
 /// So a part waits for a leader, follows a detour and expires like any other request.
 internal import API
 internal import Base
+internal import Commands
 internal import Coordination
 internal import DequeModule
-internal import Regions
+internal import Raw
+internal import Replication
 
 struct HostedRun: Sendable {
     typealias Handle = Slab<HostedRun>.Handle
 
     var coordinator: CrossRegionRun
-    var exchange: RawExchange.Handle
+    var exchange: CommandExchange.Handle
     /// The parts in flight.
-    var parts: [(exchange: RawExchange.Handle, part: CrossRegionRun.Part)] = []
+    var parts: [(exchange: CommandExchange.Handle, part: CrossRegionRun.Part)] = []
     /// Whether a write may still be applied, so that no later run may be sent.
     var endsRequest = false
 }
@@ -52,11 +54,11 @@ extension Gateway {
     }
 
     mutating func sendAcrossRegions(
-        _ run: [RawCommand], of handle: RawExchange.Handle, at now: Now,
+        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
         exchanges[handle]?.target = nil
-        if run.count == 1, case .deleteRange(let range, dryRun: false) = run[0] {
+        if run.count == 1, case .raw(.deleteRange(let range, dryRun: false)) = run[0] {
             beginDeletion(of: range, for: handle, at: now, into: &effects)
         } else if let plan = commits.limits.plan(of: run, in: regions),
             let deadline = exchanges[handle]?.deadline
@@ -77,7 +79,7 @@ extension Gateway {
 
     /// Reports a part, which has left `exchanges`, to its run.
     mutating func finishPart(
-        _ ended: RawExchange, isReturned: Bool = false, at now: Now, into effects: inout Effects
+        _ ended: CommandExchange, isReturned: Bool = false, at now: Now, into effects: inout Effects
     ) {
         guard let handle = ended.parent, let whole = runs[handle]?.exchange,
             let index = runs[handle]?.parts.firstIndex(where: { !exchanges.contains($0.exchange) }),
@@ -125,15 +127,15 @@ extension Gateway {
     }
 }
 
-extension RawExchange {
+extension CommandExchange {
     fileprivate func exchange(
         for part: CrossRegionRun.Part, of run: HostedRun.Handle, by map: RegionMap, at now: Now
-    ) -> RawExchange {
-        var question = RawQuestion(context: context, request: request, deadline: deadline)
+    ) -> CommandExchange {
+        var question = CommandQuestion(context: context, request: request, deadline: deadline)
         question.request.commands = part.commands
         question.request.rule = rule(in: map.route(of: part.commands[0]).region, by: map)
         if part.isLinearizable { question.request.rule?.ageMillisecondsMax = nil }
-        var exchange = RawExchange(question)
+        var exchange = CommandExchange(question)
         exchange.parent = run
         exchange.cutAtRevision = map.revision
         exchange.askedAt = now.instant

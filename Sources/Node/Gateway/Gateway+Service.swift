@@ -2,7 +2,7 @@
 internal import API
 package import Base
 internal import Failpoints
-package import Regions
+package import Replication
 internal import Storage
 internal import Telemetry
 
@@ -22,7 +22,7 @@ extension Gateway {
         case .readiness(let verbose):
             return .readiness(checks, verbose: verbose, requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
-        case .raw, .metrics, .failpoints, .stores:
+        case .commands, .metrics, .failpoints, .stores:
             invariant(false, "\(context.route) is not answered by the gateway alone")
             return Response(Problem(.internal, "No answer."), requestID: requestID)
         }

@@ -3,8 +3,9 @@
 /// A step that no leader has taken is sent again, and so is a repeatable step whose response was
 /// lost. Each sending has its own number, so that a late response is never taken for a newer one.
 internal import Base
+internal import Commands
 internal import Coordination
-internal import Regions
+internal import Replication
 internal import Transactions
 
 struct PendingStep: Sendable {
@@ -22,7 +23,7 @@ struct PendingStep: Sendable {
     static let numberFlag: RegionRequest.Number = 1 << 31
 
     /// A step of a transaction, or of a range delete that spans regions.
-    var command: RawCommand
+    var command: Command
     var owner: Owner
     var deadline: Instant
     /// nil while the step waits to be sent again.
@@ -38,7 +39,8 @@ extension Gateway {
         into effects: inout Effects
     ) {
         sendStep(
-            PendingStep(command: .step(step), owner: owner, deadline: deadline), into: &effects)
+            PendingStep(command: .commitStep(step), owner: owner, deadline: deadline),
+            into: &effects)
     }
 
     mutating func sendStep(_ pending: PendingStep, into effects: inout Effects) {
@@ -88,7 +90,7 @@ extension Gateway {
         guard !commits.steps.isEmpty else { return }
         for handle in commits.steps.handles {
             guard let pending = commits.steps[handle], let store = pending.target?.store,
-                case .step(let step) = pending.command, step.isRepeatable
+                case .commitStep(let step) = pending.command, step.isRepeatable
             else { continue }
             let route = regions.route(of: pending.command)
             guard route.region == region, leader(of: route) != .store(store) else { continue }
@@ -105,11 +107,11 @@ extension Gateway {
     }
 
     /// A step whose reply was lost may have taken effect.
-    private func outcomeOfLost(_ handle: PendingStep.Handle) -> RawOutcome {
+    private func outcomeOfLost(_ handle: PendingStep.Handle) -> Outcome {
         switch commits.steps[handle]?.command {
-        case .step(.finish)? where commits.mutations.has(.lostCommitIsRollback),
-            .step(.prewrite)? where commits.mutations.has(.lostPrewriteIsRollback):
-            .stepped(.finished(.rolledBack))
+        case .commitStep(.finish)? where commits.mutations.has(.lostCommitIsRollback),
+            .commitStep(.prewrite)? where commits.mutations.has(.lostPrewriteIsRollback):
+            .commitStep(.finished(.rolledBack))
         default: Self.unanswered
         }
     }
@@ -142,7 +144,7 @@ extension Gateway {
     }
 
     private mutating func retryOrEndStep(
-        _ handle: PendingStep.Handle, _ outcome: RawOutcome, at now: Now,
+        _ handle: PendingStep.Handle, _ outcome: Outcome, at now: Now,
         into effects: inout Effects
     ) {
         guard var pending = commits.steps.remove(handle) else { return }
@@ -151,12 +153,15 @@ extension Gateway {
             now.instant < since + Limits.leaderWait
         else { return endStep(pending, outcome, at: now, into: &effects) }
         if case .staleRoute(let known) = refusal { learn(known, from: pending.target?.store) }
-        if case .deletion(let step) = pending.command, case .deletion(let deletion) = pending.owner,
+        if case .rangeDeletion(let step) = pending.command,
+            case .deletion(let deletion) = pending.owner,
             regions.route(ofAll: pending.command) == nil
         {
             return stepDeletion(deletion, .returned(step), at: now, into: &effects)
         }
-        if case .step(.prewrite) = pending.command, regions.route(ofAll: pending.command) == nil {
+        if case .commitStep(.prewrite) = pending.command,
+            regions.route(ofAll: pending.command) == nil
+        {
             return endStep(pending, .refused(.staleRoute([])), at: now, into: &effects)
         }
         pending.refusedAt = since
@@ -167,31 +172,31 @@ extension Gateway {
     }
 
     private mutating func endStep(
-        _ pending: PendingStep, _ outcome: RawOutcome, at now: Now, into effects: inout Effects
+        _ pending: PendingStep, _ outcome: Outcome, at now: Now, into effects: inout Effects
     ) {
         switch (pending.owner, pending.command) {
-        case (.coordinator(let commit), .step(let step)):
+        case (.coordinator(let commit), .commitStep(let step)):
             stepCommit(commit, .answered(step, outcome), at: now, into: &effects)
-        case (.resolver(let lock), .step(let step)):
+        case (.resolver(let lock), .commitStep(let step)):
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
         case (.leader(var call), _):
-            if case .stepped(.granted(let grant)) = outcome { call.grant = grant }
+            if case .commitStep(.granted(let grant)) = outcome { call.grant = grant }
             let leader = shard(of: call.region)
             effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
-        case (.deletion(let deletion), .deletion(let step)):
+        case (.deletion(let deletion), .rangeDeletion(let step)):
             stepDeletion(deletion, .answered(step, outcome), at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")
         }
     }
 
-    private static let unanswered = RawOutcome.refused(.outcomeUnknown("the leader did not answer"))
+    private static let unanswered = Outcome.refused(.outcomeUnknown("the leader did not answer"))
 }
 
-extension RawCommand {
+extension Command {
     private var isRepeatable: Bool {
-        if case .step(let step) = self { return step.isRepeatable }
+        if case .commitStep(let step) = self { return step.isRepeatable }
         // The coordinator of a delete must learn that a prepare or a commit may have happened.
-        guard case .deletion(let step) = self else { return false }
+        guard case .rangeDeletion(let step) = self else { return false }
         return !step.action.isPrepare && step.action != .commit
     }
 

@@ -6,13 +6,13 @@
 /// `nextDeadline`.
 internal import API
 internal import Base
+internal import Commands
 internal import Coordination
 internal import DequeModule
-internal import Regions
 
 extension Gateway {
     mutating func goOn(
-        _ exchange: consuming RawExchange, with run: [RawCommand], at now: Now,
+        _ exchange: consuming CommandExchange, with run: [Command], at now: Now,
         into effects: inout Effects
     ) {
         let name = exchange.context.exchange
@@ -28,7 +28,8 @@ extension Gateway {
     }
 
     mutating func sendOrDefer(
-        _ run: [RawCommand], of handle: RawExchange.Handle, at now: Now, into effects: inout Effects
+        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
     ) {
         if turnWeight >= turnWeightLimit {
             exchanges[handle]?.deferredRun = run
@@ -43,12 +44,12 @@ extension Gateway {
     /// (24 MiB each as JSON) arrived in one turn and blocked other clients for half a minute.
     /// - Returns: false if the queue is full. Reads are then refused, and writes are answered at
     ///   once.
-    mutating func deferResponse(_ exchange: inout RawExchange, at now: Now) -> Bool {
+    mutating func deferResponse(_ exchange: inout CommandExchange, at now: Now) -> Bool {
         guard unansweredBytes + exchange.answerBytes <= Limits.unansweredBytes else {
             exchange.answerBytes = 0
             if exchange.request.commands.allSatisfy({ !$0.isWrite }) {
                 counters.answersRefused += 1
-                let refusal = RawOutcome.refused(.overloaded(resource: .largeAnswers))
+                let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
                 exchange.answer = exchange.request.commands.map { _ in refusal }
             }
             return false

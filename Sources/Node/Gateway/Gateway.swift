@@ -8,10 +8,11 @@
 /// storage (`Shard`).
 internal import API
 package import Base
+internal import Commands
 internal import Coordination
 internal import DequeModule
 internal import Failpoints
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Telemetry
 package import Transactions
@@ -27,14 +28,14 @@ package struct Gateway {
     /// Where the leaders of the other regions are.
     var leaders: [GroupID: LeaderPlace] = [:]
     /// Runs that wait for a leader, oldest first. They are retried at `retryAt` at the latest.
-    var parked: Deque<RawExchange.Handle> = []
+    var parked: Deque<CommandExchange.Handle> = []
     var retryAt = Instant.distantFuture
     /// The feature levels of other stores.
     var levels = ClusterLevel()
     let info: NodeInfo
     let router: Router
 
-    var exchanges = Slab<RawExchange>()
+    var exchanges = Slab<CommandExchange>()
     var scrapes = Slab<ScrapeExchange>()
     var runs = Slab<HostedRun>()
     var commits: Commits
@@ -62,17 +63,17 @@ package struct Gateway {
     /// The cost of batches in this turn.
     var turnWeight = 0
     let turnWeightLimit: Int
-    var deferred: Deque<RawExchange.Handle> = []
+    var deferred: Deque<CommandExchange.Handle> = []
     /// When work was deferred last; the next turn is due from then on.
     var deferredAt = Instant.origin
     /// The bytes of responses in this turn.
     var answerBytes = 0
-    var unanswered: Deque<RawExchange.Handle> = []
+    var unanswered: Deque<CommandExchange.Handle> = []
     /// The unshared bytes of the deferred responses in `unanswered`.
     var unansweredBytes = 0
 
     enum Place: Sendable {
-        case raw(RawExchange.Handle)
+        case raw(CommandExchange.Handle)
         case scrape(ScrapeExchange.Handle)
     }
 
@@ -171,7 +172,7 @@ package struct Gateway {
     /// - Returns: the work for a shard; nil if the request needs none.
     mutating func begin(
         _ request: Request, _ exchange: ExchangeID, at now: Now, into effects: inout Effects
-    ) -> RawQuestion? {
+    ) -> CommandQuestion? {
         counters.requestSize.observe(UInt64(request.body?.count ?? 0))
         let routed = router.route(request, generatedID: names.next())
         let context = ExchangeContext(
@@ -183,18 +184,18 @@ package struct Gateway {
     @inline(__always)
     mutating func begin(
         _ routed: Routed, _ context: ExchangeContext, at now: Now, into effects: inout Effects
-    ) -> RawQuestion? {
+    ) -> CommandQuestion? {
         switch routed.result {
         case .failure(let problem):
             let response = Response(problem, requestID: routed.requestID)
             answer(context, response, at: now, into: &effects)
-        case .success(.raw(var raw)):
+        case .success(.commands(var raw)):
             raw.date(now.wall, among: levels)
             if let problem = problemOfOutsider ?? raw.misreadVersion(at: now.wall) {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }
-            return RawQuestion(
+            return CommandQuestion(
                 context: context, request: raw, deadline: deadline(routed.timeout, at: now))
         case .success(.metrics(let format)):
             let deadline = deadline(routed.timeout, at: now)
@@ -227,19 +228,21 @@ package struct Gateway {
         return handle.number
     }
 
-    mutating func ask(_ question: consuming RawQuestion, at now: Now, into effects: inout Effects) {
+    mutating func ask(
+        _ question: consuming CommandQuestion, at now: Now, into effects: inout Effects
+    ) {
         let plan = commits.limits.plan(of: question.request.commands, in: regions)
         ask(question, plan: plan, at: now, into: &effects)
     }
 
     @inline(__always)
     mutating func ask(
-        _ question: consuming RawQuestion, plan: CommitPlan?, at now: Now,
+        _ question: consuming CommandQuestion, plan: CommitPlan?, at now: Now,
         into effects: inout Effects
     ) {
         let (rule, deadline) = (question.request.rule, question.deadline)
         let name = question.context.exchange
-        var exchange = RawExchange(question)
+        var exchange = CommandExchange(question)
         if rule != nil, regions.revision > 0 { exchange.mapRevision = regions.revision }
         let run = exchange.firstRun()
         let handle = exchanges.insert(exchange)
@@ -254,7 +257,8 @@ package struct Gateway {
     }
 
     mutating func send(
-        _ run: [RawCommand], of handle: RawExchange.Handle, at now: Now, into effects: inout Effects
+        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
     ) {
         guard let deadline = exchanges[handle]?.deadline else { return }
         guard let route = regions.route(ofAll: run) else {
@@ -274,7 +278,7 @@ package struct Gateway {
 
     /// Chooses the shard for a run. Plain reads of region 1 stay on this core, whose shard may be
     /// allowed to read the shared engine. Everything else needs the replica.
-    func owner(of run: [RawCommand], _ rule: ReadRule?, in route: RegionRoute) -> UnitAddress {
+    func owner(of run: [Command], _ rule: ReadRule?, in route: RegionRoute) -> UnitAddress {
         if let rule, rule.replica != .leader { return shard(of: route.region) }
         if case .store(let store) = leader(of: route) {
             return UnitAddress(core: 0, unit: .shard, store: store)
@@ -287,7 +291,7 @@ package struct Gateway {
         _ reply: RegionReply, from store: StoreID?, endsRequest: Bool = false, at now: Now,
         into effects: inout Effects
     ) {
-        let handle = RawExchange.Handle(number: reply.number)
+        let handle = CommandExchange.Handle(number: reply.number)
         if reply.outcomes.first?.isBlocked == true {
             return repeatBlocked(handle, from: store, at: now, into: &effects)
         }
@@ -305,7 +309,8 @@ package struct Gateway {
         proceed(handle, with: outcomes, endsRequest: endsRequest, at: now, into: &effects)
     }
 
-    mutating func note(_ reply: RegionReply, _ handle: RawExchange.Handle, from store: StoreID?) {
+    mutating func note(_ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?)
+    {
         guard let stamp = reply.stamp, let region = exchanges[handle]?.route.region else { return }
         exchanges[handle]?.note(stamp, of: store ?? info.store, in: region)
     }
@@ -313,7 +318,7 @@ package struct Gateway {
     /// Takes the final outcomes of a run, and sends the next run or the response.
     // Hot path: the exchange is moved out of the slab and back in, so that it is not copied.
     mutating func proceed(
-        _ handle: RawExchange.Handle, with outcomes: [RawOutcome], endsRequest: Bool = false,
+        _ handle: CommandExchange.Handle, with outcomes: [Outcome], endsRequest: Bool = false,
         at now: Now, into effects: inout Effects
     ) {
         guard var exchange = exchanges.remove(handle) else { return }
@@ -331,7 +336,7 @@ package struct Gateway {
     /// Responds to a request whose commands all have an outcome.
     // Hot path: nearly every answer is small, and none of those is deferred.
     mutating func finish(
-        _ exchange: consuming RawExchange, at now: Now, into effects: inout Effects
+        _ exchange: consuming CommandExchange, at now: Now, into effects: inout Effects
     ) {
         guard exchange.parent == nil else { return finishPart(exchange, at: now, into: &effects) }
         places[exchange.context.exchange] = nil
@@ -377,7 +382,7 @@ package struct Gateway {
     }
 }
 
-extension RawOutcome {
+extension Outcome {
     /// Why the store failed at a command.
     fileprivate var failure: String? {
         if case .refused(.storageFailed(let reason)) = self { reason } else { nil }

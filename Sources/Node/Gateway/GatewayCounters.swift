@@ -1,7 +1,7 @@
 /// The counters and histograms of one gateway.
 internal import API
 internal import Base
-internal import Regions
+internal import Commands
 package import Telemetry
 
 package struct GatewayCounters: Sendable {

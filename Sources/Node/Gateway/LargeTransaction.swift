@@ -2,7 +2,7 @@
 /// MiB of JSON would delay every other request by tens of milliseconds.
 internal import API
 internal import Base
-internal import Regions
+internal import Replication
 internal import Telemetry
 internal import Transactions
 
@@ -26,7 +26,7 @@ package struct LargeTransaction: Sendable {
     package func parse() -> Parsed {
         let routed = router.route(request, generatedID: generatedID)
         var plan: CommitPlan?
-        if case .success(.raw(let raw)) = routed.result {
+        if case .success(.commands(let raw)) = routed.result {
             plan = limits.plan(of: raw.commands, in: regions)
         }
         return Parsed(method: request.method, routed: routed, plan: plan, arrival: arrival)

@@ -39,9 +39,11 @@ extension Mutation {
     package var isOfVersions: Bool {
         switch self {
         case .readKeysAreNotReserved, .rangesAreNotReserved, .expiryIsNoConflict,
-            .timestampsWithoutLead, .boundIsNotRecorded, .boundIsForgotten, .snapshotsAreForgotten,
+            .timestampsWithoutLead, .boundIsNotRecorded, .boundIsForgotten,
+            .readVersionsAreForgotten,
             .futureIsRead, .conflictsAreIgnored, .phantomsAreIgnored, .commitPassesSafePoint,
-            .outcomeIsNotRecorded, .questionIsNotRecorded, .snapshotsDoNotWait, .holdsAreForgotten,
+            .outcomeIsNotRecorded, .questionIsNotRecorded, .versionReadsDoNotWait,
+            .holdsAreForgotten,
             .cleanupStartsAtOnce,
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace,
             .regionsIssueTimestamps, .lateWaitersShareGrant, .latestReadPassesWrite,
@@ -107,7 +109,7 @@ extension Mutation {
         case .readersKeepTheirLease: 44
         case .failureIsSuccess: 69
         case .servesTooEarly, .decidesBeforeServing: 36
-        case .snapshotsAreForgotten: 55
+        case .readVersionsAreForgotten: 55
         case .boundIsNotRecorded: 75
         case .timestampsWithoutLead: 76
         case .boundIsForgotten, .timeStartsAnew: 80

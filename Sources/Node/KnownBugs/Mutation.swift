@@ -96,11 +96,11 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     /// The timestamps of a new leader do not begin at the recorded bound (row 80).
     case boundIsForgotten
     /// A commit may get the timestamp of an earlier snapshot (row 55).
-    case snapshotsAreForgotten
+    case readVersionsAreForgotten
     /// A snapshot is read at a version that was not issued yet.
     case futureIsRead
     /// A snapshot is read before the commits up to its version are applied.
-    case snapshotsDoNotWait
+    case versionReadsDoNotWait
     /// The cleanup removes versions that clients still read (row 98).
     case holdsAreForgotten
     /// A new leader removes versions that its predecessor has promised to keep.

@@ -1,6 +1,7 @@
 /// The known bug that is switched on. In the program that ships there is none.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 package struct Mutations: Hashable, Sendable {
     #if MARTLET_MUTATIONS
@@ -21,8 +22,9 @@ package struct Mutations: Hashable, Sendable {
         }
 
         /// The outcome of a read, with a wrong place for the next page.
-        func page(_ outcome: RawOutcome) -> RawOutcome {
-            guard case .page(var page) = outcome, var rest = page.rest, let last = page.entries.last
+        func page(_ outcome: Outcome) -> Outcome {
+            guard case .raw(.page(var page)) = outcome, var rest = page.rest,
+                let last = page.entries.last
             else { return outcome }
             let key = Key(Bytes(page.arena[last.key]))
             // Forwards the start of the range moves, backwards its end.
@@ -34,7 +36,7 @@ package struct Mutations: Hashable, Sendable {
             default: break
             }
             page.rest = rest
-            return .page(page)
+            return .raw(.page(page))
         }
     #else
         package init() {}
@@ -46,6 +48,6 @@ package struct Mutations: Hashable, Sendable {
         func deleted(_ range: KeyRange) -> KeyRange { range }
 
         @inline(__always)
-        func page(_ outcome: RawOutcome) -> RawOutcome { outcome }
+        func page(_ outcome: Outcome) -> Outcome { outcome }
     #endif
 }

@@ -3,8 +3,9 @@
 /// Requests from other stores are never forwarded again, so a request makes at most one hop even if
 /// stores disagree about the leader.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 
 extension Region {
     // MARK: Leadership
@@ -68,7 +69,7 @@ extension Region {
         _ request: RegionRequest, from requester: UnitAddress, on shard: inout ShardState
     ) -> Bool {
         guard shard.peerRequestCount >= Limits.requestsFromPeers else { return true }
-        var outcomes: [RawOutcome] = []
+        var outcomes: [Outcome] = []
         for command in request.commands {
             outcomes.append(shard.refuse(command, .overloaded(resource: .peerRequests)))
         }

@@ -1,12 +1,13 @@
 /// Answers of a region: one outcome for each command of a request, once all of them are there or
 /// the request's deadline has passed.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 
 extension Region {
     func reply(
-        _ number: RegionRequest.Number, _ outcomes: [RawOutcome], to requester: UnitAddress,
+        _ number: RegionRequest.Number, _ outcomes: [Outcome], to requester: UnitAddress,
         version: LogIndex = 0, ageMilliseconds: UInt32? = nil, role: ServingRole? = nil,
         on shard: inout ShardState
     ) {
@@ -29,7 +30,7 @@ extension Region {
 
     /// Notes one command's outcome and replies once the request has all of them.
     mutating func complete(
-        _ place: CommandPlace, _ outcome: RawOutcome, on shard: inout ShardState
+        _ place: CommandPlace, _ outcome: Outcome, on shard: inout ShardState
     ) {
         guard shard.requests.contains(place.request) else { return }
         if case .done? = shard.requests[place.request]?.commands[place.index] {
@@ -50,7 +51,7 @@ extension Region {
         }
         shard.remove(place.request, request)
         guard request.requester != shard.address else { return expired(outcome, on: &shard) }
-        let outcomes = request.commands.map { command -> RawOutcome in
+        let outcomes = request.commands.map { command -> Outcome in
             guard case .done(let outcome) = command else {
                 invariant(false, "a request is answered when each command has its outcome")
                 return .refused(.outcomeUnknown(Self.stillAtDisk))
@@ -77,7 +78,7 @@ extension Region {
             let request = shard.requests[handle]
         else { return }
         shard.remove(handle, request)
-        var outcomes: [RawOutcome] = []
+        var outcomes: [Outcome] = []
         outcomes.reserveCapacity(request.commands.count)
         for command in request.commands {
             switch command {
@@ -95,7 +96,7 @@ extension Region {
     /// The client has gone: its writes that are not in a batch yet are withdrawn.
     private mutating func giveUp(
         _ write: WriteTask.Handle, on shard: inout ShardState
-    ) -> RawOutcome {
+    ) -> Outcome {
         guard let task = shard.writes[write] else { return .refused(.deadlineExceeded) }
         guard !task.isAtDisk else {
             guard rules.reportsUnknownOutcomes else { return .refused(.deadlineExceeded) }

@@ -9,9 +9,10 @@
 /// a core share: `region.step(event, at: now, on: &state)`. On a core without its replica, region 1
 /// knows the time and until when it may read, and nothing else.
 internal import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -91,7 +92,7 @@ struct Region {
     /// Reads that wait until a snapshot has replaced the data.
     var waitingForData: [IndexedRead] = []
     /// Reads that wait until everything before their timestamp is applied.
-    var snapshotReads: [SnapshotRead] = []
+    var versionReads: [VersionRead] = []
     /// Round-robin position for reads that ask for a follower.
     var lastFollower = 0
 

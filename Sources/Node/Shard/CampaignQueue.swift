@@ -7,7 +7,7 @@
 internal import Base
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 
 struct CampaignQueue: Sendable {
     /// The regions that may campaign, in the order of the ends of their turns.

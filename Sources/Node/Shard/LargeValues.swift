@@ -7,7 +7,8 @@
 /// MiB a core.
 internal import API
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 struct LargeValues: Sendable {
     static let entries = 8
@@ -15,16 +16,16 @@ struct LargeValues: Sendable {
     private var recent: [(key: Key, value: Bytes, fingerprint: Fingerprint?)] = []
 
     /// - Returns: the number of bytes that are shared with other responses.
-    mutating func share(_ outcomes: inout [RawOutcome], for commands: [RawCommand]) -> Int {
+    mutating func share(_ outcomes: inout [Outcome], for commands: [Command]) -> Int {
         var sharedBytes = 0
         for index in outcomes.indices {
-            guard case .found(let found) = outcomes[index],
+            guard case .raw(.found(let found)) = outcomes[index],
                 found.value.count >= Limits.sharedAnswerBytes,
-                case .get(let key) = commands[index]
+                case .raw(.get(let key)) = commands[index]
             else { continue }
             guard let value = remembered(key, found.value) else { continue }
             sharedBytes += value.count
-            outcomes[index] = .found(RawValue(value: value, expiresAt: found.expiresAt))
+            outcomes[index] = .raw(.found(RawValue(value: value, expiresAt: found.expiresAt)))
         }
         return sharedBytes
     }
@@ -45,9 +46,9 @@ struct LargeValues: Sendable {
 
     /// The fingerprint of a single-value response; nil if the value is not cached.
     mutating func fingerprint(
-        of outcomes: [RawOutcome], for lane: RawAnswer.Lane
+        of outcomes: [Outcome], for lane: AnswerFormat.Lane
     ) -> Fingerprint? {
-        guard case .value = lane, case .found(let found)? = outcomes.first,
+        guard case .value = lane, case .raw(.found(let found))? = outcomes.first,
             let index = recent.lastIndex(where: { $0.value.sharesStorage(with: found.value) })
         else { return nil }
         let fingerprint = recent[index].fingerprint ?? Fingerprint(of: found.value)

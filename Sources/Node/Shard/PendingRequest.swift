@@ -1,7 +1,7 @@
 /// Requests in progress at a shard, and the state of their commands.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
 internal import Transactions
 
 /// A request with at least one unfinished command.
@@ -19,7 +19,7 @@ struct PendingRequest: Sendable {
     /// The time by which repeated reads decide expiry; nil on the first attempt.
     var time: ReadTime?
     /// The timestamp that region 1 has granted for reads in another region.
-    var snapshot: Timestamp?
+    var readVersion: Timestamp?
     /// The log index that the outcomes so far reflect.
     var version: LogIndex = 0
     var ageMilliseconds: UInt32?
@@ -43,7 +43,7 @@ struct PendingRequest: Sendable {
             && commands.contains { if case .done(.expiryUnrecorded) = $0 { true } else { false } }
     }
 
-    mutating func count(_ outcome: inout RawOutcome) { outcome = outcome.counted(in: &answerBytes) }
+    mutating func count(_ outcome: inout Outcome) { outcome = outcome.counted(in: &answerBytes) }
 
     mutating func beginAgain() {
         commands = Array(repeating: .begun, count: commands.count)
@@ -56,7 +56,7 @@ enum CommandState: Sendable {
     case begun
     case reading(PendingRead.Handle)
     case writing(WriteTask.Handle)
-    case done(RawOutcome)
+    case done(Outcome)
 }
 
 /// Identifies a request among those of all requesters.

@@ -3,7 +3,7 @@
 /// The core follows from the region's id, so every thread knows it without a shared table, and a
 /// replica never moves while its node runs. Ids are consecutive, so the cores have equal shares. A
 /// split that relieves a core requests an id of another one (`RegionAllocation.place`).
-package import Regions
+package import Replication
 
 extension GroupID {
     /// Region 1 is on core 0.

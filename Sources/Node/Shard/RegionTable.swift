@@ -4,7 +4,7 @@
 /// A region keeps its slot until the node stops. Region 1 has the first slot on every core; it is
 /// stepped in every turn, so a shard without splits uses none of the indexes.
 internal import Base
-internal import Regions
+internal import Replication
 
 typealias RegionSlot = Int
 

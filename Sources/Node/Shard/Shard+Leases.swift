@@ -1,6 +1,6 @@
 /// Shows the leases of a shard to the simulator, which checks that no two of them overlap.
 package import Base
-package import Regions
+package import Replication
 
 extension Shard {
     /// The region, if this shard would answer a read of it now without asking another replica.

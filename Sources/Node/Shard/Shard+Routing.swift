@@ -3,9 +3,10 @@
 /// Local gateways send to the core of a region. Everything from other stores arrives on core 0,
 /// because a store does not know how many cores another one has.
 internal import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension Shard {

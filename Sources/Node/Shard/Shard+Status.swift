@@ -1,7 +1,7 @@
 /// The status of a shard's replica, for reports and checks.
 package import Base
 package import Raft
-package import Regions
+package import Replication
 
 package struct GroupStatus: Hashable, Sendable {
     package var group: GroupID

@@ -7,9 +7,10 @@
 ///
 /// It leaves out: routing and deadlines (the gateway's), files and threads (the host's).
 package import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
-package import Regions
+package import Replication
 package import Storage
 
 package struct Shard {
@@ -90,7 +91,7 @@ package struct Shard {
     /// Serves a single read from memory under the lease; nil if that is not possible.
     // Hot path: every small GET.
     mutating func readAtOnce(
-        _ command: RawCommand, in route: RegionRoute, at now: Now
+        _ command: Command, in route: RegionRoute, at now: Now
     ) -> ShardRead? {
         guard let slot = table.slot(of: route.region),
             table.regions[slot].accepts(command, by: route)

@@ -1,5 +1,7 @@
 /// The counters and histograms of one shard.
-package import Regions
+package import Commands
+internal import Raw
+package import Replication
 package import Telemetry
 internal import Transactions
 
@@ -74,7 +76,7 @@ package struct ShardCounters: Sendable {
         counts[Self.index(space, operation, result)]
     }
 
-    package mutating func count(_ command: RawCommand, _ outcome: RawOutcome) {
+    package mutating func count(_ command: Command, _ outcome: Outcome) {
         var space = KeySpace.raw
         if case .transaction(let transaction) = command {
             // A read that is blocked counts when it is repeated.
@@ -82,9 +84,9 @@ package struct ShardCounters: Sendable {
             space = .versioned
         }
         // The gateway counts a two-phase transaction once.
-        if case .step = command { return }
+        if case .commitStep = command { return }
         // A range delete counts once in each region, and a repeated read counts when it is served.
-        if case .deletion(let step) = command, step.action != .apply { return }
+        if case .rangeDeletion(let step) = command, step.action != .apply { return }
         if outcome.isClosed { return }
         counts[Self.index(space, command.operation, outcome.result)] += 1
     }
@@ -122,20 +124,24 @@ extension ShardCounters.Result {
     }
 }
 
-extension RawCommand {
+extension Command {
     fileprivate var operation: ShardCounters.Operation {
         switch self {
-        case .get: .get
-        case .put: .put
-        case .delete: .delete
-        case .compareAndSwap: .cas
-        case .scan: .scan
-        case .count: .count
-        case .deleteRange, .deletion: .deleteRange
-        case .touch: .touch
-        case .increment: .increment
+        case .raw(let raw):
+            switch raw {
+            case .get: .get
+            case .put: .put
+            case .delete: .delete
+            case .compareAndSwap: .cas
+            case .scan: .scan
+            case .count: .count
+            case .deleteRange: .deleteRange
+            case .touch: .touch
+            case .increment: .increment
+            }
+        case .rangeDeletion: .deleteRange
         case .transaction(let transaction): transaction.operation
-        case .step: .transaction
+        case .commitStep: .transaction
         }
     }
 }
@@ -166,17 +172,23 @@ extension TransactionOutcome {
     }
 }
 
-extension RawOutcome {
-    fileprivate var isBlocked: Bool { if case .stepped(.blocked) = self { true } else { false } }
+extension Outcome {
+    fileprivate var isBlocked: Bool { if case .commitStep(.blocked) = self { true } else { false } }
 
     fileprivate var result: ShardCounters.Result {
         switch self {
-        case .transacted(let outcome): outcome.result
-        case .found, .written, .deleted, .swapped, .page, .counted, .measured,
-            .rangeDeleted, .touched, .incremented, .ruled, .stepped, .deletion:
+        case .raw(let raw):
+            switch raw {
+            case .found, .written, .deleted, .swapped, .page, .counted, .measured, .rangeDeleted,
+                .touched, .incremented:
+                .ok
+            case .missing: .missing
+            case .conditionFailed, .notSwapped, .notIncremented: .mismatch
+            }
+        case .transaction(let outcome): outcome.result
+        case .ruled, .commitStep, .rangeDeletion:
             .ok
-        case .missing, .expiryUnrecorded: .missing
-        case .conditionFailed, .notSwapped, .notIncremented: .mismatch
+        case .expiryUnrecorded: .missing
         case .refused: .refused
         }
     }

@@ -5,7 +5,7 @@
 /// order, and the protocol relies on it: a region is started before anything else arrives for it.
 internal import Base
 internal import Raft
-package import Regions
+package import Replication
 internal import Storage
 
 package struct ShardMessage: Sendable {

@@ -1,7 +1,8 @@
 /// The metrics of a shard.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 package import Telemetry
 

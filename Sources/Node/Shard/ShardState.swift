@@ -3,9 +3,10 @@
 ///
 /// Sharing it makes limits apply per core, and keeps a key's latch independent of its region.
 internal import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 struct ShardState {
@@ -92,11 +93,11 @@ struct ShardState {
     }
 
     /// Counts a refused command, and gives its outcome.
-    mutating func refuse(_ command: RawCommand, _ refusal: Refusal) -> RawOutcome {
+    mutating func refuse(_ command: Command, _ refusal: Refusal) -> Outcome {
         if case .overloaded(let resource) = refusal {
             counters.overloads[resource, default: 0] += 1
         }
-        let outcome = RawOutcome.refused(refusal)
+        let outcome = Outcome.refused(refusal)
         counters.count(command, outcome)
         return outcome
     }

@@ -1,8 +1,33 @@
 /// A region's part in raw range deletes that span regions. It is one record in the region's data,
 /// so every replica has it, also after a restart or a snapshot. See `records.proto`.
 package import Base
+internal import Raw
 package import Storage
 internal import Transactions
+
+/// Identifies one attempt of a delete. The primary, which is the first region of the range, assigns
+/// it when it prepares. So a cancelled attempt can never be prepared there again.
+package struct DeletionID: Hashable, Sendable {
+    package var region: GroupID
+    package var number: UInt64
+
+    package init(region: GroupID, number: UInt64) {
+        self.region = region
+        self.number = number
+    }
+}
+
+/// The last applied delete that crossed each border of a region. If two neighbours report different
+/// marks for their common border, one was read before a delete and the other after it.
+package struct BorderMarks: Hashable, Sendable {
+    package var start: DeletionID?
+    package var end: DeletionID?
+
+    package init(start: DeletionID? = nil, end: DeletionID? = nil) {
+        self.start = start
+        self.end = end
+    }
+}
 
 /// Closes keys for reads and writes until their delete is applied or cancelled.
 package struct DeletionIntent: Hashable, Sendable {

@@ -1,6 +1,7 @@
 /// The record of a request's outcome, in the same log entry as the data of its transaction. See
 /// `records.proto` and `OutcomeSpace`.
 package import Base
+internal import Raw
 package import Storage
 package import Transactions
 

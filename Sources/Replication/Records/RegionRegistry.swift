@@ -1,6 +1,7 @@
 /// The record in which region 1 coordinates all regions, and the message that asks it for a region
 /// id. See `records.proto`.
 package import Base
+internal import Raw
 package import Storage
 internal import Transactions
 

@@ -7,6 +7,7 @@
 /// decrease.
 package import Base
 package import Raft
+internal import Raw
 package import Storage
 internal import Transactions
 

@@ -4,6 +4,7 @@
 /// key in that space. The border of a versioned key lies before all its versions, so they stay
 /// together. Region 1 is always the last region.
 package import Base
+internal import Raw
 package import Transactions
 
 /// The raw values appear in the API.
@@ -28,7 +29,7 @@ package enum KeySpace: String, CaseIterable, Hashable, Sendable {
 package struct RegionKeys: Hashable, Sendable {
     package let raw: KeyRange
     package let versioned: KeyRange
-    private let group: GroupID
+    package let group: GroupID
 
     package init(of region: RegionDescriptor) {
         let start = KeySpace.position(of: region.range.start)
@@ -41,20 +42,6 @@ package struct RegionKeys: Hashable, Sendable {
             end?.space == .raw
             ? none : .init(start: start.space == .raw ? .least : start.key, end: end?.key)
         group = region.route.region
-    }
-
-    /// Whether the region has every key of the command.
-    // Hot path: commands on one raw key allocate nothing.
-    package func contain(_ command: RawCommand) -> Bool {
-        if case .get(let key) = command { return raw.contains(key) }
-        if let key = command.writtenKey { return raw.contains(key) }
-        if let extent = command.rawExtent {
-            return extent.isEmpty || extent.intersection(raw) == extent
-        }
-        guard versioned != .all, let extent = command.versionedExtent else {
-            return group == .first
-        }
-        return extent.intersection(versioned) == extent
     }
 }
 
@@ -71,19 +58,5 @@ extension RegionDescriptor {
 extension GroupID {
     package var records: RegionRecords {
         self == .first ? .first : RegionRecords(prefix: RegionDescriptor.ownKey("", of: self).bytes)
-    }
-}
-
-extension RawCommand {
-    /// The versioned keys that the command needs; nil if it needs none. It is never empty.
-    package var versionedExtent: KeyRange? {
-        if case .transaction(let transaction) = self { return transaction.extent }
-        if case .step(let step) = self { return step.extent }
-        return nil
-    }
-
-    /// The stored keys that the command needs; nil for records of the cluster, which region 1 has.
-    package var storedExtent: KeyRange? {
-        rawExtent.map(RawSpace.range) ?? versionedExtent.map(VersionedSpace.range)
     }
 }

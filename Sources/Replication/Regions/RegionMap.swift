@@ -7,6 +7,7 @@
 /// (2) the region has given the keys from `m` on to another region, which has a later write of `z`,
 /// (3) the first region takes the write, and no reader will ever find it.
 package import Base
+internal import Raw
 internal import Transactions
 
 /// A region at one epoch, as a request names it.
@@ -52,31 +53,6 @@ package struct RegionMap: Hashable, Sendable {
 
     package init() {}
 
-    /// The region that has the least key of a command. Region 1 has the records of the cluster.
-    // Hot path: every request. While there is one region, no stored key is computed.
-    package func route(of command: RawCommand) -> RegionRoute {
-        guard regions.count > 1 else { return regions[0].route }
-        if let key = command.firstRawKey { return route(ofStored: RawSpace.key(key)) }
-        return dividedExtent(of: command).map { route(ofVersioned: $0.start) } ?? .first
-    }
-
-    /// The region that has all keys of a command; nil if the command spans regions.
-    package func route(ofAll command: RawCommand) -> RegionRoute? {
-        if regions.count > 1, let range = command.rawRange, firstPiece(of: range) != range {
-            return nil
-        }
-        guard let extent = dividedExtent(of: command) else { return route(of: command) }
-        let found = indices(of: VersionedSpace.range(extent))
-        return found.count == 1 ? regions[found.lowerBound].route : nil
-    }
-
-    /// The region that has all keys of a run; nil if the run spans regions.
-    package func route(ofAll run: [RawCommand]) -> RegionRoute? {
-        guard regions.count > 1 else { return regions[0].route }
-        let first = route(ofAll: run[0])
-        return run.dropFirst().allSatisfy { route(ofAll: $0) == first } ? first : nil
-    }
-
     package func route(ofStored key: Key) -> RegionRoute { regions[index(of: key)].route }
 
     package func route(ofVersioned key: Key) -> RegionRoute {
@@ -87,19 +63,6 @@ package struct RegionMap: Hashable, Sendable {
     /// remainders of an outdated region. A command for both still spans the region between them.
     package func place(ofVersioned key: Key) -> Int {
         index(of: KeySpace.versioned.border(at: key))
-    }
-
-    /// The first keys of the regions that begin inside the versioned keys of a command.
-    package func versionedBorders(in command: RawCommand) -> [Key] {
-        guard let extent = dividedExtent(of: command) else { return [] }
-        return regions[indices(of: VersionedSpace.range(extent))].dropFirst()
-            .map { KeySpace.position(of: $0.range.start).key }
-    }
-
-    /// The versioned keys of a command; nil while region 1 has all versioned keys.
-    private func dividedExtent(of command: RawCommand) -> KeyRange? {
-        let isDivided = regions[regions.count - 1].range.start.bytes.first == VersionedSpace.prefix
-        return isDivided ? command.versionedExtent : nil
     }
 
     /// The part of a range that lies in the first region which a scan visits.
@@ -128,7 +91,7 @@ package struct RegionMap: Hashable, Sendable {
     }
 
     /// The regions that overlap a range which is not empty.
-    private func indices(of range: KeyRange) -> ClosedRange<Int> {
+    package func indices(of range: KeyRange) -> ClosedRange<Int> {
         var last = range.end.map { index(of: $0) } ?? regions.count - 1
         if regions[last].range.start == range.end { last -= 1 }
         return index(of: range.start)...last
@@ -151,21 +114,5 @@ extension RegionDescriptor {
         let behind = other.end.map { range.intersection(KeyRange(start: $0)) }
         return [before, behind].compactMap { $0 }.filter { !$0.isEmpty }
             .map { RegionDescriptor(route: route, range: $0) }
-    }
-}
-
-extension RawCommand {
-    /// The keys of a command on a range of raw keys.
-    package var rawRange: KeyRange? {
-        switch self {
-        case .scan(let scan): scan.range
-        case .deletion(let step): step.keys
-        case .count(let range), .deleteRange(let range, _): range
-        case .get, .put, .delete, .compareAndSwap, .touch, .increment, .transaction, .step: nil
-        }
-    }
-
-    fileprivate var firstRawKey: Key? {
-        if case .get(let key) = self { key } else { writtenKey ?? rawRange?.start }
     }
 }

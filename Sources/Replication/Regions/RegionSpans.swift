@@ -11,6 +11,7 @@
 ///     raw     l, o             the region of the versioned key that they are anchored at
 ///     raw     all others       region 1
 package import Base
+internal import Raw
 package import Storage
 internal import Transactions
 

@@ -95,18 +95,3 @@ extension RegionDescriptor {
 
     package var isInitialized: Bool { route.epoch > 0 }
 }
-
-extension RawCommand {
-    /// The raw keys that the command names; nil for commands on other keys.
-    package var rawExtent: KeyRange? {
-        switch self {
-        case .get(let key): KeyRange(start: key, end: key.successor)
-        case .put, .delete, .compareAndSwap, .touch, .increment:
-            writtenKey.map { KeyRange(start: $0, end: $0.successor) }
-        case .scan(let scan): scan.range
-        case .deletion(let step): step.keys
-        case .count(let range), .deleteRange(let range, _): range
-        case .transaction, .step: nil
-        }
-    }
-}

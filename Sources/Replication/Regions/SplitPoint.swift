@@ -3,6 +3,7 @@
 /// It bisects the key range with the engine's size estimates, and moves each bound to a key that
 /// exists. So it needs a few dozen seeks, however large the region is. It may wait for the disk.
 package import Base
+internal import Raw
 package import Storage
 internal import Transactions
 

@@ -35,7 +35,7 @@ extension Replica {
     }
 
     /// The installed snapshot is now the data of this replica.
-    mutating func finishSnapshot(
+    mutating func finishVersionRead(
         through token: DurabilityToken, into effects: inout [ReplicaEffect]
     ) {
         var inPlace: LogIndex?

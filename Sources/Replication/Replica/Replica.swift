@@ -213,7 +213,7 @@ package struct Replica: Sendable {
         case .persisted(let token):
             raft.step(.persisted(token), at: now, into: &raftEffects)
             release(through: token, into: &effects)
-            finishSnapshot(through: token, into: &effects)
+            finishVersionRead(through: token, into: &effects)
         case .applied(let index): settle(through: index, into: &effects)
         case .flushed(let index): compact(through: index, at: now, into: &effects)
         case .received(let message): receive(message, at: now, into: &effects)

@@ -5,6 +5,7 @@
 /// The number of these records is at most the number of regions.
 internal import Base
 package import Raft
+internal import Raw
 internal import Storage
 internal import Transactions
 

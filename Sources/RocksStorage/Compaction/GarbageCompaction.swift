@@ -3,7 +3,7 @@
 package import Base
 private import CRocksDB
 private import CRocksExtras
-internal import Regions
+internal import Raw
 package import Storage
 
 package struct GarbageCompaction: Sendable {

@@ -4,7 +4,7 @@
 /// The directory is only read and not locked. Read errors are ignored, because the start has
 /// already reported an error.
 internal import Base
-package import Regions
+package import Replication
 
 extension DataDirectory {
     /// The number of this store, and the last known addresses of the other stores of its cluster.

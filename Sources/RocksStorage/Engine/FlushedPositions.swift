@@ -5,7 +5,7 @@
 /// many regions there are. Writes need no bookkeeping: each batch contains its applied record.
 internal import Base
 package import Raft
-package import Regions
+package import Replication
 package import Storage
 
 package struct FlushedPositions: Sendable {

@@ -3,7 +3,7 @@ internal import Base
 private import CRocksDB
 private import Glibc
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 private import Synchronization
 

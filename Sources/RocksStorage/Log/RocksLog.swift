@@ -10,7 +10,7 @@
 package import Base
 private import CRocksDB
 package import Raft
-package import Regions
+package import Replication
 package import Storage
 private import Synchronization
 

@@ -8,7 +8,7 @@
 internal import Base
 private import CRocksDB
 private import Glibc
-package import Regions
+package import Replication
 package import Storage
 
 // @unchecked Sendable: the owner ensures that one thread at a time uses it.

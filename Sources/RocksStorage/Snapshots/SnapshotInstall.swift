@@ -18,7 +18,7 @@ private import CRocksExtras
 internal import Failpoints
 private import Glibc
 internal import Injection
-internal import Regions
+internal import Replication
 package import Storage
 
 /// A key range of a region, and the size of a snapshot's tables for it.

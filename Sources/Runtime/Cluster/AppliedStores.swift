@@ -5,7 +5,7 @@
 /// applied. A thread that knows of a change therefore finds it here. The entries of a group are
 /// applied in order, so the last table that was read is the current one.
 internal import Base
-package import Regions
+package import Replication
 package import Storage
 internal import Synchronization
 

@@ -1,7 +1,7 @@
 /// The state of a region for a report, fetched from the core that has its replica.
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 
 struct InspectedRegion: Sendable {
     var status: GroupStatus

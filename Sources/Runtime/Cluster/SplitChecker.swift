@@ -10,7 +10,7 @@ internal import Logging
 internal import NIOCore
 internal import NIOPosix
 internal import Node
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 

@@ -2,7 +2,7 @@
 internal import Injection
 internal import NIOPosix
 internal import Node
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension Core {

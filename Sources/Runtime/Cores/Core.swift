@@ -21,7 +21,7 @@ internal import NIOPosix
 internal import Node
 internal import Peers
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Synchronization
 internal import Telemetry

@@ -3,10 +3,10 @@
 /// The shard limits the number of concurrent reads, and the pool runs them in order. Long reads get
 /// half of the threads (`LongReads`). A cancelled read stops at its next check.
 internal import Base
+internal import Commands
 internal import Failpoints
 internal import Injection
 internal import NIOPosix
-internal import Regions
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
@@ -24,11 +24,11 @@ final class StopFlag: Sendable {
 
 final class ReaderPool: Sendable {
     private struct Job: Sendable {
-        let read: RawRead
+        let read: EngineRead
         let view: (any EngineView)?
         let time: ReadTime
         let stop: StopFlag
-        let done: @Sendable (Result<RawOutcome, StorageError>) -> Void
+        let done: @Sendable (Result<Outcome, StorageError>) -> Void
     }
 
     /// The number of concurrent long reads. At least two, so that one client does not stop them.
@@ -48,8 +48,8 @@ final class ReaderPool: Sendable {
     }
 
     func run(
-        _ read: RawRead, _ view: (any EngineView)?, at time: ReadTime, until stop: StopFlag,
-        _ done: @escaping @Sendable (Result<RawOutcome, StorageError>) -> Void
+        _ read: EngineRead, _ view: (any EngineView)?, at time: ReadTime, until stop: StopFlag,
+        _ done: @escaping @Sendable (Result<Outcome, StorageError>) -> Void
     ) {
         submit(Job(read: read, view: view, time: time, stop: stop, done: done), isLong: false)
     }
@@ -64,7 +64,7 @@ final class ReaderPool: Sendable {
     private func submit(_ job: Job, isLong: Bool) {
         threads.submit { [self] state in
             var isLong = isLong
-            let stopping = Result<RawOutcome, StorageError>.failure(
+            let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))
             guard let result = state == .active ? attempt(job, isLong: &isLong) : stopping else {
                 if let job = long.withLock({ $0.wait(job) }) { return submit(job, isLong: true) }
@@ -78,7 +78,7 @@ final class ReaderPool: Sendable {
     }
 
     /// Returns nil if the read has become long and has found no place.
-    private func attempt(_ job: Job, isLong: inout Bool) -> Result<RawOutcome, StorageError>? {
+    private func attempt(_ job: Job, isLong: inout Bool) -> Result<Outcome, StorageError>? {
         var looks = 0
         var hasYielded = false
         do throws(StorageError) {

@@ -2,11 +2,12 @@
 /// requests in their place.
 internal import API
 internal import Base
+internal import Commands
 internal import Failpoints
 internal import Injection
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension FailpointRegistry {
@@ -28,7 +29,7 @@ extension FailpointRegistry {
         guard case .request(let request) = envelope.body else { return nil }
         let point: Failpoint = request.commands[0].isWrite ? .shardWrite : .shardRead
         guard let fault = reached(point) else { return nil }
-        let outcome = RawOutcome.refused(Refusal(fault, at: point))
+        let outcome = Outcome.refused(Refusal(fault, at: point))
         let outcomes = Array(repeating: outcome, count: request.commands.count)
         return Envelope(
             from: envelope.to, to: envelope.from,

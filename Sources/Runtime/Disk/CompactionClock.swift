@@ -7,7 +7,7 @@
 package import Base
 internal import Failpoints
 package import Injection
-internal import Regions
+internal import Raw
 package import Storage
 private import Synchronization
 

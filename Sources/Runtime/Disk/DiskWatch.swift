@@ -11,7 +11,6 @@ internal import Injection
 internal import Logging
 internal import NIOPosix
 internal import Node
-internal import Regions
 internal import RocksStorage
 internal import Storage
 internal import Synchronization

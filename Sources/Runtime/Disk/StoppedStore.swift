@@ -2,7 +2,7 @@
 internal import Failpoints
 internal import Injection
 package import Raft
-package import Regions
+package import Replication
 package import RocksStorage
 package import Storage
 

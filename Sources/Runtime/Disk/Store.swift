@@ -3,7 +3,7 @@ internal import Base
 internal import Failpoints
 internal import Injection
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 

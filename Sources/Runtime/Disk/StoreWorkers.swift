@@ -10,7 +10,7 @@ internal import Injection
 internal import NIOPosix
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization

@@ -7,7 +7,7 @@
 internal import Base
 internal import Dispatch
 internal import Logging
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization

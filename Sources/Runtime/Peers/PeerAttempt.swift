@@ -6,7 +6,7 @@ internal import API
 internal import Base
 internal import HTTP
 internal import Peers
-internal import Regions
+internal import Replication
 
 final class PeerAttempt: ClientReceiver {
     private struct Answer {

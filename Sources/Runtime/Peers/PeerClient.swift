@@ -11,7 +11,7 @@ internal import Logging
 internal import NIOCore
 internal import Node
 internal import Peers
-internal import Regions
+internal import Replication
 
 final class PeerClient {
     let store: StoreID

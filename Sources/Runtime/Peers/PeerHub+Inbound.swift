@@ -13,7 +13,7 @@ internal import NIOCore
 internal import Node
 internal import Peers
 internal import Raft
-internal import Regions
+internal import Replication
 
 struct InboundStream {
     var place: StreamPlace

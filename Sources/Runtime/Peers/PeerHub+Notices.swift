@@ -4,7 +4,7 @@ internal import HTTP
 internal import Logging
 internal import Node
 internal import Peers
-internal import Regions
+internal import Replication
 
 extension PeerHub {
     /// Counts the refusal and logs it.

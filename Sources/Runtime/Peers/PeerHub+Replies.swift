@@ -6,12 +6,13 @@
 /// writes are not reported as failed. Such responses are small, and there are no more than the
 /// requests that a leader accepts from other stores.
 internal import Base
+internal import Commands
 internal import Failpoints
 internal import HTTP
 internal import Injection
 internal import Node
 internal import Peers
-internal import Regions
+internal import Replication
 
 /// The responses of one turn for one stream, with large and small ones separated.
 struct PeerReplies: Sendable {

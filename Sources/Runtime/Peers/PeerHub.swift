@@ -7,6 +7,7 @@
 /// knows that nothing happened.
 internal import API
 internal import Base
+internal import Commands
 internal import Failpoints
 internal import HTTP
 internal import Injection
@@ -16,7 +17,7 @@ internal import NIOPosix
 internal import Node
 internal import Peers
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Synchronization
 internal import Telemetry
@@ -237,7 +238,7 @@ final class PeerHub: @unchecked Sendable {
         counters.requestsRefused[loss, default: 0] += 1
         let refusal: Refusal =
             loss == .full ? .overloaded(resource: .peerRequests) : .noLeader
-        let outcomes = request.commands.map { _ in RawOutcome.refused(refusal) }
+        let outcomes = request.commands.map { _ in Outcome.refused(refusal) }
         let reply = RegionReply(number: request.number, outcomes: outcomes)
         let answer = Envelope(from: envelope.to, to: envelope.from, body: .reply(reply))
         switchboard.post(envelope.from.core, [Delivery(to: .gateway, .received(answer))])

@@ -13,7 +13,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 

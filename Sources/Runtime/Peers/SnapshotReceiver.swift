@@ -9,7 +9,7 @@ internal import Logging
 internal import NIOPosix
 internal import Peers
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization

@@ -1,8 +1,9 @@
 /// Sends the requests of raw clients, delivers their responses and breaks their connections.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
-internal import Regions
+internal import Raw
 
 extension World {
     /// Selects the node for a client's next request. The verifier uses all nodes.
@@ -25,7 +26,7 @@ extension World {
     }
 
     private func send(
-        _ commands: [RawCommand], scan: Int?, cursor: Bytes?, from client: Int, to node: SimNode
+        _ commands: [Command], scan: Int?, cursor: Bytes?, from client: Int, to node: SimNode
     ) {
         let isVerifier = client == clients.verifier
         let exchange = clients.exchange(of: client, incarnation: node.incarnation)
@@ -126,7 +127,7 @@ extension World {
         }
     }
 
-    private func checkVerifierIsServed(_ commands: [RawCommand], _ answers: [Answer]) {
+    private func checkVerifierIsServed(_ commands: [Command], _ answers: [Answer]) {
         for (command, answer) in zip(commands, answers) {
             switch answer {
             case .refused("overloaded") where clients.repeatVerification(of: command): break
@@ -195,18 +196,22 @@ extension Answer {
     }
 }
 
-extension RawCommand {
+extension Command {
     var isCount: Bool {
-        if case .count = self { true } else { false }
+        if case .raw(.count) = self { true } else { false }
     }
 
     /// Conditions that only header fields can carry.
     var hasListCondition: Bool {
         switch self {
-        case .put(let put): put.condition.isList
-        case .delete(let delete): delete.condition.isList || delete.condition == .absent
-        case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment,
-            .transaction, .step, .deletion:
+        case .raw(let raw):
+            switch raw {
+            case .put(let put): put.condition.isList
+            case .delete(let delete): delete.condition.isList || delete.condition == .absent
+            case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment:
+                false
+            }
+        case .transaction, .commitStep, .rangeDeletion:
             false
         }
     }

@@ -4,9 +4,11 @@
 /// successor wrote. Random clients rarely make that read, but two cooperating processes often do.
 /// Like every client, this one sends one request at a time.
 internal import Base
+internal import Commands
 internal import Node
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 
 extension World {
     func readOnOtherNode(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer]) {
@@ -31,21 +33,22 @@ extension World {
     }
 
     /// A read, or a condition that is a read when it fails.
-    private func question(_ key: Key) -> RawCommand {
+    private func question(_ key: Key) -> Command {
         guard let value = clients.workload.board[key], clients.asks.chance(1, in: 3) else {
-            return .get(key)
+            return .raw(.get(key))
         }
         let next = clients.newValue()
-        return .compareAndSwap(
-            RawCompareAndSwap(
-                key: key, expected: value, replacement: .put(next, timeToLive: nil)))
+        return .raw(
+            .compareAndSwap(
+                RawCompareAndSwap(
+                    key: key, expected: value, replacement: .put(next, timeToLive: nil))))
     }
 }
 
-extension RawCommand {
+extension Command {
     /// The key of a single-key command.
     fileprivate var key: Key? {
-        if case .get(let key) = self { key } else { writtenKey }
+        if case .raw(.get(let key)) = self { key } else { writtenKey }
     }
 }
 

@@ -2,7 +2,7 @@
 internal import API
 internal import Base
 internal import Node
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension World {

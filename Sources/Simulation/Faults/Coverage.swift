@@ -3,7 +3,8 @@
 /// A fault counts if it happens during an operation or shortly before. Permanent faults (message
 /// loss, slow links, clock drift) count for every operation.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 package struct Coverage: Sendable {
     /// The faults that last for a whole simulation.
@@ -89,18 +90,22 @@ package struct Coverage: Sendable {
     }
 }
 
-extension RawCommand {
+extension Command {
     fileprivate var kind: OperationKind {
         switch self {
-        case .get: .get
-        case .put(let put): put.condition == .none ? .put : .conditionalPut
-        case .delete(let delete): delete.condition == .none ? .delete : .conditionalDelete
-        case .compareAndSwap: .compareAndSwap
-        case .deleteRange: .deleteRange
-        case .scan: .scan
-        case .count: .count
-        case .touch: .touch
-        case .increment, .transaction, .step, .deletion: .increment
+        case .raw(let raw):
+            switch raw {
+            case .get: .get
+            case .put(let put): put.condition == .none ? .put : .conditionalPut
+            case .delete(let delete): delete.condition == .none ? .delete : .conditionalDelete
+            case .compareAndSwap: .compareAndSwap
+            case .deleteRange: .deleteRange
+            case .scan: .scan
+            case .count: .count
+            case .touch: .touch
+            case .increment: .increment
+            }
+        case .transaction, .commitStep, .rangeDeletion: .increment
         }
     }
 }

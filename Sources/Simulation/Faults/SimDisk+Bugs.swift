@@ -2,7 +2,8 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 
 extension SimDisk {

@@ -1,9 +1,10 @@
 /// Two-phase commit in a simulation: stops coordinators between their steps, and watches the locks.
 internal import Base
+internal import Commands
 internal import Failpoints
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Transactions
 
 /// The parameters of two-phase commit. The defaults are those of production, without faults.
@@ -69,7 +70,8 @@ extension World {
             stopSometimes(node)
         } else if case .effect(.send(let envelope)) = content,
             case .reply(let reply) = envelope.body,
-            case .stepped(.prepared(let part))? = reply.outcomes.first, let version = part.minCommit
+            case .commitStep(.prepared(let part))? = reply.outcomes.first,
+            let version = part.minCommit
         {
             commits.minCommits.insert(version.rawValue)
         }
@@ -165,7 +167,8 @@ extension World {
 
 extension Envelope {
     fileprivate var step: CommitStep? {
-        guard case .request(let request) = body, case .step(let step)? = request.commands.first
+        guard case .request(let request) = body,
+            case .commitStep(let step)? = request.commands.first
         else { return nil }
         return step
     }

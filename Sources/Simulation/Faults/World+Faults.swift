@@ -1,7 +1,7 @@
 /// The faults of a world: when they happen, and how they end.
 internal import Base
 internal import Node
-internal import Regions
+internal import Raw
 internal import Storage
 
 /// Crash at the k-th sync of a world, for the exhaustive sweep.

@@ -6,7 +6,7 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 
 package struct SimOperator: Sendable {
     struct Asked: Sendable {

@@ -5,7 +5,7 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 struct SplitShape: Sendable {

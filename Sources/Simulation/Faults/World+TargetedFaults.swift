@@ -6,7 +6,7 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 
 /// The effect of a targeted fault on a node.
 enum TargetedFault: Sendable {

@@ -1,6 +1,7 @@
 /// The requests and responses of all clients, with true times. This is the checkers' input.
 package import Base
-package import Regions
+package import Commands
+internal import Raw
 
 /// The state of a key as a client observed it.
 package enum Seen: Hashable, Sendable {
@@ -50,7 +51,7 @@ package struct Call: Sendable {
     /// Shared by the pages of one scan.
     package var scan: Int?
     package var node: Int
-    package var command: RawCommand
+    package var command: Command
     package var invokedAt: Instant
     /// When the call ended for the client; nil while it waits.
     package var endedAt: Instant?
@@ -63,7 +64,7 @@ package struct Call: Sendable {
     /// - Parameter endedAt: nil, and no answer, while the client waits.
     package init(
         id: Int, client: Int = 0, request: Int, scan: Int? = nil, node: Int = 0,
-        _ command: RawCommand, from invokedAt: Instant, to endedAt: Instant?, _ answer: Answer?,
+        _ command: Command, from invokedAt: Instant, to endedAt: Instant?, _ answer: Answer?,
         settledAt: Instant? = nil
     ) {
         self.id = id
@@ -135,7 +136,7 @@ package struct History: Sendable {
     }
 
     mutating func begin(
-        _ commands: [RawCommand], client: Int, node: Int, scan: Int?, ask: SimReadOptions? = nil,
+        _ commands: [Command], client: Int, node: Int, scan: Int?, ask: SimReadOptions? = nil,
         at instant: Instant
     ) -> Range<Int> {
         let first = calls.count
@@ -169,7 +170,7 @@ package struct History: Sendable {
     var touchedKeys: Set<Key> {
         Set(
             calls.compactMap { call -> Key? in
-                if case .touch(let touch) = call.command, call.mayHaveWritten {
+                if case .raw(.touch(let touch)) = call.command, call.mayHaveWritten {
                     touch.key
                 } else {
                     nil
@@ -181,7 +182,7 @@ package struct History: Sendable {
 package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case linearizability, order, durability, staleReads
     case atomicity, expiry, scans, counts, answers, bounds, liveness
-    case snapshots, electionSafety, logMatching, leaderCompleteness, stateMachineSafety,
+    case readsAtVersion, electionSafety, logMatching, leaderCompleteness, stateMachineSafety,
         replicasEqual
     case regionCoverage, singleServer, rangeDeletes, programLevels
     case monotonicProgress, commitment, resends, determinism
@@ -214,8 +215,8 @@ extension Bytes {
     }
 }
 
-extension RawCommand {
+extension Command {
     fileprivate var isRangeDelete: Bool {
-        if case .deleteRange(_, dryRun: false) = self { true } else { false }
+        if case .raw(.deleteRange(_, dryRun: false)) = self { true } else { false }
     }
 }

@@ -3,7 +3,7 @@
 /// The format is decoded here a second time and not with `VersionedSpace`, so that a mistake there
 /// is not repeated by the checkers.
 internal import Base
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Transactions
 

@@ -236,7 +236,7 @@ package struct VersionedHistory: Sendable {
         let once = ExactlyOnce(calls)
         let merged = VersionedHistory(calls: once.merged, changes: changes)
         var found = AtomicCommit(changes: changes).violations() + once.violations(replay)
-        found += SnapshotReads(calls: merged.calls, replay: replay).violations()
+        found += ReadsAtVersion(calls: merged.calls, replay: replay).violations()
         found += Serializability(calls: merged.calls, replay: replay).violations()
         found += OptimisticCommits(calls: merged.calls, replay: replay).violations()
         found += OptimisticWorkload.violations(in: replay)

@@ -5,9 +5,11 @@
 /// kept only when a failed run is repeated.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -33,7 +35,7 @@ package struct Trace {
     enum Content: Sendable {
         case event(Event)
         case effect(Effect)
-        case learnt(ExchangeID, [RawCommand], [Answer])
+        case learnt(ExchangeID, [Command], [Answer])
         case text(String)
 
         var shown: String {
@@ -229,29 +231,33 @@ struct TraceHash {
         }
     }
 
-    private mutating func mix(_ outcome: RawOutcome) {
+    private mutating func mix(_ outcome: Outcome) {
         switch outcome {
-        case .found(let value): mix(value.value)
-        case .missing: mix(40)
-        case .written, .deleted, .swapped: mix(41)
-        case .conditionFailed, .notSwapped: mix(42)
-        case .page(let page):
-            mix(43, UInt64(page.count))
-            mix(page.arena)
-        case .counted(let count): mix(44, UInt64(count))
-        case .measured(let live, let weight): mix(47, UInt64(live) << 32 | UInt64(weight.byteCount))
-        case .rangeDeleted(let count, _): mix(45, UInt64(count))
-        case .touched(let tag, _): mix(48, tag.low)
-        case .incremented(let number, _): mix(49, UInt64(bitPattern: number))
-        case .notIncremented: mix(42)
+        case .raw(let raw):
+            switch raw {
+            case .found(let value): mix(value.value)
+            case .missing: mix(40)
+            case .written, .deleted, .swapped: mix(41)
+            case .conditionFailed, .notSwapped: mix(42)
+            case .page(let page):
+                mix(43, UInt64(page.count))
+                mix(page.arena)
+            case .counted(let count): mix(44, UInt64(count))
+            case .measured(let live, let weight):
+                mix(47, UInt64(live) << 32 | UInt64(weight.byteCount))
+            case .rangeDeleted(let count, _): mix(45, UInt64(count))
+            case .touched(let tag, _): mix(48, tag.low)
+            case .incremented(let number, _): mix(49, UInt64(bitPattern: number))
+            case .notIncremented: mix(42)
+            }
         case .refused: mix(46)
         case .expiryUnrecorded: mix(50)
-        case .transacted(let outcome):
+        case .transaction(let outcome):
             mix(51, outcome.version.rawValue)
             mix(52, UInt64(outcome.byteCount))
-        case .deletion: mix(66)
+        case .rangeDeletion: mix(66)
         case .ruled: mix(53)
-        case .stepped: mix(62)
+        case .commitStep: mix(62)
         }
     }
 }

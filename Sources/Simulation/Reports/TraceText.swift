@@ -1,9 +1,11 @@
 /// Events, effects and commands in a few words, for the columns of a trace.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -152,17 +154,17 @@ extension Envelope {
     }
 }
 
-extension RawRead {
+extension EngineRead {
     var shown: String {
         switch self {
         case .get(let key): "get \(key.shown)"
-        case .scan(let scan): RawCommand.scan(scan).shown
+        case .scan(let scan): Command.raw(.scan(scan)).shown
         case .count(let range), .countForDelete(let range): "count \(range.shown)"
         case .newest(let key): "newest \(key.shown)"
-        case .snapshot(_, let version): "snapshot at \(version.rawValue)"
+        case .atVersion(_, let version): "snapshot at \(version.rawValue)"
         case .marks: "border marks"
         case .decide: "decide a transaction"
-        case .step(let step, _): "decide \(RawCommand.step(step).shown)"
+        case .commitStep(let step, _): "decide \(Command.commitStep(step).shown)"
         case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end, _): "look for values that expire until \(end.milliseconds)"
         case .locks: "load the locks"
@@ -187,66 +189,73 @@ extension RawCondition {
     }
 }
 
-extension RawCommand {
+extension Command {
     var shown: String {
         switch self {
-        case .get(let key): return "get \(key.shown)"
-        case .put(let put):
-            let ttl = put.timeToLive.map { " for \($0) s" } ?? ""
-            return "put \(put.key.shown)=\(put.value.shownValue)\(ttl)\(put.condition.shown)"
-        case .delete(let delete): return "delete \(delete.key.shown)\(delete.condition.shown)"
-        case .compareAndSwap(let swap):
-            let replacement =
-                switch swap.replacement {
-                case .put(let value, _): value.shownValue
-                case .delete: "nothing"
-                }
-            return "swap \(swap.key.shown): \(swap.expected?.shownValue ?? "nothing") by "
-                + replacement
-        case .scan(let scan):
-            return "scan \(scan.range.shown) limit \(scan.limit)"
-                + (scan.reverse ? " reverse" : "")
-        case .count(let range): return "count \(range.shown)"
-        case .deleteRange(let range, let isDryRun):
-            return "delete range \(range.shown)" + (isDryRun ? " dry run" : "")
-        case .touch(let touch):
-            let ttl = touch.timeToLive.map { "for \($0) s" } ?? "for ever"
-            return "touch \(touch.key.shown) \(ttl)\(touch.condition.shown)"
-        case .increment(let increment):
-            return "increment \(increment.key.shown) by \(increment.delta)"
-        case .step(let step):
+        case .raw(let raw):
+            switch raw {
+            case .get(let key): return "get \(key.shown)"
+            case .put(let put):
+                let ttl = put.timeToLive.map { " for \($0) s" } ?? ""
+                return "put \(put.key.shown)=\(put.value.shownValue)\(ttl)\(put.condition.shown)"
+            case .delete(let delete): return "delete \(delete.key.shown)\(delete.condition.shown)"
+            case .compareAndSwap(let swap):
+                let replacement =
+                    switch swap.replacement {
+                    case .put(let value, _): value.shownValue
+                    case .delete: "nothing"
+                    }
+                return "swap \(swap.key.shown): \(swap.expected?.shownValue ?? "nothing") by "
+                    + replacement
+            case .scan(let scan):
+                return "scan \(scan.range.shown) limit \(scan.limit)"
+                    + (scan.reverse ? " reverse" : "")
+            case .count(let range): return "count \(range.shown)"
+            case .deleteRange(let range, let isDryRun):
+                return "delete range \(range.shown)" + (isDryRun ? " dry run" : "")
+            case .touch(let touch):
+                let ttl = touch.timeToLive.map { "for \($0) s" } ?? "for ever"
+                return "touch \(touch.key.shown) \(ttl)\(touch.condition.shown)"
+            case .increment(let increment):
+                return "increment \(increment.key.shown) by \(increment.delta)"
+            }
+        case .commitStep(let step):
             return step.scenarioName + (step.lock.map { " of \($0.start.rawValue)" } ?? "")
-        case .deletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
+        case .rangeDeletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
         }
     }
 }
 
-extension RawOutcome {
+extension Outcome {
     var shown: String {
         switch self {
-        case .found(let value): "found \(value.value.shownValue)"
-        case .missing: "missing"
-        case .written: "written"
-        case .deleted: "deleted"
-        case .conditionFailed: "condition failed"
-        case .swapped: "swapped"
-        case .notSwapped: "not swapped"
-        case .page(let page): "page of \(page.count)\(page.rest == nil ? "" : ", more")"
-        case .counted(let count): "counted \(count)"
-        case .measured(let live, let weight): "measured \(live), \(weight.byteCount) bytes"
-        case .rangeDeleted(let count, _): "range deleted \(count)"
-        case .touched: "touched"
-        case .incremented(let number, _): "incremented to \(number)"
-        case .notIncremented(let number): "not incremented, was \(number.map { "\($0)" } ?? "text")"
+        case .raw(let raw):
+            switch raw {
+            case .found(let value): "found \(value.value.shownValue)"
+            case .missing: "missing"
+            case .written: "written"
+            case .deleted: "deleted"
+            case .conditionFailed: "condition failed"
+            case .swapped: "swapped"
+            case .notSwapped: "not swapped"
+            case .page(let page): "page of \(page.count)\(page.rest == nil ? "" : ", more")"
+            case .counted(let count): "counted \(count)"
+            case .measured(let live, let weight): "measured \(live), \(weight.byteCount) bytes"
+            case .rangeDeleted(let count, _): "range deleted \(count)"
+            case .touched: "touched"
+            case .incremented(let number, _): "incremented to \(number)"
+            case .notIncremented(let number):
+                "not incremented, was \(number.map { "\($0)" } ?? "text")"
+            }
         case .expiryUnrecorded: "an expiry is not recorded"
-        case .transacted(let outcome): "transacted at \(outcome.version.rawValue)"
-        case .deletion(let outcome): "\(outcome)"
+        case .transaction(let outcome): "transacted at \(outcome.version.rawValue)"
+        case .rangeDeletion(let outcome): "\(outcome)"
         case .ruled: "ruled"
-        case .stepped(.prepared): "prepared"
-        case .stepped(.recorded): "already recorded"
-        case .stepped(let outcome): "\(outcome)"
+        case .commitStep(.prepared): "prepared"
+        case .commitStep(.recorded): "already recorded"
+        case .commitStep(let outcome): "\(outcome)"
         case .refused(let refusal): "refused: \(refusal)"
         }
     }

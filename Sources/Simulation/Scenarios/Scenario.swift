@@ -43,7 +43,6 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
 internal import Storage
 
 package struct Scenario {

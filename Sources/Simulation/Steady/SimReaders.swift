@@ -1,7 +1,7 @@
+internal import Commands
 /// The reader threads of one node in one incarnation. As in `ReaderPool`, long reads get only half
 /// of them, and a read is known to be long only after it has begun.
 internal import DequeModule
-internal import Regions
 
 struct SimReaders {
     struct Job: Sendable {

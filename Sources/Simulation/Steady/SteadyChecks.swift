@@ -1,10 +1,11 @@
 /// Feeds the checkers of progress and bounds with what happens in a steady world.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
 internal import Peers
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Transactions
 

@@ -3,7 +3,6 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
 
 enum SteadyFault: CaseIterable, Sendable {
     /// The leader of each region restarts.

@@ -6,16 +6,17 @@
 /// first violation ends it.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Transactions
 
 enum SteadyEvent: Sendable {
     case clientSends(Int)
     /// Without a result, the read has stopped because it is long.
-    case readEnds(SimReaders.Job, Result<RawOutcome, StorageError>?)
+    case readEnds(SimReaders.Job, Result<Outcome, StorageError>?)
     case faultBegins
     case recoveryIsChecked
 }
@@ -236,7 +237,8 @@ final class SteadyWorld {
             let result = core.run(
                 job.read, on: MeteredEngine(node.disk.engine, meter: meter), limits: shape.rules)
             let work = meter.take()
-            let step: CommitStep? = if case .step(let step, _) = job.read.read { step } else { nil }
+            let step: CommitStep? =
+                if case .commitStep(let step, _) = job.read.read { step } else { nil }
             // A finish never asks whether it may continue.
             let isFinish = if case .finish? = step { true } else { false }
             let isShort = work.seeks + work.visits <= SimReaders.workOfShortRead
@@ -250,7 +252,7 @@ final class SteadyWorld {
         }
     }
 
-    private func endRead(_ job: SimReaders.Job, _ result: Result<RawOutcome, StorageError>?) {
+    private func endRead(_ job: SimReaders.Job, _ result: Result<Outcome, StorageError>?) {
         let node = world.nodes[job.place.node]
         guard node.core(job.place) != nil else { return }
         if let result {

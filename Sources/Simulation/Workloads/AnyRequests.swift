@@ -9,7 +9,7 @@ internal import Node
 package struct AnyRequests: SteadyWorkload {
     private static let requestsPerRound = 4
     private static let expected: [ProblemCode] = [
-        .keyNotFound, .preconditionFailed, .notANumber, .numberOverflow, .snapshotExpired,
+        .keyNotFound, .preconditionFailed, .notANumber, .numberOverflow, .versionExpired,
         .transactionConflict, .transactionAborted, .idempotencyUnsupported, .wrongRegion,
     ]
 

@@ -60,7 +60,7 @@ struct Bank {
     private(set) var transfers: [Int: Transfer] = [:]
     private var opened: UInt64?
     private var told: UInt64 = 0
-    private var snapshots: [(version: UInt64, entries: [Bytes: Entry])] = []
+    private var views: [(version: UInt64, entries: [Bytes: Entry])] = []
     private(set) var auditCount = 0
 
     init(tellers count: Int, generator: SeededGenerator) {
@@ -102,8 +102,8 @@ struct Bank {
         switch generator.next() % 5 {
         case 0: return .audit(at: nil)
         case 1:
-            guard !snapshots.isEmpty else { return .audit(at: nil) }
-            return .audit(at: snapshots[Int(generator.next() % UInt64(snapshots.count))].version)
+            guard !views.isEmpty else { return .audit(at: nil) }
+            return .audit(at: views[Int(generator.next() % UInt64(views.count))].version)
         default:
             let from = Int(generator.next() % UInt64(Self.accounts))
             let to = (from + 1 + Int(generator.next() % UInt64(Self.accounts - 1))) % Self.accounts
@@ -139,7 +139,7 @@ struct Bank {
     /// Builds a transfer from increments, or from puts that compare the versions read earlier.
     private mutating func transfer(_ id: Int, _ teller: Int) -> Request {
         let transfer = transfers[id] ?? Transfer(from: 0, to: 1, amount: 0)
-        let known = snapshots.last?.entries ?? [:]
+        let known = views.last?.entries ?? [:]
         let before = [transfer.from, transfer.to].map { known[Bytes(Self.account($0).utf8)] }
         let isCompared = generator.chance(1, in: 2) && !before.contains(nil)
         return post { json in
@@ -290,7 +290,7 @@ struct Bank {
     private mutating func check(
         _ entries: [Bytes: Entry], at version: UInt64, _ teller: Teller
     ) throws(UnreadableResponse) {
-        if let known = snapshots.first(where: { $0.version == version }) {
+        if let known = views.first(where: { $0.version == version }) {
             guard known.entries == entries else {
                 throw UnreadableResponse(reason: "the snapshot at \(version) has changed")
             }
@@ -326,8 +326,8 @@ struct Bank {
             throw UnreadableResponse(
                 reason: "balances \(shown) instead of \(balances) at \(version)")
         }
-        snapshots.append((version, entries))
-        if snapshots.count > Self.remembered { snapshots.removeFirst() }
+        views.append((version, entries))
+        if views.count > Self.remembered { views.removeFirst() }
     }
 
     /// Ends the client's task, unless it has an idempotency key and must be repeated.

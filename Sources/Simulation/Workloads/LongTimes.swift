@@ -13,7 +13,7 @@ struct PastReads: SteadyWorkload {
             return step < 4 ? .transaction([.put(key)]) : nil
         }
         return SteadyRequest(.get, "/v1/entry", query: ["key": .text(key), "at": "\(version)"])
-            .with(\.expected, [.keyNotFound, .snapshotExpired])
+            .with(\.expected, [.keyNotFound, .versionExpired])
     }
 }
 
@@ -105,7 +105,7 @@ struct Leases: SteadyWorkload {
             ]
             return SteadyRequest(.post, "/v1/commit", body: body)
                 .with(\.pause, context.generator.pick(upTo: .seconds(2)))
-                .with(\.expected, [.snapshotExpired, .transactionConflict])
+                .with(\.expected, [.versionExpired, .transactionConflict])
         case 3 where reply?.codes == [.transactionConflict]:
             context.report(.isolation, "\(key) was missing and has a conflict without a write")
             return nil

@@ -46,7 +46,7 @@ extension World {
             }
         } catch {
             bank.lost(teller)
-            violate(.snapshots, error.reason)
+            violate(.readsAtVersion, error.reason)
         }
         events.schedule(
             .bankActs(teller), after: 1 + bank.generator.next() % Self.thinkNanoseconds)

@@ -6,7 +6,7 @@ internal import API
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 
 /// A core in one incarnation of its node. Events for an earlier incarnation are dropped.
 struct CorePlace: Hashable, Sendable {

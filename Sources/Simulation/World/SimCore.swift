@@ -4,10 +4,11 @@
 /// their output.
 internal import API
 internal import Base
+internal import Commands
 internal import DequeModule
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Telemetry
 internal import Transactions
@@ -16,7 +17,7 @@ final class SimCore {
     /// A read for a reader thread.
     struct Read {
         var token: ReadToken
-        var read: RawRead
+        var read: EngineRead
         var view: (any EngineView)?
         var time: ReadTime
     }
@@ -86,7 +87,7 @@ final class SimCore {
 
     /// The work of a reader thread.
     func run(_ read: Read, on engine: any KeyValueEngine, limits: RuleLimits = RuleLimits())
-        -> Result<RawOutcome, StorageError>
+        -> Result<Outcome, StorageError>
     {
         let isStopped = stoppedReads.remove(read.token) != nil
         do throws(StorageError) {

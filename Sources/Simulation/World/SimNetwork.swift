@@ -13,7 +13,6 @@ internal import Base
 internal import Node
 internal import Peers
 internal import Raft
-internal import Regions
 
 /// A directed link between two nodes.
 struct Link: Hashable, Sendable {

@@ -2,7 +2,7 @@
 /// `SnapshotFiles` instead.
 package import Base
 package import Raft
-package import Regions
+package import Replication
 package import Storage
 
 package struct SnapshotStage: Sendable {

@@ -2,7 +2,7 @@
 internal import Base
 internal import Node
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension World {

@@ -11,7 +11,7 @@ internal import Base
 package import Failpoints
 package import Node
 package import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 package struct WorldOptions: Sendable {

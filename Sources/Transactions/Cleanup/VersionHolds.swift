@@ -6,7 +6,7 @@
 package import Base
 package import Storage
 
-package struct SnapshotHolds: Sendable {
+package struct VersionHolds: Sendable {
     private struct Hold: Sendable {
         var version: Timestamp
         var end: Instant

@@ -10,7 +10,7 @@ enum Interruption: Error {
 
 struct Evaluation {
     let reader: VersionReader
-    let snapshot: Transaction.Snapshot
+    let asOf: Transaction.AsOf
     var results: [OperationResult] = []
     var resultBytes = 0
     var writes = PendingWrites()
@@ -19,9 +19,9 @@ struct Evaluation {
     /// What the range deletes have removed so far. They share one limit and one log entry.
     private var deleted = RangeWeight.none
 
-    init(reader: VersionReader, snapshot: Transaction.Snapshot) {
+    init(reader: VersionReader, asOf: Transaction.AsOf) {
         self.reader = reader
-        self.snapshot = snapshot
+        self.asOf = asOf
     }
 
     // MARK: Conflicts
@@ -154,7 +154,7 @@ struct Evaluation {
     }
 
     private mutating func restore(_ undo: Transaction.Undo) throws(Interruption) -> UndoResult {
-        guard case .version(let version) = snapshot else {
+        guard case .version(let version) = asOf else {
             invariant(false, "the leader knows the version of every time")
             return UndoResult(target: .newest)
         }

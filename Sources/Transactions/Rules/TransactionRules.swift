@@ -80,7 +80,7 @@ package enum TransactionRuling: Hashable, Sendable {
 
 extension Transaction {
     package func decide(with reader: VersionReader) throws(StorageError) -> TransactionRuling {
-        var evaluation = Evaluation(reader: reader, snapshot: snapshot)
+        var evaluation = Evaluation(reader: reader, asOf: asOf)
         do throws(Interruption) {
             if let readSet { try evaluation.refuseConflicts(in: footprint, since: readSet.version) }
             let mismatch = try evaluation.firstMismatch(of: comparisons)

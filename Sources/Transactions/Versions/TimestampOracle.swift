@@ -34,7 +34,7 @@ package struct TimestampOracle: Hashable, Sendable {
     }
 
     /// For a snapshot: it contains every commit so far, and no later one.
-    package mutating func snapshot(at wall: WallTime) -> Timestamp {
+    package mutating func readVersion(at wall: WallTime) -> Timestamp {
         if !isBorrowed { last = max(Timestamp(wall), last) }
         return last
     }

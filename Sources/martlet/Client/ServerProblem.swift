@@ -2,7 +2,6 @@
 internal import API
 internal import Base
 internal import HTTP
-internal import Regions
 internal import Settings
 internal import Terminal
 
@@ -69,7 +68,7 @@ struct ServerProblem {
 
     /// Replaces the detail of `snapshot_expired`, which names the parameters of a request.
     private var historyLimit: String? {
-        guard code == ProblemCode.snapshotExpired.rawValue,
+        guard code == ProblemCode.versionExpired.rawValue,
             let oldest = member("oldest_version").flatMap({ UInt64($0) })
         else { return nil }
         return "that state is no longer kept: the history reaches back to "
@@ -92,7 +91,7 @@ struct ServerProblem {
             server.keyCommand(
                 "get --json", key,
                 because: "shows the \(server.space == .raw ? "tag" : "version") that it has now")
-        case .snapshotExpired:
+        case .versionExpired:
             member("oldest_version").map {
                 "\(server.momentOption) \($0)   # the oldest version that can be read"
             }

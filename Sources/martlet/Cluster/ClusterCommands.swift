@@ -6,7 +6,7 @@ internal import ArgumentParser
 internal import Base
 internal import Glibc
 internal import HTTP
-internal import Regions
+internal import Replication
 internal import Settings
 internal import Terminal
 

@@ -4,7 +4,6 @@
 /// only reported on a terminal.
 internal import Base
 internal import Glibc
-internal import Regions
 internal import Settings
 internal import Terminal
 

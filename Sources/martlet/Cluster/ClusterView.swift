@@ -1,7 +1,7 @@
 /// Reads `/v1/stores`, and connects to the stores that it lists.
 internal import Base
 internal import HTTP
-internal import Regions
+internal import Replication
 internal import Settings
 
 /// The stores of a cluster as one of them reports them.

@@ -6,7 +6,7 @@
 internal import ArgumentParser
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings

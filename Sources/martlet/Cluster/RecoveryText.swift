@@ -1,7 +1,7 @@
 /// The output of `martlet recover`: the state of the store, the plan, and what may be lost.
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings
@@ -156,7 +156,7 @@ struct RecoveryText {
 
     static func diagnosis(missing: [KeyRange]) -> Diagnosis {
         func text(_ border: Key) -> String {
-            let (space, key) = Regions.KeySpace.position(of: border)
+            let (space, key) = Replication.KeySpace.position(of: border)
             return "\(space.rawValue) \"\(Table.printable(key.bytes))\""
         }
         let ranges = missing.map { "from \(text($0.start)) to \(text($0.end ?? .least))" }

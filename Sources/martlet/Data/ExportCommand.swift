@@ -103,7 +103,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                 var failure = error
                 // An expired snapshot cannot be continued.
                 failure.diagnosis?.advice =
-                    error.diagnosis?.code == ProblemCode.snapshotExpired.rawValue
+                    error.diagnosis?.code == ProblemCode.versionExpired.rawValue
                     ? server.keyCommand("export", because: "starts again with the current entries")
                     : server.keyCommand(
                         "export --cursor \(cursor)",

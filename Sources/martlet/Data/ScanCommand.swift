@@ -15,10 +15,10 @@ internal import Terminal
 struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         let group = Space.space.group
-        let snapshot = Space.space == .raw ? "" : " All entries are of one moment."
+        let moment = Space.space == .raw ? "" : " All entries are of one moment."
         return CommandConfiguration(
             commandName: "scan",
-            abstract: "List keys and values in the order of the keys.\(snapshot)",
+            abstract: "List keys and values in the order of the keys.\(moment)",
             discussion: """
                 Prints a table, for people and for tools like cut. To save entries and load
                 them again, use martlet \(group)export and martlet \(group)import.

@@ -9,7 +9,7 @@ internal import Failpoints
 internal import HTTP
 internal import Injection
 internal import Logging
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Settings
 internal import Terminal

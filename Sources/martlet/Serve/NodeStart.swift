@@ -6,7 +6,7 @@ internal import HTTP
 internal import Injection
 internal import Logging
 internal import NIOCore
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings

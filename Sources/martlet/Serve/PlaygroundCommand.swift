@@ -7,7 +7,7 @@ internal import ArgumentParser
 internal import Base
 internal import Glibc
 internal import HTTP
-internal import Regions
+internal import Replication
 internal import RocksStorage
 internal import Runtime
 internal import Settings

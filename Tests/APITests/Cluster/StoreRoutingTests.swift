@@ -1,7 +1,7 @@
 // What a request wants of the cluster's stores.
 import API
 import Base
-import Regions
+import Replication
 import Testing
 
 @Suite struct StoreRoutingTests {

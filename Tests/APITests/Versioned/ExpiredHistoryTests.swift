@@ -1,7 +1,7 @@
 // The advice for a state that is older than the history depends on the request.
 import API
 import Base
-import Regions
+import Commands
 import Testing
 import Transactions
 
@@ -14,7 +14,8 @@ import Transactions
             method: target == "/v1/undo" ? .post : .get, target: Bytes(target.utf8))
         request.headers.append(.contentType, Bytes("application/json".utf8))
         request.body = Bytes(#"{"all":true,"time":"2020-01-01T00:00:00Z"}"#.utf8)
-        guard case .raw(let raw) = try Router().route(request, generatedID: []).result.get() else {
+        guard case .commands(let raw) = try Router().route(request, generatedID: []).result.get()
+        else {
             throw Problem(.internal, "\(target) concerns keys")
         }
         let oldest = Timestamp(WallTime(milliseconds: 1_800_000_000_000)).rawValue

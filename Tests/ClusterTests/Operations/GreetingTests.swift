@@ -5,7 +5,7 @@ import Glibc
 import HTTP
 import Peers
 import ProcessSupport
-import Regions
+import Replication
 import Testing
 
 @Suite(.serialized) struct GreetingTests {

@@ -1,10 +1,11 @@
 // Clients that record their requests, responses and times for the simulator's history checkers.
 import Base
+import Commands
 import Foundation
 import Glibc
 import HTTP
 import ProcessSupport
-import Regions
+import Raw
 import Simulation
 import Synchronization
 import Testing
@@ -187,16 +188,16 @@ private struct PlannedRequest {
     }
 
     /// Returns nil if the value of the tag is unknown.
-    func command(_ fingerprint: (String) -> Fingerprint?) -> RawCommand? {
+    func command(_ fingerprint: (String) -> Fingerprint?) -> Command? {
         let key = Key(utf8: key)
         switch kind {
-        case .get: return .get(key)
-        case .delete: return .delete(RawDelete(key: key))
-        case .put: return .put(RawPut(key: key, value: value))
-        case .create: return .put(RawPut(key: key, value: value, condition: .absent))
+        case .get: return .raw(.get(key))
+        case .delete: return .raw(.delete(RawDelete(key: key)))
+        case .put: return .raw(.put(RawPut(key: key, value: value)))
+        case .create: return .raw(.put(RawPut(key: key, value: value, condition: .absent)))
         case .replace(let tag):
             return fingerprint(tag).map {
-                .put(RawPut(key: key, value: value, condition: .matchesAny([$0])))
+                .raw(.put(RawPut(key: key, value: value, condition: .matchesAny([$0]))))
             }
         }
     }

@@ -3,7 +3,7 @@
 import Testing
 
 @Suite(.serialized) struct BankTests {
-    @Test func everySnapshotHasTheExactTotal() async throws {
+    @Test func everyVersionHasTheExactTotal() async throws {
         try await withThreeNodes { nodes in
             let tellers = try Tellers(of: ThreeNodes.all.map { nodes.url($0) })
             try await tellers.open()

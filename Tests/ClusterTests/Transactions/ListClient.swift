@@ -105,8 +105,8 @@ struct ListClient {
         let began = record.tick()
         guard case .answered(let response) = try await send(.post("/v1/txn", #"{"then":\#(gets)}"#))
         else { return }
-        let snapshot = try TransactionResponse(response)
-        let found = Array(zip(keys, try #require(snapshot.results).map { $0.entry?.value }))
+        let view = try TransactionResponse(response)
+        let found = Array(zip(keys, try #require(view.results).map { $0.entry?.value }))
         let reads = Dictionary(uniqueKeysWithValues: found.map { ($0, Self.list($1)) })
         let read = ListTransaction(began: began, ended: record.tick(), reads: reads)
 
@@ -122,7 +122,7 @@ struct ListClient {
         }
         let conditional = #"{"compare":\#(jsonArray(comparisons)),"then":\#(operations)}"#
         let optimistic = """
-            {"read_version":"\(snapshot.version ?? "")","ops":\(operations),
+            {"read_version":"\(view.version ?? "")","ops":\(operations),
             "read_keys":[{"key":"\(keys[0])"}]}
             """
         let (path, body) = chance(oneIn: 2) ? ("/v1/txn", conditional) : ("/v1/commit", optimistic)

@@ -2,8 +2,9 @@
 // all of them at once.
 import API
 import Base
+import Commands
 import HTTP
-import Regions
+import Replication
 import Testing
 
 @Suite struct AnswerFieldTests {

@@ -1,8 +1,9 @@
 // The reads of one request: from memory, from disk and mixed, none sees an older state than the one
 // before it, in whatever order the reader threads come back.
 import Base
+import Commands
 import Node
-import Regions
+import Raw
 import Storage
 import Testing
 
@@ -33,7 +34,7 @@ import Testing
                     .map(\.element))
             for order in 0..<6 {
                 var host = Self.host(cold: cold)
-                let commands = (Self.letters + Self.letters).map { RawCommand.get($0) }
+                let commands = (Self.letters + Self.letters).map { Command.get($0) }
                 let number = host.sendAll(commands)
                 var version = 1
                 while host.replies[number] == nil {
@@ -44,7 +45,7 @@ import Testing
                     host.finishRead((order * version) % host.readCount)
                 }
                 let seen = host.replies[number]?.map { outcome -> Int in
-                    guard case .found(let value) = outcome else { return 0 }
+                    guard case .raw(.found(let value)) = outcome else { return 0 }
                     return Int(String(decoding: value.value, as: UTF8.self)) ?? 0
                 }
                 #expect(seen == seen?.sorted(), "cold \(cold.sorted()), order \(order)")

@@ -2,8 +2,10 @@
 // that known bug.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -27,7 +29,7 @@ extension ClusterGateway {
     }
 
     fileprivate func hold(_ action: DeletionStep.Action?) {
-        holds = { if case .deletion(let step) = $0 { step.action == action } else { false } }
+        holds = { if case .rangeDeletion(let step) = $0 { step.action == action } else { false } }
     }
 
     fileprivate func release() throws {
@@ -81,7 +83,7 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         for stepCount in 0...7 {
             let gateway = try ClusterGateway.filled(bug)
             var left = stepCount
-            var late: [RawCommand] = []
+            var late: [Command] = []
             gateway.holds = {
                 left -= 1
                 if left < 0 { late.append($0) }
@@ -152,7 +154,7 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
     @Test(arguments: correct(and: .bordersAreNotMarked), [false, true])
     func aCountNeverSeesHalfOfADelete(bug: Mutation?, splits: Bool) throws {
         let gateway = try ClusterGateway.filled(bug)
-        gateway.holds = { $0 == .count(KeyRange(start: Key(utf8: "p"))) }
+        gateway.holds = { $0 == .raw(.count(KeyRange(start: Key(utf8: "p")))) }
         try gateway.ask(.get, "/v1/raw/count")
         try gateway.delete()
         if splits { try gateway.cluster.split("u") }
@@ -170,7 +172,7 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         let before = try gateway.run(.get, target)
         let last = Key(utf8: reverse ? "b" : "t")
         gateway.holds = {
-            if case .scan(let scan) = $0 { scan.range.contains(last) } else { false }
+            if case .raw(.scan(let scan)) = $0 { scan.range.contains(last) } else { false }
         }
         try gateway.ask(.get, target)
         try gateway.delete()
@@ -224,9 +226,11 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
     @Test func theLimitHoldsForAllRegionsTogether() throws {
         let gateway = try ClusterGateway.filled()
         gateway.replaces = {
-            guard case .deletion(.prepared(let id, let live, var weight)) = $0 else { return $0 }
+            guard case .rangeDeletion(.prepared(let id, let live, var weight)) = $0 else {
+                return $0
+            }
             weight.keys = Limits.keysPerRangeDelete / 2
-            return .deletion(.prepared(id, live: live, weight))
+            return .rangeDeletion(.prepared(id, live: live, weight))
         }
         try gateway.delete()
         try gateway.delete(from: "h")

@@ -1,8 +1,10 @@
 // A gateway before regions that split without telling it, also in the middle of a run.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -73,30 +75,31 @@ private struct ModelRegions: ~Copyable {
         host.step(.received(Envelope(from: sent.to, to: sent.from, body: .reply(reply))))
     }
 
-    private mutating func execute(_ command: RawCommand, in route: RegionRoute) throws -> RawOutcome
-    {
-        if case .deletion = command { return try read(.marks) }
-        if case .get(let key) = command { return try read(.get(key)) }
-        if case .scan(let scan) = command { return try read(.scan(scan)) }
-        if let range = command.rawRange, case .counted(let count) = try read(.count(range)) {
-            return command == .count(range)
-                ? .counted(count) : .rangeDeleted(count: count, dryRun: true)
+    private mutating func execute(_ command: Command, in route: RegionRoute) throws -> Outcome {
+        if case .rangeDeletion = command { return try read(.marks) }
+        if case .raw(.get(let key)) = command { return try read(.get(key)) }
+        if case .raw(.scan(let scan)) = command { return try read(.scan(scan)) }
+        if let range = command.rawRange, case .raw(.counted(let count)) = try read(.count(range)) {
+            return command == .raw(.count(range))
+                ? .raw(.counted(count)) : .raw(.rangeDeleted(count: count, dryRun: true))
         }
         writeCount += 1
         if let key = splits[writeCount] { split(at: key) }
-        guard truth.route(of: command).region == route.region, let key = command.writtenKey else {
+        guard truth.route(of: command).region == route.region, case .raw(let write) = command,
+            let key = write.writtenKey
+        else {
             return .refused(.staleRoute(truth.regions))
         }
         var current: RawValue?
-        if case .found(let value) = try read(.get(key)) { current = value }
+        if case .raw(.found(let value)) = try read(.get(key)) { current = value }
         var batch = WriteBatch()
-        let outcome = RawRules.decide(command, current: current, at: host.now.wall, into: &batch)
+        let outcome = RawRules.decide(write, current: current, at: host.now.wall, into: &batch)
         try engine.write(batch, sync: false)
-        return outcome
+        return .raw(outcome)
     }
 
-    private func read(_ read: RawRead) throws -> RawOutcome {
-        try read.run(on: engine, at: .never, tier: .disk) ?? .missing
+    private func read(_ read: EngineRead) throws -> Outcome {
+        try read.run(on: engine, at: .never, tier: .disk) ?? .raw(.missing)
     }
 }
 

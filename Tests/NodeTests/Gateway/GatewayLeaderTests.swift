@@ -1,9 +1,11 @@
 // A gateway with a local leader, a remote one or none: routing, waiting, and lost replies.
 import API
 import Base
+import Commands
 import DequeModule
 import Node
-import Regions
+import Raw
+import Replication
 import Testing
 
 struct LoneGateway: ~Copyable {
@@ -42,7 +44,7 @@ struct LoneGateway: ~Copyable {
 
     mutating func leads(_ place: LeaderPlace) { receive(.leader(place), from: Self.shard) }
 
-    mutating func answer(_ outcomes: [RawOutcome], stamp: ReplicaStamp) {
+    mutating func answer(_ outcomes: [Outcome], stamp: ReplicaStamp) {
         guard case .request(let request)? = sent.last?.body else { return }
         let from = UnitAddress(core: 0, unit: .shard)
         receive(
@@ -52,7 +54,7 @@ struct LoneGateway: ~Copyable {
 
     /// Answers the last request that was sent.
     mutating func answer(
-        _ outcomes: RawOutcome..., from store: StoreID? = nil, stamp: ReplicaStamp? = nil
+        _ outcomes: Outcome..., from store: StoreID? = nil, stamp: ReplicaStamp? = nil
     ) {
         guard case .request(let request)? = sent.last?.body else { return }
         let from = UnitAddress(core: 0, unit: .shard, store: store)
@@ -101,7 +103,7 @@ struct LoneGateway: ~Copyable {
 
 @Suite struct GatewayLeaderTests {
     private let other = StoreID(2)
-    private let refused = RawOutcome.refused(.noLeader)
+    private let refused = Outcome.refused(.noLeader)
 
     // History: a leader handed over in the middle of a batch, and the remaining operations failed
     // immediately with `no_leader`.
@@ -110,11 +112,11 @@ struct LoneGateway: ~Copyable {
         host.ask(
             .post, "/v1/raw/batch",
             #"{"ops":[{"op":"put","key":"a","value":"1"},{"op":"put","key":"b","value":"2"}]}"#)
-        host.answer(.written(previous: nil), refused)
+        host.answer(.raw(.written(previous: nil)), refused)
         #expect(host.responses.isEmpty)
         host.leads(.store(other))
         #expect(host.targets == [nil, other])
-        host.answer(.written(previous: nil), from: other)
+        host.answer(.raw(.written(previous: nil)), from: other)
         #expect(host.statuses == [200])
         let text = String(decoding: host.responses.first?.body ?? [], as: UTF8.self)
         #expect(!text.contains("no_leader"), "\(text)")
@@ -122,7 +124,7 @@ struct LoneGateway: ~Copyable {
         host.ask(
             .post, "/v1/raw/batch",
             #"{"ops":[{"op":"put","key":"a","value":"1"},{"op":"put","key":"b","value":"2"}]}"#)
-        host.answer(.written(previous: nil), refused, from: other)
+        host.answer(.raw(.written(previous: nil)), refused, from: other)
         for _ in 0..<1_000 where host.statuses.count == 1 {
             host.wait()
             host.answer(refused, from: other)
@@ -137,7 +139,7 @@ struct LoneGateway: ~Copyable {
         host.ask(.get, "/v1/raw/kv/a")
         host.leads(.store(other))
         host.ask(.put, "/v1/raw/kv/a", "1")
-        host.answer(.written(previous: nil), from: other)
+        host.answer(.raw(.written(previous: nil)), from: other)
         host.leads(.here)
         host.ask(.get, "/v1/raw/kv/a")
         #expect(host.targets == [nil, other, nil])
@@ -148,11 +150,11 @@ struct LoneGateway: ~Copyable {
     @Test func theAnswerSaysWhoServed() {
         var host = LoneGateway()
         host.ask(.get, "/v1/raw/kv/a")
-        host.answer(.missing, stamp: ReplicaStamp(role: .leader))
+        host.answer(.raw(.missing), stamp: ReplicaStamp(role: .leader))
         host.leads(.store(other))
         host.ask(.get, "/v1/raw/kv/a")
         host.answer(
-            .found(RawValue(value: [1])), from: other, stamp: ReplicaStamp(role: .follower))
+            .raw(.found(RawValue(value: [1]))), from: other, stamp: ReplicaStamp(role: .follower))
         host.ask(.put, "/v1/raw/kv/a", "1")
         host.answer(.refused(.overloaded(resource: .unsyncedWrites)), from: other)
         host.ask(.get, "/v1/status")
@@ -174,7 +176,7 @@ struct LoneGateway: ~Copyable {
         #expect(host.statuses.isEmpty)
         // No leader change is announced, and the other store leads after all.
         host.wait()
-        host.answer(.written(previous: nil), from: other)
+        host.answer(.raw(.written(previous: nil)), from: other)
         #expect(host.targets == [nil, other, other])
         #expect(host.statuses == [200])
     }
@@ -199,11 +201,11 @@ struct LoneGateway: ~Copyable {
         host.step(.peerLost(other))
         #expect(host.statuses == [504])
         // A late reply is ignored.
-        host.answer(.written(previous: nil), from: other)
+        host.answer(.raw(.written(previous: nil)), from: other)
         host.ask(.get, "/v1/raw/kv/a")
         host.step(.peerLost(other))
         host.leads(.here)
-        host.answer(.found(RawValue(value: [1])))
+        host.answer(.raw(.found(RawValue(value: [1]))))
         #expect(host.statuses == [504, 200])
         #expect(host.targets == [other, other, nil])
     }
@@ -247,12 +249,12 @@ struct LoneGateway: ~Copyable {
             .post, "/v1/raw/batch",
             #"{"ops":[{"op":"put","key":"a","value":"1"},{"op":"put","key":"b","value":"1"},"#
                 + #"{"op":"get","key":"a"}]}"#)
-        host.answer(.written(previous: nil), .written(previous: nil), from: other)
+        host.answer(.raw(.written(previous: nil)), .raw(.written(previous: nil)), from: other)
         host.step(.peerLost(other))
         host.leads(.here)
         host.step(.turnEnded)
         host.wait()
-        host.answer(.found(RawValue(value: [1])))
+        host.answer(.raw(.found(RawValue(value: [1]))))
         #expect(host.statuses == [200])
         #expect(host.targets == [other, nil])
     }

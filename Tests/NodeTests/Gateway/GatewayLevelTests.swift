@@ -1,8 +1,10 @@
 // A gateway whose leader runs an earlier program, which is sent nothing that it does not know.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Testing
 import Transactions
 
@@ -40,7 +42,7 @@ import Transactions
         host.step(.levels(levels(.current)))
         host.ask(.post, "/v1/raw/increment", #"{"key":"n"}"#)
         #expect(host.targets == [other])
-        host.answer(.incremented(1, expiresAt: nil), from: other)
+        host.answer(.raw(.incremented(1, expiresAt: nil)), from: other)
         #expect(host.statuses == [503, 200])
         let isIdle = host.isIdle
         #expect(isIdle)
@@ -58,12 +60,12 @@ import Transactions
             Issue.record("nothing was sent")
             return
         }
-        #expect(request.commands == [.put(RawPut(key: Key(utf8: "b"), value: [0x32]))])
+        #expect(request.commands == [.raw(.put(RawPut(key: Key(utf8: "b"), value: [0x32])))])
         // That store did not lead, so the batch is sent again, without the touch.
         host.answer(.refused(.noLeader), from: other)
         host.leads(.store(other))
-        host.answer(.written(previous: nil), from: other)
-        host.answer(.found(RawValue(value: [0x32])), from: other)
+        host.answer(.raw(.written(previous: nil)), from: other)
+        host.answer(.raw(.found(RawValue(value: [0x32]))), from: other)
         deliver(&host)
         #expect(host.targets == [other, other, other])
         #expect(host.statuses == [200])
@@ -93,7 +95,7 @@ import Transactions
             (expectation: Transaction.Comparison.Expectation) in
             let work = Transaction(comparisons: [.init(key, expectation)], then: [])
             let prewrite = Prewrite(id: id, primary: id, work: work, canWait: true)
-            return RawCommand.step(.prewrite(prewrite)).level
+            return Command.commitStep(.prewrite(prewrite)).level
         }
         #expect(levels == [.commits, .comparisons])
     }

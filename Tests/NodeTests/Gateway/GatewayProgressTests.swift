@@ -1,8 +1,9 @@
 // A gateway reports a lost read as a read, and does not leave a step with a replaced leader.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Replication
 import Testing
 import Transactions
 
@@ -14,7 +15,7 @@ import Transactions
         lone.ask(method, "/v1/kv/a", method == .put ? "1" : nil)
         let value = VersionedValue(value: [1], version: .zero)
         let outcome = TransactionOutcome(version: .zero, results: [.found(value)])
-        lone.answer(RawOutcome.transacted(outcome).withoutBytes, from: StoreID(2))
+        lone.answer(Outcome.transaction(outcome).withoutBytes, from: StoreID(2))
         let statuses = lone.statuses
         #expect(statuses == [status])
     }
@@ -28,7 +29,7 @@ import Transactions
         lone.leads(.store(StoreID(3)))
         let asked = lone.sent.compactMap { envelope -> StoreID? in
             guard case .request(let request) = envelope.body,
-                request.commands == [.step(.timestamp)]
+                request.commands == [.commitStep(.timestamp)]
             else { return nil }
             return envelope.to.store
         }

@@ -1,14 +1,16 @@
 // Where a gateway sends reads with a consistency option, and its fallback if a replica refuses.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct GatewayReadTests {
     private let other = StoreID(2)
-    private let stale = RawOutcome.refused(.replicaTooStale("old"))
-    private let one = RawOutcome.found(RawValue(value: [1]))
+    private let stale = Outcome.refused(.replicaTooStale("old"))
+    private let one = Outcome.raw(.found(RawValue(value: [1])))
 
     private func field(_ host: borrowing LoneGateway, _ name: ResponseHeaderName) -> String? {
         host.responses.last?[name].map { String(decoding: $0, as: UTF8.self) }
@@ -167,7 +169,7 @@ import Testing
     @Test func aWriteSaysItsVersion() {
         var host = LoneGateway()
         host.ask(.put, "/v1/raw/kv/a", "1")
-        host.answer(.written(previous: nil), stamp: ReplicaStamp(role: .leader, version: 41))
+        host.answer(.raw(.written(previous: nil)), stamp: ReplicaStamp(role: .leader, version: 41))
         let text = String(decoding: host.responses.last?.body ?? [], as: UTF8.self)
         #expect(text.contains(#""version":"41"}"#), "\(text)")
     }

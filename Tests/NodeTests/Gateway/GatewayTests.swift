@@ -3,7 +3,7 @@ import API
 import Base
 import DequeModule
 import Node
-import Regions
+import Replication
 import Storage
 import Testing
 

@@ -2,8 +2,9 @@
 // the overdue intents and locks of the other stores, and asks for their timestamps.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Replication
 import Telemetry
 import Testing
 
@@ -15,9 +16,9 @@ final class ClusterGateway {
     private var life: UInt32 = 1
     private var queued: [Envelope] = []
     private var callers: [OracleCall: StoreID] = [:]
-    var holds: (RawCommand) -> Bool = { _ in false }
+    var holds: (Command) -> Bool = { _ in false }
     /// Changes the outcomes that the gateway receives.
-    var replaces: (RawOutcome) -> RawOutcome = { $0 }
+    var replaces: (Outcome) -> Outcome = { $0 }
 
     init(_ cluster: RegionCluster) throws {
         self.cluster = cluster

@@ -1,10 +1,12 @@
 // The stores of one group, each a shard with a log and data in memory: they talk in turns, and
 // nothing happens but by a test's word.
 import Base
+import Commands
 import DequeModule
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -19,14 +21,15 @@ final class GroupMember {
     var inbox: [Event] = []
     var sent: [Envelope] = []
     var results: [GroupChangeResult] = []
-    var outcomes: [RawOutcome] = []
+    var outcomes: [Outcome] = []
     /// Who is sent a snapshot.
     var snapshots: [ReplicaID] = []
     var stamps: [ReplicaStamp?] = []
     private var lastNumber: UInt64 = 0
     /// What reader threads have been given; a test says when they answer.
-    private var reads: [(token: ReadToken, read: RawRead, view: any EngineView, time: ReadTime)] =
-        []
+    private var reads:
+        [(token: ReadToken, read: EngineRead, view: any EngineView, time: ReadTime)] =
+            []
     /// Its disk takes its time: nothing is applied, or no sync of the log ends.
     var holdsApplies = false
     var holdsLog = false
@@ -79,7 +82,7 @@ final class GroupMember {
     }
 
     @discardableResult
-    func send(_ command: RawCommand, _ rule: ReadRule? = nil) -> RegionRequest.Number {
+    func send(_ command: Command, _ rule: ReadRule? = nil) -> RegionRequest.Number {
         lastNumber += 1
         let request = RegionRequest(
             number: lastNumber, deadline: .distantFuture, commands: [command], rule: rule)

@@ -2,11 +2,12 @@
 // do their work when `settle` is called, or step by step when a test wants to stand in between.
 import API
 import Base
+import Commands
 import DequeModule
 import Failpoints
 import Node
 import ProcessSupport
-import Regions
+import Replication
 import Storage
 import Telemetry
 import Transactions
@@ -27,7 +28,7 @@ struct NodeHost: ~Copyable {
     private(set) var responses: [ExchangeID: [Response]] = [:]
     private(set) var released: [ExchangeID] = []
     private(set) var stopped: Set<ReadToken> = []
-    private var reads: [(ReadToken, RawRead, (any EngineView)?, ReadTime)] = []
+    private var reads: [(ReadToken, EngineRead, (any EngineView)?, ReadTime)] = []
     private var events: [(UnitAddress.Unit, Event)] = []
     private var stream: Int32 = 0
     private var failpoints = FailpointTable(generator: SeededGenerator(seed: 1))

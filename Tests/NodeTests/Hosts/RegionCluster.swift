@@ -1,8 +1,10 @@
 // Stores with many regions, and a network without delay. Time passes only when a test says so.
 import Base
+import Commands
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -66,7 +68,7 @@ final class RegionCluster {
         try #require(store.results[id] == .done)
     }
 
-    func run(_ command: RawCommand, at key: String, _ rule: ReadRule? = nil) throws -> RegionReply {
+    func run(_ command: Command, at key: String, _ rule: ReadRule? = nil) throws -> RegionReply {
         let (store, route) = try leader(at: key)
         let number = store.send(command, by: route, rule)
         try settle()
@@ -77,12 +79,12 @@ final class RegionCluster {
     @discardableResult
     func put(_ key: String, _ value: String, seconds: UInt64? = nil) throws -> LogIndex {
         let put = RawPut(key: Key(utf8: key), value: Bytes(value.utf8), timeToLive: seconds)
-        let reply = try run(.put(put), at: key)
-        try #require(reply.outcomes == [.written(previous: nil)])
+        let reply = try run(.raw(.put(put)), at: key)
+        try #require(reply.outcomes == [.raw(.written(previous: nil))])
         return try #require(reply.stamp?.version)
     }
 
-    func get(_ key: String) throws -> RawOutcome { try run(.get(key), at: key).outcomes[0] }
+    func get(_ key: String) throws -> Outcome { try run(.get(key), at: key).outcomes[0] }
 
     /// Partitions a store, and tells the others that their connections broke.
     func disconnect(_ number: UInt32) {

@@ -1,9 +1,10 @@
 // One store with any number of regions: its shards, and a log and data in memory that can crash.
 import Base
+import Commands
 import DequeModule
 import Node
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 
@@ -111,7 +112,7 @@ final class RegionStore {
         return GroupChangeID(lastNumber)
     }
 
-    func send(_ command: RawCommand, by route: RegionRoute, _ rule: ReadRule? = nil) -> UInt64 {
+    func send(_ command: Command, by route: RegionRoute, _ rule: ReadRule? = nil) -> UInt64 {
         lastNumber += 1
         let request = RegionRequest(
             number: lastNumber, deadline: .distantFuture, commands: [command], rule: rule,
@@ -121,7 +122,7 @@ final class RegionStore {
         return lastNumber
     }
 
-    func outcome(_ number: UInt64) -> RawOutcome? { replies[number]?.outcomes.first }
+    func outcome(_ number: UInt64) -> Outcome? { replies[number]?.outcomes.first }
 
     func receive(_ message: PeerMessage) {
         let from = UnitAddress(core: 0, unit: .shard, store: message.message.from.store)

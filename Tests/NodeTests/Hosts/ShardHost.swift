@@ -1,9 +1,11 @@
 // A host for one shard that does each thing only when a test says so: end the turn, sync the log,
 // apply, finish the reads. So a test can stand between any two steps of a write.
 import Base
+import Commands
 import DequeModule
 import Node
-import Regions
+import Raw
+import Replication
 import Storage
 
 struct ShardHost: ~Copyable {
@@ -13,10 +15,10 @@ struct ShardHost: ~Copyable {
     var store: TestStore
     var shard: Shard
     var now = Now(instant: .origin, wall: WallTime(milliseconds: 1_000_000))
-    private(set) var replies: [UInt64: [RawOutcome]] = [:]
+    private(set) var replies: [UInt64: [Outcome]] = [:]
     private(set) var stopped: Set<ReadToken> = []
     var readCount: Int { reads.count }
-    private(set) var reads: [(ReadToken, RawRead, (any EngineView)?, ReadTime)] = []
+    private(set) var reads: [(ReadToken, EngineRead, (any EngineView)?, ReadTime)] = []
     private var next: UInt64 = 0
 
     var engine: MemoryEngine { store.engine }
@@ -54,10 +56,10 @@ struct ShardHost: ~Copyable {
         }
     }
 
-    mutating func send(_ commands: RawCommand...) -> UInt64 { sendAll(commands) }
+    mutating func send(_ commands: Command...) -> UInt64 { sendAll(commands) }
 
     mutating func sendAll(
-        _ commands: [RawCommand], by route: RegionRoute = .first,
+        _ commands: [Command], by route: RegionRoute = .first,
         from requester: UnitAddress = Self.requester
     ) -> UInt64 {
         next += 1
@@ -117,7 +119,7 @@ struct ShardHost: ~Copyable {
         }
     }
 
-    mutating func run(_ command: RawCommand) -> RawOutcome? {
+    mutating func run(_ command: Command) -> Outcome? {
         let number = send(command)
         settle()
         return replies[number]?.first
@@ -149,25 +151,26 @@ struct ShardHost: ~Copyable {
     }
 }
 
-extension RawCommand {
+extension Command {
     static func put(_ key: String, _ value: String, if condition: RawCondition = .none) -> Self {
-        .put(RawPut(key: Key(utf8: key), value: Bytes(value.utf8), condition: condition))
+        .raw(.put(RawPut(key: Key(utf8: key), value: Bytes(value.utf8), condition: condition)))
     }
 
-    static func get(_ key: String) -> Self { .get(Key(utf8: key)) }
+    static func get(_ key: String) -> Self { .raw(.get(Key(utf8: key))) }
 
     static func swap(_ key: String, _ expected: String?, _ value: String) -> Self {
-        .compareAndSwap(
-            RawCompareAndSwap(
-                key: Key(utf8: key), expected: expected.map { Bytes($0.utf8) },
-                replacement: .put(Bytes(value.utf8), timeToLive: nil)))
+        .raw(
+            .compareAndSwap(
+                RawCompareAndSwap(
+                    key: Key(utf8: key), expected: expected.map { Bytes($0.utf8) },
+                    replacement: .put(Bytes(value.utf8), timeToLive: nil))))
     }
 
     static func deleteRange(_ start: String, _ end: String) -> Self {
-        .deleteRange(KeyRange(start: Key(utf8: start), end: Key(utf8: end)), dryRun: false)
+        .raw(.deleteRange(KeyRange(start: Key(utf8: start), end: Key(utf8: end)), dryRun: false))
     }
 }
 
-extension RawOutcome {
-    static func found(_ value: String) -> Self { .found(RawValue(value: Bytes(value.utf8))) }
+extension Outcome {
+    static func found(_ value: String) -> Self { .raw(.found(RawValue(value: Bytes(value.utf8)))) }
 }

@@ -1,9 +1,11 @@
 // The regions of a store run on all its cores, and what concerns the whole store still holds.
 import Base
+import Commands
 import DequeModule
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -47,7 +49,7 @@ import Testing
         #expect(store.outcome(number) == nil)
         store.pausedCores = []
         try cluster.settle()
-        #expect(store.outcome(number) == .missing)
+        #expect(store.outcome(number) == .raw(.missing))
     }
 
     @Test func aStaleRouteNamesTheRegionOfAnotherCore() throws {
@@ -167,7 +169,7 @@ import Testing
         let cluster = try cluster(1, cores: 2, splitAt: ["m"]) { $0.unsyncedBytesLimit = 1_000 }
         func put(_ key: String) throws -> UInt64 {
             let put = RawPut(key: Key(utf8: key), value: Bytes(repeating: 1, count: 1_000))
-            let number = cluster[1].send(.put(put), by: try cluster.leader(at: key).route)
+            let number = cluster[1].send(.raw(.put(put)), by: try cluster.leader(at: key).route)
             try cluster.settle()
             return number
         }
@@ -177,7 +179,7 @@ import Testing
             cluster[1].outcome(try put("z")) == .refused(.overloaded(resource: .unsyncedWrites)))
         cluster[1].holdsApplies = false
         try cluster.settle()
-        #expect(cluster[1].outcome(try put("z")) == .written(previous: nil))
+        #expect(cluster[1].outcome(try put("z")) == .raw(.written(previous: nil)))
     }
 
     @Test func allCoresShareTheFreeSpace() throws {
@@ -189,7 +191,8 @@ import Testing
         let value = String(repeating: "v", count: 1_000)
         try cluster.put("a", value)
         let put = RawPut(key: Key(utf8: "z"), value: Bytes(value.utf8))
-        guard case .refused(.diskFull) = try cluster.run(.put(put), at: "z").outcomes[0] else {
+        guard case .refused(.diskFull) = try cluster.run(.raw(.put(put)), at: "z").outcomes[0]
+        else {
             Issue.record("the same free space was granted twice")
             return
         }
@@ -202,7 +205,7 @@ import Testing
         #expect(try #require(shard.nextDeadline) > cluster.now.instant)
         let request = RegionRequest(
             number: 1, deadline: .distantFuture,
-            commands: [.put(RawPut(key: Key(utf8: "a"), value: [1]))],
+            commands: [.raw(.put(RawPut(key: Key(utf8: "a"), value: [1])))],
             route: try cluster.leader(at: "a").route)
         let gateway = UnitAddress(core: 0, unit: .gateway)
         let envelope = Envelope(from: gateway, to: RegionStore.address, body: .request(request))

@@ -1,8 +1,10 @@
 // Stores with so many regions that they cannot all send heartbeats or hold elections at once.
 import Base
+import Commands
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct CrowdedStoreTests {
@@ -85,7 +87,7 @@ import Testing
         #expect(campaigning.count == 2)
         let waiting = try #require(
             cluster[1].statuses.first { $0.group != .first && !campaigning.contains($0.group) })
-        _ = cluster[1].send(.count(waiting.region.rawRange), by: waiting.region.route)
+        _ = cluster[1].send(.raw(.count(waiting.region.rawRange)), by: waiting.region.route)
         try cluster.settle()
         #expect(campaigning.contains(waiting.group))
         try cluster.pass(.seconds(4))

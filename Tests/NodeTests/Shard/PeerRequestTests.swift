@@ -1,8 +1,10 @@
 // What a shard does with the requests that other stores send it: which it gives up when a
 // connection breaks, and how many it takes.
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Storage
 import Telemetry
 import Testing
@@ -19,7 +21,7 @@ import Testing
         host.step(.peerUnreachable(Self.other))
         #expect(host.replies[write] == nil, "it came by the other connection")
         host.settle()
-        #expect(host.replies[write] == [.written(previous: nil)])
+        #expect(host.replies[write] == [.raw(.written(previous: nil))])
     }
 
     @Test func whatAStoreAskedIsGivenUpWithItsConnection() throws {
@@ -56,7 +58,7 @@ import Testing
         }
         #expect(host.replies.isEmpty)
         let tooMany = host.sendAll([.get("k"), .get("l")], from: Self.gateway)
-        let full = RawOutcome.refused(.overloaded(resource: .peerRequests))
+        let full = Outcome.refused(.overloaded(resource: .peerRequests))
         #expect(host.replies == [tooMany: [full, full]])
         let counted = host.shard.counters.overloads[.peerRequests]
         #expect(counted == 2)

@@ -2,8 +2,10 @@
 // happens there, and the gateway sends them again by a newer map.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct RegionRouteTests {
@@ -14,7 +16,7 @@ import Testing
             route: RegionRoute(region: GroupID(1), epoch: epoch), range: .all)
     }
 
-    private func stale(_ region: RegionDescriptor) -> RawOutcome { .refused(.staleRoute([region])) }
+    private func stale(_ region: RegionDescriptor) -> Outcome { .refused(.staleRoute([region])) }
 
     // MARK: The region
 
@@ -32,14 +34,14 @@ import Testing
         host.settle()
         let later = host.sendAll([.get("a"), .get("b")], by: here.route)
         host.settle()
-        #expect(host.replies[later] == [.missing, .missing])
+        #expect(host.replies[later] == [.raw(.missing), .raw(.missing)])
     }
 
     @Test func aRequestOfTheSameRouteIsCarriedOut() {
         var host = ShardHost(region: region(epoch: 2))
         let write = host.sendAll([.put("a", "1")], by: region(epoch: 2).route)
         host.settle()
-        #expect(host.replies[write] == [.written(previous: nil)])
+        #expect(host.replies[write] == [.raw(.written(previous: nil))])
     }
 
     // MARK: The gateway
@@ -50,9 +52,11 @@ import Testing
         }
     }
 
-    @Test(arguments: [(Method.get, 404, RawOutcome.missing), (.put, 200, .written(previous: nil))])
+    @Test(arguments: [
+        (Method.get, 404, Outcome.raw(.missing)), (.put, 200, .raw(.written(previous: nil))),
+    ])
     func aRefusedRequestIsSentAgainByTheNewMap(
-        _ method: Method, _ status: Int, _ outcome: RawOutcome
+        _ method: Method, _ status: Int, _ outcome: Outcome
     ) {
         var host = LoneGateway()
         let body = method == .put ? "1" : nil
@@ -78,7 +82,7 @@ import Testing
         host.answer(stale(region(epoch: 2)))
         #expect(routes(host) == [1, 3], "it is not sent again at once")
         host.wait()
-        host.answer(.written(previous: nil))
+        host.answer(.raw(.written(previous: nil)))
         #expect(routes(host) == [1, 3, 3])
         #expect(host.statuses == [200])
     }
@@ -100,7 +104,7 @@ import Testing
         var host = LoneGateway()
         host.ask(.put, "/v1/raw/kv/a", "1")
         host.answer(stale(region(epoch: 2)))
-        host.answer(.written(previous: nil))
+        host.answer(.raw(.written(previous: nil)))
         host.leads(.store(other))
         var levels = ClusterLevel()
         levels[other] = .first

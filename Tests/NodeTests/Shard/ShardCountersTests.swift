@@ -1,7 +1,8 @@
 // Operations are counted in the key space that they belong to.
 import Base
+import Commands
 import Node
-import Regions
+import Replication
 import Testing
 import Transactions
 

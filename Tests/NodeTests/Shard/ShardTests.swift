@@ -1,7 +1,9 @@
 // The shard's promises, each as a short story: who waits for whom, and what is answered when.
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Storage
 import Telemetry
 import Testing
@@ -17,7 +19,7 @@ import Testing
         host.syncLog()
         #expect(host.replies[write] == nil, "durable, and not yet for readers")
         host.apply()
-        #expect(host.replies[write] == [.written(previous: nil)])
+        #expect(host.replies[write] == [.raw(.written(previous: nil))])
         #expect(host.run(.get("k")) == .found("v"))
     }
 
@@ -34,24 +36,25 @@ import Testing
 
     @Test func aSwapWaitsForTheWriteBeforeItAndSeesIt() throws {
         var host = ShardHost()
-        #expect(host.run(.put("k", "1")) == .written(previous: nil))
+        #expect(host.run(.put("k", "1")) == .raw(.written(previous: nil)))
         let put = host.send(.put("k", "2"))
         let swap = host.send(.swap("k", "1", "3"))
         host.endTurn()
         #expect(try host.batches.count == 1, "the swap is not decided while the put is on its way")
         host.settle()
-        #expect(host.replies[put] == [.written(previous: nil)])
-        #expect(host.replies[swap] == [.notSwapped(previous: RawValue(value: Bytes("2".utf8)))])
+        #expect(host.replies[put] == [.raw(.written(previous: nil))])
+        #expect(
+            host.replies[swap] == [.raw(.notSwapped(previous: RawValue(value: Bytes("2".utf8))))])
         #expect(host.run(.get("k")) == .found("2"))
     }
 
     @Test func ofManySwapsFromOneValueExactlyOneWins() {
         var host = ShardHost()
-        #expect(host.run(.put("k", "0")) == .written(previous: nil))
+        #expect(host.run(.put("k", "0")) == .raw(.written(previous: nil)))
         let swaps = (1...2000).map { host.send(.swap("k", "0", "\($0)")) }
         host.settle()
         let won = swaps.filter {
-            if case .swapped? = host.replies[$0]?.first { true } else { false }
+            if case .raw(.swapped)? = host.replies[$0]?.first { true } else { false }
         }
         #expect(won.count == 1)
         #expect(swaps.allSatisfy { host.replies[$0] != nil })
@@ -67,14 +70,14 @@ import Testing
         #expect(host.replies[first] != nil)
         #expect(host.replies[last] == nil, "it stands behind the swap")
         host.settle()
-        #expect(host.replies[swap] == [.swapped(previous: RawValue(value: Bytes("1".utf8)))])
+        #expect(host.replies[swap] == [.raw(.swapped(previous: RawValue(value: Bytes("1".utf8))))])
         #expect(host.run(.get("k")) == .found("3"))
     }
 
     @Test func aConditionOnAColdKeyIsDecidedByWhatTheDiskHolds() throws {
         let engine = MemoryEngine()
         var host = ShardHost(engine: engine)
-        #expect(host.run(.put("k", "1")) == .written(previous: nil))
+        #expect(host.run(.put("k", "1")) == .raw(.written(previous: nil)))
         engine.setCold(1, in: 1, seed: 1)
         let swap = host.send(.swap("k", "1", "2"))
         #expect(host.reads.count == 1)
@@ -82,28 +85,28 @@ import Testing
         host.endTurn()
         #expect(try host.batches.isEmpty, "nothing is written while the swap reads")
         host.settle()
-        #expect(host.replies[swap] == [.swapped(previous: RawValue(value: Bytes("1".utf8)))])
-        #expect(host.replies[blind] == [.written(previous: nil)])
+        #expect(host.replies[swap] == [.raw(.swapped(previous: RawValue(value: Bytes("1".utf8))))])
+        #expect(host.replies[blind] == [.raw(.written(previous: nil))])
         #expect(host.run(.get("k")) == .found("9"))
     }
 
     @Test func expiryIsFixedWhenTheWriteIsOrderedAndSeenAtOnce() {
         var host = ShardHost()
         let put = RawPut(key: Key(utf8: "k"), value: [1], timeToLive: 10)
-        #expect(host.run(.put(put)) == .written(previous: nil))
+        #expect(host.run(.raw(.put(put))) == .raw(.written(previous: nil)))
         let expiry = WallTime(milliseconds: 1_010_000)
-        #expect(host.run(.get("k")) == .found(RawValue(value: [1], expiresAt: expiry)))
+        #expect(host.run(.get("k")) == .raw(.found(RawValue(value: [1], expiresAt: expiry))))
         host.now = Now(
             instant: .origin + .milliseconds(9_999), wall: WallTime(milliseconds: 1_009_999))
-        #expect(host.run(.get("k")) != .missing)
+        #expect(host.run(.get("k")) != .raw(.missing))
         host.now = Now(instant: .origin + .seconds(10), wall: expiry)
-        #expect(host.run(.get("k")) == .missing)
-        #expect(host.run(.put("k", "new", if: .absent)) == .written(previous: nil))
+        #expect(host.run(.get("k")) == .raw(.missing))
+        #expect(host.run(.put("k", "new", if: .absent)) == .raw(.written(previous: nil)))
     }
 
     @Test func aFullDiskRefusesWhatTakesSpaceAndNothingElse() {
         var host = ShardHost()
-        #expect(host.run(.put("k", "v")) == .written(previous: nil))
+        #expect(host.run(.put("k", "v")) == .raw(.written(previous: nil)))
         host.step(.diskSpace(.seen(free: 10 << 20)))
         guard case .refused(.diskFull(let shortage))? = host.run(.put("k", "w")) else {
             Issue.record("a full disk takes no writes")
@@ -112,18 +115,20 @@ import Testing
         #expect(shortage.free == 10 << 20)
         #expect(shortage.needed > shortage.free)
         #expect(host.run(.get("k")) == .found("v"))
-        #expect(host.run(.deleteRange("a", "j")) == .rangeDeleted(count: 0, dryRun: false))
-        #expect(host.run(.delete(RawDelete(key: Key(utf8: "k")))) == .deleted(previous: nil))
+        #expect(host.run(.deleteRange("a", "j")) == .raw(.rangeDeleted(count: 0, dryRun: false)))
+        #expect(
+            host.run(.raw(.delete(RawDelete(key: Key(utf8: "k"))))) == .raw(.deleted(previous: nil))
+        )
         host.step(.diskSpace(.seen(free: 1 << 29)))
-        #expect(host.run(.put("k", "w")) == .written(previous: nil))
+        #expect(host.run(.put("k", "w")) == .raw(.written(previous: nil)))
     }
 
     /// Not even a delete is taken where the engine could not write out what it has.
     @Test func aDiskWithoutReserveRefusesDeletesToo() {
         var host = ShardHost()
-        #expect(host.run(.put("k", "v")) == .written(previous: nil))
+        #expect(host.run(.put("k", "v")) == .raw(.written(previous: nil)))
         host.step(.diskSpace(.seen(free: 1 << 20)))
-        let delete = host.run(.delete(RawDelete(key: Key(utf8: "k"))))
+        let delete = host.run(.raw(.delete(RawDelete(key: Key(utf8: "k")))))
         guard case .refused(.diskFull(let shortage))? = delete else {
             Issue.record("there is no room for the delete")
             return
@@ -140,9 +145,9 @@ import Testing
         let value = String(repeating: "x", count: 1 << 20)
         host.step(.diskSpace(.seen(free: disk.writeFloor + (16 << 20))))
         let puts = (0..<10).map { host.send(.put("k\($0)", value)) }
-        let delete = host.send(.delete(RawDelete(key: Key(utf8: "a"))))
+        let delete = host.send(.raw(.delete(RawDelete(key: Key(utf8: "a")))))
         host.settle()
-        let taken = puts.filter { host.replies[$0] == [.written(previous: nil)] }
+        let taken = puts.filter { host.replies[$0] == [.raw(.written(previous: nil))] }
         #expect(taken == Array(puts.prefix(3)), "each takes five times its size")
         for put in puts.dropFirst(3) {
             guard case .refused(.diskFull)? = host.replies[put]?.first else {
@@ -150,7 +155,7 @@ import Testing
                 continue
             }
         }
-        #expect(host.replies[delete] == [.deleted(previous: nil)])
+        #expect(host.replies[delete] == [.raw(.deleted(previous: nil))])
         let held = host.shard.heldResource
         #expect(held == nil)
     }
@@ -185,9 +190,9 @@ import Testing
         #expect(
             host.replies[batch] == [.refused(.deadlineExceeded), .refused(.deadlineExceeded)])
         host.settle()
-        #expect(host.replies[put] == [.written(previous: nil)])
+        #expect(host.replies[put] == [.raw(.written(previous: nil))])
         let previous = RawValue(value: Bytes("1".utf8))
-        #expect(host.run(.swap("k", "1", "4")) == .swapped(previous: previous))
+        #expect(host.run(.swap("k", "1", "4")) == .raw(.swapped(previous: previous)))
         let held = host.shard.heldResource
         #expect(held == nil)
     }
@@ -199,9 +204,9 @@ import Testing
         let second = host.send(.put("b", big))
         #expect(host.replies[second] == [.refused(.overloaded(resource: .unsyncedWrites))])
         host.settle()
-        #expect(host.replies[first] == [.written(previous: nil)])
-        #expect(host.run(.get("b")) == .missing)
-        #expect(host.run(.put("b", big)) == .written(previous: nil))
+        #expect(host.replies[first] == [.raw(.written(previous: nil))])
+        #expect(host.run(.get("b")) == .raw(.missing))
+        #expect(host.run(.put("b", big)) == .raw(.written(previous: nil)))
     }
 
     @Test func tooManyColdReadsAreRefused() {
@@ -211,7 +216,7 @@ import Testing
         let reads = (0..<3).map { host.send(.get("k\($0)")) }
         #expect(host.replies[reads[2]] == [.refused(.overloaded(resource: .readerQueue))])
         host.settle()
-        #expect(host.replies[reads[0]] == [.missing])
+        #expect(host.replies[reads[0]] == [.raw(.missing)])
     }
 
     /// All in hand at once, of one key, behind each other; all given up, the last first.
@@ -223,7 +228,7 @@ import Testing
         for number in fromTheEnd ? waiting.reversed() : waiting { host.expire(number) }
         #expect(waiting.allSatisfy { host.replies[$0] == [.refused(.deadlineExceeded)] })
         host.settle()
-        #expect(host.replies[first] == [.written(previous: nil)])
+        #expect(host.replies[first] == [.raw(.written(previous: nil))])
         let held = host.shard.heldResource
         #expect(held == nil)
         #expect(host.run(.get("k")) == .found("1"))
@@ -248,8 +253,8 @@ import Testing
         }
         #expect(names < 500)
         host.settle()
-        #expect(host.replies[held] == [.written(previous: nil)])
-        #expect(host.replies[range] == [.rangeDeleted(count: 0, dryRun: false)])
+        #expect(host.replies[held] == [.raw(.written(previous: nil))])
+        #expect(host.replies[range] == [.raw(.rangeDeleted(count: 0, dryRun: false))])
         let left = host.shard.heldResource
         #expect(left == nil)
     }
@@ -266,8 +271,8 @@ import Testing
     @Test func conditionsOnALargeValueTakeTurns() {
         var host = ShardHost()
         let large = String(repeating: "x", count: 2 << 20)
-        #expect(host.run(.put("k", large)) == .written(previous: nil))
-        let commands = (0..<100).map { RawCommand.put("k", "\($0)", if: .matchesAny([])) }
+        #expect(host.run(.put("k", large)) == .raw(.written(previous: nil)))
+        let commands = (0..<100).map { Command.put("k", "\($0)", if: .matchesAny([])) }
         let batch = host.sendAll(commands)
         #expect(host.replies[batch] == nil)
         #expect(host.readCount == 1, "one was decided, and the next is read elsewhere")

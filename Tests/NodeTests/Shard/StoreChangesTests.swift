@@ -4,7 +4,8 @@ import API
 import Base
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Testing
 
 struct StoreChangesTests {

@@ -15,7 +15,7 @@ import Testing
 
     /// The first page does not fit into a pipe. So the export asks for the next pages only when all
     /// of the old entries are replaced, and one is deleted.
-    @Test func anExportIsASnapshot() throws {
+    @Test func anExportShowsOneVersion() throws {
         try withNode { _, url, folder in
             try lines("old").write(to: folder.appending(path: "old"))
             try lines("new").write(to: folder.appending(path: "new"))
@@ -77,7 +77,7 @@ import Testing
         }
     }
 
-    @Test func anInterruptedExportGoesOnInItsSnapshot() throws {
+    @Test func anInterruptedExportGoesOnAtItsVersion() throws {
         try withFolder { folder in
             let node = try FaultyNode(in: folder)
             defer { node.program.kill() }

@@ -3,7 +3,7 @@
 import Base
 import Foundation
 import ProcessSupport
-import Regions
+import Raw
 import RocksStorage
 import Storage
 import Testing

@@ -5,7 +5,7 @@ import EngineSuite
 import Failpoints
 import Foundation
 import Injection
-import Regions
+import Replication
 import RocksStorage
 import Storage
 import Testing

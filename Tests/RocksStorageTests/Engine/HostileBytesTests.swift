@@ -5,7 +5,7 @@ import EngineSuite
 import Foundation
 import LogSuite
 import Raft
-import Regions
+import Replication
 import RocksStorage
 import Storage
 import Testing

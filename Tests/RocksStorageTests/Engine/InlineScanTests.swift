@@ -2,8 +2,9 @@
 // looks for; what it cannot finish is asked again where time may pass.
 import Base
 import CRocksDB
+import Commands
 import EngineSuite
-import Regions
+import Raw
 import RocksStorage
 import Storage
 import Testing
@@ -36,7 +37,7 @@ import Testing
         return view
     }
 
-    private func steps(_ read: () throws -> RawOutcome?) throws -> (RawOutcome?, UInt64) {
+    private func steps(_ read: () throws -> Outcome?) throws -> (Outcome?, UInt64) {
         let context = try #require(rocksdb_perfcontext_create())
         defer { rocksdb_perfcontext_destroy(context) }
         rocksdb_set_perf_level(Int32(rocksdb_enable_count))
@@ -60,17 +61,18 @@ import Testing
             let scan = RawScan(
                 range: KeyRange(start: Key(start), end: end), reverse: reverse, limit: 1)
             let (inline, few) = try steps {
-                try RawRead.scan(scan).run(
+                try EngineRead.scan(scan).run(
                     on: subject.engine, at: ReadTime(Self.wall), tier: .cached)
             }
             #expect(inline == nil, "it is for a reader thread")
             let bound = UInt64(Limits.entriesVisitedInline * (Limits.keysSkippedInline + 2))
             #expect(few <= bound)
             let (whole, many) = try steps {
-                try RawRead.scan(scan).run(on: subject.engine, at: ReadTime(Self.wall), tier: .disk)
+                try EngineRead.scan(scan).run(
+                    on: subject.engine, at: ReadTime(Self.wall), tier: .disk)
             }
             #expect(many >= UInt64(Self.count))
-            guard case .page(let page)? = whole else {
+            guard case .raw(.page(let page))? = whole else {
                 Issue.record("no page")
                 continue
             }

@@ -4,7 +4,7 @@ import Base
 import Foundation
 import LogSuite
 import Raft
-import Regions
+import Replication
 import RocksStorage
 import Storage
 import Testing

@@ -2,7 +2,7 @@
 import Base
 import Foundation
 import LogSuite
-import Regions
+import Replication
 import RocksStorage
 import Storage
 import Testing

@@ -5,7 +5,7 @@ import Failpoints
 import Foundation
 import Injection
 import ProcessSupport
-import Regions
+import Replication
 import RocksStorage
 import Storage
 import Testing

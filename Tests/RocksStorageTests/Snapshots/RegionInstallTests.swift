@@ -6,7 +6,7 @@ import Foundation
 import Injection
 import ProcessSupport
 import Raft
-import Regions
+import Replication
 import RocksStorage
 import Storage
 import Testing

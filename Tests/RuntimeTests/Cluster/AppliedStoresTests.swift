@@ -1,6 +1,6 @@
 // The table of stores, which event loops ask for: they must not read a disk for it.
 import Base
-import Regions
+import Replication
 import Runtime
 import Storage
 import Synchronization

@@ -3,7 +3,7 @@ import Base
 import Failpoints
 import Foundation
 import Injection
-import Regions
+import Raw
 import RocksStorage
 import Runtime
 import Storage

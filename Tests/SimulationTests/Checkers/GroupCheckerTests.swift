@@ -1,7 +1,7 @@
 // Each checker of a group on what it is there to find, and on the good case beside it.
 import Base
 import Raft
-import Regions
+import Raw
 import Simulation
 import Storage
 import Testing

@@ -1,6 +1,7 @@
 // The checkers of regions, on hand-written histories with and without a violation.
 import Base
-import Regions
+import Raw
+import Replication
 import Simulation
 import Storage
 import Testing

@@ -59,7 +59,7 @@ private func entry(_ key: Key, _ value: String, _ milliseconds: UInt64) -> Versi
 @Suite struct VersionCheckerTests {
     /// A page at 15 shows `a` as of 10 and `b` as of 10, and not what came later.
     @Test(arguments: [(10, true), (20, false)] as [(UInt64, Bool)])
-    func snapshotReads(secondIsOf written: UInt64, isGood: Bool) {
+    func versionReads(secondIsOf written: UInt64, isGood: Bool) {
         var sample = SampleHistory()
         sample.commits(10, [a: "1", b: "1"])
         sample.commits(20, [a: "2", b: "2"])
@@ -67,12 +67,12 @@ private func entry(_ key: Key, _ value: String, _ milliseconds: UInt64) -> Versi
             then: [.scan(.all, reverse: false, limit: 9)], version: version(15))
         let entries = [entry(a, "1", 10), entry(b, written == 10 ? "1" : "2", written)]
         sample.submit(scan, from: 30, done(15, .page(entries, goesOn: false)))
-        #expect(sample.checkers == (isGood ? [] : [.snapshots]))
+        #expect(sample.checkers == (isGood ? [] : [.readsAtVersion]))
     }
 
     /// What has expired or was deleted by then is not counted.
     @Test(arguments: [(15, 2), (25, 1), (35, 0)] as [(UInt64, Int)])
-    func snapshotCounts(milliseconds: UInt64, count: Int) {
+    func countsAtVersion(milliseconds: UInt64, count: Int) {
         for answer in 0...2 {
             var sample = SampleHistory()
             sample.commits(10, [a: "1"])
@@ -80,7 +80,7 @@ private func entry(_ key: Key, _ value: String, _ milliseconds: UInt64) -> Versi
             sample.commits(30, [a: nil])
             let request = VersionedRequest(then: [.count(.all)], version: version(milliseconds))
             sample.submit(request, from: 50, done(milliseconds, .counted(answer)))
-            #expect(sample.checkers == (answer == count ? [] : [.snapshots]))
+            #expect(sample.checkers == (answer == count ? [] : [.readsAtVersion]))
         }
     }
 
@@ -145,16 +145,16 @@ private func entry(_ key: Key, _ value: String, _ milliseconds: UInt64) -> Versi
 
     /// A former leader issues 19 after a commit at 20 was acknowledged.
     @Test(arguments: [(20, true), (19, false)] as [(UInt64, Bool)])
-    func noTimestampIsLowerThanWhatWasTold(snapshot: UInt64, isGood: Bool) {
+    func noTimestampIsLowerThanWhatWasTold(version: UInt64, isGood: Bool) {
         var sample = SampleHistory()
         sample.commits(20, [a: "1"])
         let put = VersionedRequest(then: [.put(a, bytes("1"), seconds: nil)])
         sample.submit(put, from: 30, done(20, .written))
         let count = VersionedRequest(then: [.count(KeyRange(start: b))])
         // At the same time as the put, any order is right.
-        sample.submit(count, from: 30, done(snapshot, .counted(0)))
+        sample.submit(count, from: 30, done(version, .counted(0)))
         #expect(sample.checkers.isEmpty)
-        sample.submit(count, from: 40, done(snapshot, .counted(0)))
+        sample.submit(count, from: 40, done(version, .counted(0)))
         #expect(sample.checkers == (isGood ? [] : [.timestamps]))
     }
 

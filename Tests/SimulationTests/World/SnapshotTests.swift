@@ -2,7 +2,7 @@
 // place leaves.
 import Base
 import Raft
-import Regions
+import Replication
 import Simulation
 import Storage
 import Testing

@@ -4,11 +4,11 @@ import Storage
 import Testing
 import Transactions
 
-@Suite struct SnapshotHoldsTests {
+@Suite struct VersionHoldsTests {
     private static func version(_ number: Int) -> Timestamp { Timestamp(rawValue: UInt64(number)) }
 
     @Test func theRecordHasFrozenBytes() throws {
-        var holds = SnapshotHolds()
+        var holds = VersionHolds()
         // The first hold has ended, the second covers the third, and the floor covers the last.
         for (version, end) in [(1, 10), (2, 15), (3, 14), (9, 30)] {
             holds.use(Self.version(version), for: .nanoseconds(end), at: .origin)
@@ -27,14 +27,14 @@ import Transactions
     @Test(arguments: [2, 8, 64], [1, 7, Int.max])
     func everyHoldLastsForItsTimeAndLittleLonger(countMax: Int, term: Int) throws {
         let (seconds, late) = (300, 2 * 300 / (countMax - 1) + 1)
-        var holds = SnapshotHolds(countMax: countMax)
+        var holds = VersionHolds(countMax: countMax)
         for second in 1...1_500 {
             let now = Instant.origin + .seconds(second)
             holds.use(Self.version(second), for: .seconds(seconds), at: now)
             if second.isMultiple(of: term) {
                 let record = holds.record(from: Self.version(second + 1), at: now)
                 try #require(record.older.count <= countMax)
-                holds = SnapshotHolds(countMax: countMax)
+                holds = VersionHolds(countMax: countMax)
                 holds.inherit(record, for: .seconds(seconds), at: now)
             }
             let age = second - Int(try #require(holds.oldest(at: now)).rawValue)
@@ -44,7 +44,7 @@ import Transactions
     }
 
     @Test func aReaderThatReturnsKeepsItsVersion() {
-        var holds = SnapshotHolds(countMax: 4)
+        var holds = VersionHolds(countMax: 4)
         for second in 1...100 {
             let now = Instant.origin + .seconds(second)
             holds.use(Self.version(second % 9 == 0 ? 1 : second), for: .seconds(10), at: now)

@@ -15,7 +15,7 @@ package struct CleanupSettings: Hashable, Sendable {
     /// history is kept can continue its scan.
     package var holdTime: Duration
     /// The age from which on a use no longer holds a version.
-    package var holdAgeMax = Duration.milliseconds(Limits.snapshotHeldMilliseconds)
+    package var holdAgeMax = Duration.milliseconds(Limits.versionHeldMilliseconds)
     /// The number of holds above which two are merged: `2...HoldRecord.countMax`.
     package var holdsMax = HoldRecord.countMax
 

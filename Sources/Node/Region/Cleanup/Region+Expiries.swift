@@ -6,7 +6,8 @@
 /// (1) a search finds that `k` has expired, (2) a client puts `k`, (3) the expiry record hides the
 /// new value.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -115,7 +116,7 @@ extension Region {
     }
 
     mutating func searchExpiries(at now: Now, on shard: inout ShardState) {
-        let search = RawRead.expiries(
+        let search = EngineRead.expiries(
             from: expiries.start, through: commitTime(at: now),
             limit: settings.cleanup.expiriesPerEntry)
         readElsewhere(search, .expire(slot), at: now, on: &shard)
@@ -123,7 +124,7 @@ extension Region {
 
     /// The search has ended.
     mutating func recordExpiries(
-        _ result: Result<RawOutcome, Refusal>, at now: Now, on shard: inout ShardState
+        _ result: Result<Outcome, Refusal>, at now: Now, on shard: inout ShardState
     ) {
         guard case .searching = expiries.phase else { return }
         guard case .success(.ruled(.expiries(let finding))) = result, knowsTime else {
@@ -159,8 +160,8 @@ extension Region {
     }
 
     /// The transaction of the shard itself is applied or refused.
-    mutating func expired(_ outcome: RawOutcome, on shard: inout ShardState) {
-        guard case .transacted(let outcome) = outcome else {
+    mutating func expired(_ outcome: Outcome, on shard: inout ShardState) {
+        guard case .transaction(let outcome) = outcome else {
             expiries.failed()
             return
         }

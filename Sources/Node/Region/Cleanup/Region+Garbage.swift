@@ -4,7 +4,8 @@
 /// above can see. So every replica removes the same, views that exist keep what they show, and
 /// nothing is removed by a compaction. This file connects the parts of `Cleanup` with the region.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -153,7 +154,7 @@ extension Region {
     }
 
     mutating func collect(
-        _ result: Result<RawOutcome, Refusal>, at now: Now, on shard: inout ShardState
+        _ result: Result<Outcome, Refusal>, at now: Now, on shard: inout ShardState
     ) {
         // Too many reads wait, the store fails, or the region has changed.
         guard case .success(.ruled(.garbage(let finding))) = result, knowsTime,

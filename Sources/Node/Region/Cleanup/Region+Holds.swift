@@ -6,13 +6,13 @@
 /// version is returned, (2) the leader fails before the record is committed, (3) the next leader
 /// removes the version while the client pauses.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Storage
 internal import Transactions
 
 struct RecordedHolds: Sendable {
     private let holdTime: Duration
-    private var held: SnapshotHolds
+    private var held: VersionHolds
     /// The last record that was proposed, or that this leader has found in its data.
     private var record: HoldRecord
     /// The entry that lowers the floor, until it is applied, and the floor without this entry.
@@ -20,7 +20,7 @@ struct RecordedHolds: Sendable {
 
     init(_ record: HoldRecord = HoldRecord(floor: .zero), settings: CleanupSettings) {
         holdTime = settings.holdTime
-        held = SnapshotHolds(countMax: settings.holdsMax)
+        held = VersionHolds(countMax: settings.holdsMax)
         self.record = record
     }
 
@@ -96,6 +96,6 @@ extension Region {
     mutating func forgetHolds(of entry: UInt64, on shard: inout ShardState) {
         guard garbage.holds.awaitedEntry == entry else { return }
         garbage.holds.refused()
-        refuseSnapshots(.noLeader, on: &shard)
+        refuseVersionReads(.noLeader, on: &shard)
     }
 }

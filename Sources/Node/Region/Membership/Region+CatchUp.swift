@@ -5,7 +5,7 @@
 /// store that falls behind later forwards to the leader and stays in service.
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 
 enum CatchUp: Sendable {
     /// No leader is known, or the last read index request failed.

@@ -5,7 +5,7 @@
 /// rate-limited, so that a cluster with only unhealthy disks still makes progress.
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 /// The reasons for which a replica prefers not to lead.

@@ -4,7 +4,7 @@
 /// leaves nothing half done. The id of a removed replica is never reused.
 package import Base
 internal import Raft
-package import Regions
+package import Replication
 internal import Storage
 
 package enum GroupChange: Hashable, Sendable {

@@ -5,7 +5,7 @@
 internal import Base
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension Region {

@@ -4,8 +4,9 @@
 /// Disk space and queue limits are checked before a write joins a batch. The outcome of a proposal
 /// is known when its log index is applied; it stays unknown if the store fails first.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Telemetry
 
@@ -148,7 +149,7 @@ extension Region {
                 }
                 leadershipEnded(at: now, on: &shard)
                 refuseTimeWaiters(.noLeader, at: now, on: &shard)
-                refuseSnapshots(.noLeader, on: &shard)
+                refuseVersionReads(.noLeader, on: &shard)
             }
         case .send(let message): send(message, at: now, on: &shard)
         case .sendFromLog(let message):
@@ -207,7 +208,7 @@ extension Region {
         if refusal != nil { garbage.refused(proposal.number, at: now.instant) }
         if refusal != nil { forgetHolds(of: proposal.number, on: &shard) }
         expiries.settled(proposal.number, isApplied: refusal == nil)
-        goOnWithSnapshots(at: now, on: &shard)
+        goOnWithVersionReads(at: now, on: &shard)
         goOnWithGarbage(at: now, on: &shard)
         followSettings(on: &shard)
         if !rules.settlesEachProposal {
@@ -227,7 +228,7 @@ extension Region {
             guard let task = shard.writes[write], let decided = task.outcome else { continue }
             let outcome = refusal.map { .refused($0) } ?? decided
             shard.counters.count(task.command, outcome)
-            if refusal == nil, case .step(let step) = task.command {
+            if refusal == nil, case .commitStep(let step) = task.command {
                 noteApplied(step, task, at: now, on: &shard)
             }
             if refusal == nil, deletions.active == write, knowsTime, let record = deletions.proposed
@@ -263,7 +264,7 @@ extension Region {
         refuseAllIndexed(at: now, on: &shard)
         refuseOracleWaiters(at: now, on: &shard)
         refuseTimeWaiters(Self.refusal(of: error), at: now, on: &shard)
-        refuseSnapshots(Self.refusal(of: error), on: &shard)
+        refuseVersionReads(Self.refusal(of: error), on: &shard)
         let unknown = Refusal.outcomeUnknown("\(error)")
         for handle in proposals.handles {
             guard let proposal = takeOut(handle) else { continue }

@@ -6,8 +6,9 @@
 /// their index, (2) it was removed, and was sent nothing more, (3) they waited for as long as their
 /// clients did, and so did the node's shutdown.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 
 struct IndexedRead: Sendable {
     var handle: PendingRequest.Handle

@@ -5,8 +5,9 @@
 /// also wakes a sleeping group, and is refused if no leader replies. All reads of a request see one
 /// state, whose log index the reply reports.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension Region {

@@ -10,8 +10,10 @@
 /// So from the first read on that has to go elsewhere, all of them read one view. A batch that
 /// memory can answer takes none: a view costs the engine's lock.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -20,7 +22,7 @@ enum PendingRead: Sendable {
     typealias Handle = Slab<PendingRead>.Handle
 
     /// The outcome is the command's answer.
-    case answer(CommandPlace, RawCommand)
+    case answer(CommandPlace, Command)
     /// The current value for a conditional write.
     case decide(WriteTask.Handle)
     /// The count of a range that is then deleted.
@@ -35,14 +37,14 @@ enum PendingRead: Sendable {
 
 /// The outcome of an inline read, and the role of the replica that served it.
 struct ShardRead: Sendable {
-    var outcome: RawOutcome
+    var outcome: Outcome
     var role: ServingRole
 }
 
 extension Region {
     /// Serves a single read from memory under the lease; nil if that is not possible.
     mutating func readAtOnce(
-        _ command: RawCommand, at now: Now, on shard: inout ShardState
+        _ command: Command, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
         guard now.instant < leaseEnd, isCurrent, !isBeingWritten(command, on: &shard),
             let outcome = readInline(
@@ -65,10 +67,10 @@ extension Region {
         }
         if request.needsTimestamp {
             guard isOracle else {
-                return awaitSnapshot(for: request, from: requester, at: now, on: &shard)
+                return awaitReadVersion(for: request, from: requester, at: now, on: &shard)
             }
         } else if isBeingWritten(request.commands[0], on: &shard) {
-            return reply(request.number, [.stepped(.blocked)], to: requester, on: &shard)
+            return reply(request.number, [.commitStep(.blocked)], to: requester, on: &shard)
         }
         guard certainlyLeads(for: request, at: now) else {
             beginWithoutLease(request, from: requester, at: now, on: &shard)
@@ -110,12 +112,12 @@ extension Region {
         of given: (any EngineView)? = nil, isCold: Bool, at now: Now, on shard: inout ShardState
     ) {
         if request.needsTimestamp {
-            beginSnapshot(request, handle, at: now, on: &shard)
+            beginVersionRead(request, handle, at: now, on: &shard)
             return
         }
         var view = given
         // Border marks describe the state that the other reads of the request see.
-        if view == nil, case .deletion? = request.commands.last { view = shard.engine.view() }
+        if view == nil, case .rangeDeletion? = request.commands.last { view = shard.engine.view() }
         let time = readTime(of: handle, at: now, on: &shard)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
@@ -136,15 +138,16 @@ extension Region {
     /// The outcome if it can be had without waiting.
     /// - Parameter looksAgain: the caller retries after nil, so this miss is not counted.
     mutating func readInline(
-        _ command: RawCommand, of view: (any EngineView)? = nil, looksAgain: Bool = false,
+        _ command: Command, of view: (any EngineView)? = nil, looksAgain: Bool = false,
         by time: ReadTime, on shard: inout ShardState
-    ) -> RawOutcome? {
+    ) -> Outcome? {
         switch command {
-        case .scan(let scan) where scan.limit > settings.entriesScannedInline: return nil
-        case .count, .deleteRange, .step: return nil
+        case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
+        case .raw(.count), .raw(.deleteRange), .commitStep: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
-        case .get, .scan, .put, .delete, .compareAndSwap, .touch, .increment, .transaction,
-            .deletion:
+        case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
+            .raw(.touch), .raw(.increment), .transaction,
+            .rangeDeletion:
             break
         }
         // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
@@ -169,7 +172,7 @@ extension Region {
     }
 
     mutating func readElsewhere(
-        _ read: RawRead, of view: (any EngineView)? = nil, _ pending: PendingRead, at now: Now,
+        _ read: EngineRead, of view: (any EngineView)? = nil, _ pending: PendingRead, at now: Now,
         on shard: inout ShardState
     ) {
         guard shard.reads.count < settings.readsWaitingLimit || !rules.boundsWaitingReads else {
@@ -194,7 +197,7 @@ extension Region {
     }
 
     mutating func finishRead(
-        _ token: ReadToken, _ result: Result<RawOutcome, StorageError>, at now: Now,
+        _ token: ReadToken, _ result: Result<Outcome, StorageError>, at now: Now,
         on shard: inout ShardState
     ) {
         guard let pending = shard.reads.remove(Slab.Handle(number: token)) else {
@@ -206,7 +209,7 @@ extension Region {
     }
 
     private mutating func conclude(
-        _ pending: PendingRead, _ result: Result<RawOutcome, Refusal>, at now: Now,
+        _ pending: PendingRead, _ result: Result<Outcome, Refusal>, at now: Now,
         on shard: inout ShardState
     ) {
         switch (pending, result) {
@@ -216,7 +219,7 @@ extension Region {
         case (.answer(let place, _), .success(.expiryUnrecorded)):
             complete(place, .expiryUnrecorded, on: &shard)
         case (.answer(let place, let command), .success(let outcome)):
-            if case .transacted(let read) = outcome, read.hasNextPage {
+            if case .transaction(let read) = outcome, read.hasNextPage {
                 hold(read.version, at: now)
             }
             let answer = command.answer(toRead: outcome)
@@ -241,33 +244,37 @@ extension Region {
     static func refusal(of error: StorageError) -> Refusal { .storageFailed(error.reason) }
 }
 
-extension RawCommand {
+extension Command {
     /// The read that answers a command that writes nothing.
-    fileprivate var read: RawRead {
+    fileprivate var read: EngineRead {
         switch self {
-        case .get(let key): return .get(key)
-        case .scan(let scan): return .scan(scan)
-        case .count(let range), .deleteRange(let range, _): return .count(range)
+        case .raw(let raw):
+            switch raw {
+            case .get(let key): return .get(key)
+            case .scan(let scan): return .scan(scan)
+            case .count(let range), .deleteRange(let range, _): return .count(range)
+            case .put, .delete, .compareAndSwap, .touch, .increment: break
+            }
         case .transaction(let transaction):
             if let key = transaction.pointRead { return .newest(key) }
-        case .put, .delete, .compareAndSwap, .touch, .increment, .step: break
-        case .deletion: return .marks
+        case .commitStep: break
+        case .rangeDeletion: return .marks
         }
         invariant(false, "\(self) is a write")
         return .count(KeyRange(start: .least, end: .least))
     }
 
-    fileprivate func answer(toRead outcome: RawOutcome) -> RawOutcome {
-        if case .deleteRange = self, case .counted(let count) = outcome {
-            return .rangeDeleted(count: count, dryRun: true)
+    fileprivate func answer(toRead outcome: Outcome) -> Outcome {
+        if case .raw(.deleteRange) = self, case .raw(.counted(let count)) = outcome {
+            return .raw(.rangeDeleted(count: count, dryRun: true))
         }
         return outcome
     }
 }
 
-extension RawOutcome {
+extension Outcome {
     /// The value that a point read found.
     fileprivate var value: RawValue? {
-        if case .found(let value) = self { value } else { nil }
+        if case .raw(.found(let value)) = self { value } else { nil }
     }
 }

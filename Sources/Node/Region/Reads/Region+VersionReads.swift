@@ -5,11 +5,11 @@
 /// timestamp 101, and its entry is in flight; (2) a read at 102 finds the old `a`; (3) the entry is
 /// applied, and the read finds the new `b`.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Storage
 internal import Transactions
 
-struct SnapshotRead: Sendable {
+struct VersionRead: Sendable {
     var handle: PendingRequest.Handle
     var request: RegionRequest
     /// The last proposal that may contain a commit below the timestamp.
@@ -32,7 +32,7 @@ extension RegionRequest {
 
 extension Region {
     /// Starts a snapshot read. The caller has confirmed the leadership.
-    mutating func beginSnapshot(
+    mutating func beginVersionRead(
         _ request: RegionRequest, _ handle: PendingRequest.Handle, at now: Now,
         on shard: inout ShardState
     ) {
@@ -48,13 +48,13 @@ extension Region {
         }
         var request = request
         for (index, command) in request.commands.enumerated() {
-            guard case .transaction(var transaction) = command, transaction.snapshot != .latest
+            guard case .transaction(var transaction) = command, transaction.asOf != .latest
             else { continue }
             switch namedVersion(of: transaction, at: now) {
             case .success(let version):
                 // Another region has sent the hold with its request for the timestamp.
                 if isOracle { hold(version, at: now) }
-                transaction.snapshot = .version(version)
+                transaction.asOf = .version(version)
                 request.commands[index] = .transaction(transaction)
             case .failure(let refusal):
                 for place in request.commands.indices {
@@ -66,9 +66,10 @@ extension Region {
                 return
             }
         }
-        let version = shard.requests[handle]?.snapshot ?? issueSnapshot(at: decisionTime(at: now))
+        let version =
+            shard.requests[handle]?.readVersion ?? issueReadVersion(at: decisionTime(at: now))
         if !isRecorded(version) { raiseBound(for: version) }
-        var read = SnapshotRead(
+        var read = VersionRead(
             handle: handle, request: request, entry: entriesProposed + (hasNext ? 1 : 0),
             version: version, locks: locksAwaited(by: request, at: version))
         if !read.locks.isEmpty {
@@ -76,11 +77,11 @@ extension Region {
             read.givesUpAt = endOfLockWait(of: handle, at: now, on: shard)
         }
         if isReadable(read) {
-            finishSnapshot(read, at: now, on: &shard)
-        } else if snapshotReads.count >= Limits.readsForIndex {
+            finishVersionRead(read, at: now, on: &shard)
+        } else if versionReads.count >= Limits.readsForIndex {
             refuse(read, .overloaded(resource: .readerQueue), on: &shard)
         } else {
-            snapshotReads.append(read)
+            versionReads.append(read)
         }
     }
 
@@ -89,17 +90,17 @@ extension Region {
     mutating func namedVersion(
         of transaction: Transaction, at now: Now
     ) -> Result<Timestamp, Refusal> {
-        if case .version(let version) = transaction.snapshot {
+        if case .version(let version) = transaction.asOf {
             guard isIssued(version) else {
                 return .failure(.versionUnknown(at: timestamps.last.rawValue))
             }
             return .success(version)
         }
-        let newest = issueSnapshot(at: decisionTime(at: now))
+        let newest = issueReadVersion(at: decisionTime(at: now))
         // History: (1) the time of region 1 is ahead of this region's, (2) a client names the time
         // of a version that it has received, (3) its undo is refused as lying in the future.
         let present = isOracle ? now.wall : max(now.wall, newest.wall)
-        let version = transaction.snapshot.version(upTo: newest, now: present)
+        let version = transaction.asOf.version(upTo: newest, now: present)
         return version.map { .success($0) }
             ?? .failure(.versionUnknown(at: Timestamp(present).rawValue))
     }
@@ -115,14 +116,14 @@ extension Region {
     /// History: (1) a leader that hands over issues a timestamp, and the entry with the bound above
     /// it is refused; (2) the read is answered anyway; (3) the next leader knows only the old bound
     /// and commits at a lower timestamp, so the snapshot changes.
-    mutating func goOnWithSnapshots(at now: Now, on shard: inout ShardState) {
-        guard !snapshotReads.isEmpty else { return }
-        let waiting = snapshotReads.filter { shard.requests.contains($0.handle) }
+    mutating func goOnWithVersionReads(at now: Now, on shard: inout ShardState) {
+        guard !versionReads.isEmpty else { return }
+        let waiting = versionReads.filter { shard.requests.contains($0.handle) }
         let ready = waiting.filter { isReadable($0) }
-        snapshotReads = waiting.filter { !isReadable($0) }
+        versionReads = waiting.filter { !isReadable($0) }
         for read in ready {
             if isRecorded(read.version) {
-                finishSnapshot(read, at: now, on: &shard)
+                finishVersionRead(read, at: now, on: &shard)
             } else {
                 refuse(read, .noLeader, on: &shard)
             }
@@ -130,8 +131,8 @@ extension Region {
     }
 
     /// Refuses the reads that have waited for a lock until their timeout.
-    mutating func endOverdueSnapshots(at now: Now, on shard: inout ShardState) {
-        for read in snapshotReads {
+    mutating func endOverdueVersionReads(at now: Now, on shard: inout ShardState) {
+        for read in versionReads {
             if read.givesUpAt > now.instant {
                 lockTimeoutAt = min(lockTimeoutAt, read.givesUpAt)
             } else if let lock = read.locks.compactMap({ locks.id(of: $0) }).first {
@@ -141,14 +142,14 @@ extension Region {
     }
 
     /// Refuses all waiting snapshot reads, after a loss of leadership or a storage failure.
-    mutating func refuseSnapshots(_ refusal: Refusal, on shard: inout ShardState) {
-        let refused = snapshotReads
-        snapshotReads = []
+    mutating func refuseVersionReads(_ refusal: Refusal, on shard: inout ShardState) {
+        let refused = versionReads
+        versionReads = []
         for read in refused { refuse(read, refusal, on: &shard) }
     }
 
     private mutating func refuse(
-        _ read: SnapshotRead, _ refusal: Refusal, on shard: inout ShardState
+        _ read: VersionRead, _ refusal: Refusal, on shard: inout ShardState
     ) {
         guard shard.requests.contains(read.handle) else { return }
         for (index, command) in read.request.commands.enumerated() {
@@ -158,18 +159,18 @@ extension Region {
         }
     }
 
-    private mutating func finishSnapshot(
-        _ read: SnapshotRead, at now: Now, on shard: inout ShardState
+    private mutating func finishVersionRead(
+        _ read: VersionRead, at now: Now, on shard: inout ShardState
     ) {
         guard shard.requests.contains(read.handle) else { return }
         let view = shard.engine.view()
         for (index, command) in read.request.commands.enumerated() {
             guard case .transaction(let transaction) = command else { continue }
             let version =
-                if case .version(let named) = transaction.snapshot { named } else { read.version }
+                if case .version(let named) = transaction.asOf { named } else { read.version }
             let place = CommandPlace(request: read.handle, index: index)
             readElsewhere(
-                .snapshot(transaction, version), of: view, .answer(place, command), at: now,
+                .atVersion(transaction, version), of: view, .answer(place, command), at: now,
                 on: &shard)
         }
     }

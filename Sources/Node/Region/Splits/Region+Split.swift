@@ -4,9 +4,10 @@
 /// that were decided earlier precede the entry in the log. Later writes of the child's keys are
 /// refused without effect, and the gateway sends them to the child. Other keys are not affected.
 internal import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 /// A split that waits for the id of its child.
@@ -27,12 +28,12 @@ extension Region {
     /// Whether this region serves a command that names this route. An older epoch is accepted for
     /// keys that the region still has, because ranges only shrink.
     // Hot path: every command.
-    func accepts(_ command: RawCommand, by route: RegionRoute) -> Bool {
+    func accepts(_ command: Command, by route: RegionRoute) -> Bool {
         guard route.epoch <= descriptor.route.epoch, descriptor.isInitialized else { return false }
         return owns(command)
     }
 
-    private func owns(_ command: RawCommand) -> Bool {
+    private func owns(_ command: Command) -> Bool {
         !isSplit || keys.contain(command) || !rules.checksKeysOfRequests
     }
 
@@ -41,7 +42,7 @@ extension Region {
     /// of the time, or a reader thread. History: (1) a read of `a` waits at the parent's leader,
     /// which is slow to apply a split, (2) the child has a leader elsewhere and has acknowledged a
     /// write of `a`, (3) the parent returns the old value.
-    func outcomesAfterSplit(of request: PendingRequest) -> [RawOutcome]? {
+    func outcomesAfterSplit(of request: PendingRequest) -> [Outcome]? {
         guard isSplit, rules.rechecksKeysAfterReading, let commands = request.reads?.commands,
             !commands.allSatisfy({ owns($0) })
         else { return nil }
@@ -50,7 +51,7 @@ extension Region {
 
     /// Refuses a write whose entry would follow the split that takes its keys. Checked when the
     /// write is decided, after all its waits.
-    func refusalAfterSplit(of command: RawCommand) -> Refusal? {
+    func refusalAfterSplit(of command: Command) -> Refusal? {
         guard rules.rechecksKeysBeforeWriting else { return nil }
         guard owns(command) else { return .staleRoute([descriptor]) }
         guard let kept = keysAfterSplit, !kept.contain(command) else { return nil }

@@ -1,6 +1,7 @@
 /// What a split at a versioned key means for locks, undos and the records of the child.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -29,7 +30,7 @@ extension Region {
     /// Called when the region has shrunk. Requests that waited for these locks go to the child.
     mutating func forgetLocksOfChild(at now: Now, on shard: inout ShardState) {
         shard.admitAgain(locks.removeAll(outside: keys.versioned))
-        goOnWithSnapshots(at: now, on: &shard)
+        goOnWithVersionReads(at: now, on: &shard)
     }
 
     /// Adds the child's own records about versions to the split entry.
@@ -42,7 +43,7 @@ extension Region {
     }
 
     /// An undo restores the keys of one region. Its result names the others as the rest.
-    func withRestOfUndo(_ decision: TransactionDecision, of command: RawCommand)
+    func withRestOfUndo(_ decision: TransactionDecision, of command: Command)
         -> TransactionDecision
     {
         guard let border = keys.versioned.end, case .undone(var result)? = decision.results.first,

@@ -4,7 +4,8 @@
 /// window. So neither one hot key nor keys that are appended in order cause splits, which would
 /// leave all of the load in one half.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 
 struct RegionLoad: Sendable {
     /// Commands between two samples. A prime, so that periodic requests are sampled evenly.
@@ -29,7 +30,7 @@ struct RegionLoad: Sendable {
     var isIdle: Bool { windowStart == nil && count == 0 }
 
     // Hot path: every command of a split region.
-    mutating func record(_ command: RawCommand) {
+    mutating func record(_ command: Command) {
         count += 1
         guard isSampling, count % Self.sampleInterval == 0, let key = command.storedExtent?.start
         else { return }

@@ -8,7 +8,7 @@
 /// `take` moves a pending change into the next entry. It takes effect with `applied`.
 package import Base
 package import Raft
-package import Regions
+package import Replication
 
 package struct RecordedTime: Hashable, Sendable {
     /// The applied record, which every later leader has too.

@@ -9,7 +9,8 @@
 /// read asks before its leader confirms that it still leads. History: (1) a leader checks its lease
 /// and is paused, (2) the next leader commits at 50, (3) the first one reads at 100 without it.
 internal import Base
-package import Regions
+internal import Commands
+package import Replication
 internal import Storage
 package import Transactions
 
@@ -81,7 +82,7 @@ extension Region {
         for version in request.holds where version < first { hold(version, at: now) }
         garbage.rounds.noteGrant(first.wall)
         let grant = TimestampGrant(first: first, safePoint: garbage.safePoint)
-        shard.writes[write]?.outcome = .stepped(.granted(grant))
+        shard.writes[write]?.outcome = .commitStep(.granted(grant))
         if lag > Limits.grantedTimeLag / 2, proposals.isEmpty { time.raiseBound(to: now.wall) }
         answerWhenRecorded(timestamps.last, write, at: now, on: &shard)
     }
@@ -99,13 +100,13 @@ extension Region {
         oracle.next.append(waiter)
     }
 
-    mutating func awaitSnapshot(
+    mutating func awaitReadVersion(
         for request: RegionRequest, from requester: UnitAddress, at now: Now,
         on shard: inout ShardState
     ) {
         awaitTimestamp(for: .read(shard.insert(request, from: requester)), at: now, on: &shard)
         for case .transaction(let read) in request.commands {
-            if case .version(let named) = read.snapshot { holdAtOracle(named) }
+            if case .version(let named) = read.asOf { holdAtOracle(named) }
         }
     }
 
@@ -166,7 +167,7 @@ extension Region {
     /// (2) another region acknowledges `b` at 12, (3) that client reads the old `a`, although the
     /// snapshot at 11 shows the new `a` with the old `b`.
     // Hot path: every read of one key, as far as the first condition.
-    func isBeingWritten(_ command: RawCommand, on shard: inout ShardState) -> Bool {
+    func isBeingWritten(_ command: Command, on shard: inout ShardState) -> Bool {
         guard case .transaction(let read) = command, sharesVersionedKeys, let key = read.pointRead,
             !settings.mutations.has(.latestReadPassesWrite)
         else { return false }
@@ -213,13 +214,13 @@ extension Region {
             // History: (1) this region's cleanup lags, and it serves a page below the safe point of
             // region 1, (2) that version cannot be held any more, (3) the next page gets 410.
             for case .transaction(let read) in request.commands {
-                guard case .version(let named) = read.snapshot, named < grant.safePoint else {
+                guard case .version(let named) = read.asOf, named < grant.safePoint else {
                     continue
                 }
                 return refuseReads(
                     handle, .versionExpired(oldest: grant.safePoint.rawValue), on: &shard)
             }
-            shard.requests[handle]?.snapshot = timestamps.last
+            shard.requests[handle]?.readVersion = timestamps.last
             if certainlyLeads(for: request, at: now) {
                 read(request, handle, isCold: false, at: now, on: &shard)
             } else if indexReads.count < Limits.readsForIndex {

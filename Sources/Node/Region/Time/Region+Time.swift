@@ -11,8 +11,9 @@
 /// values are left. So a restart continues the time at most a minute before it stopped, whatever
 /// the wall clock shows. A group without such values writes nothing.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Transactions
 

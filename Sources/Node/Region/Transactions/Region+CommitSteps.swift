@@ -8,7 +8,7 @@
 /// The prewrite of an async commit then takes a timestamp, its `minCommit`. Every read that has
 /// not seen the claim has an earlier one, so the transaction cannot commit below that read.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Storage
 internal import Transactions
 
@@ -20,9 +20,9 @@ extension Region {
         case .heartbeat(let id):
             locks.extend(id, at: now.instant)
             shard.admitAgain(locks.noteAlive(id))
-            answerAtOnce(write, .stepped(.undecided), on: &shard)
+            answerAtOnce(write, .commitStep(.undecided), on: &shard)
         case .status(let id) where locks.isAlive(id, at: now.instant):
-            answerAtOnce(write, .stepped(.undecided), on: &shard)
+            answerAtOnce(write, .commitStep(.undecided), on: &shard)
         case .prewrite(let prewrite) where prewrite.revisedAt == nil:
             admit(prewrite, write, at: now, on: &shard)
         case .timestamp, .grant, .status, .check, .finish, .prewrite:
@@ -72,13 +72,13 @@ extension Region {
             if prewrite.canWait || blocker.lock.map(locks.isEnding) == true {
                 wait(write, for: blocker, at: now, on: &shard)
             } else {
-                answerAtOnce(write, .stepped(.blocked), on: &shard)
+                answerAtOnce(write, .commitStep(.blocked), on: &shard)
             }
         } else if delaysSplit(claim) {
             answerAtOnce(write, .refused(.noLeader), on: &shard)
         } else if locks.isFull {
             let refusal = Refusal.overloaded(resource: .largeTransactions)
-            answerAtOnce(write, shard.refuse(.step(.prewrite(prewrite)), refusal), on: &shard)
+            answerAtOnce(write, shard.refuse(.commitStep(.prewrite(prewrite)), refusal), on: &shard)
         } else {
             locks.claim(claim, for: write, isAsync: prewrite.isAsync)
             shard.admitAgain(gate.claim(ticket))
@@ -102,11 +102,11 @@ extension Region {
         if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
         if let id = step.lock {
             let wall = max(commitTime(at: now), id.start.wall)
-            let read = RawRead.step(carriedOut(step), wall)
+            let read = EngineRead.commitStep(carriedOut(step), wall)
             return readElsewhere(read, .decide(write), at: now, on: &shard)
         }
         let version = timestamps.next(at: now.wall)
-        shard.writes[write]?.outcome = .stepped(.timestamp(version))
+        shard.writes[write]?.outcome = .commitStep(.timestamp(version))
         answerWhenRecorded(version, write, at: now, on: &shard)
     }
 
@@ -115,7 +115,7 @@ extension Region {
         _ decision: StepDecision, of write: WriteTask.Handle, _ task: WriteTask, at now: Now,
         on shard: inout ShardState
     ) {
-        guard case .step(let step) = task.command, let id = step.lock else { return }
+        guard case .commitStep(let step) = task.command, let id = step.lock else { return }
         var decision = decision
         var minCommit: Timestamp?
         if case .prewrite = step, isTooMuch(task) {
@@ -130,7 +130,7 @@ extension Region {
             decision.setMinCommit(version)
             minCommit = version
         }
-        shard.writes[write]?.outcome = .stepped(reportedOutcome(of: step, decision))
+        shard.writes[write]?.outcome = .commitStep(reportedOutcome(of: step, decision))
         guard isLogged(step, decision) else { return answerUnchanged(write, at: now, on: &shard) }
         if needsSpace(step),
             let refusal = takeSpace(
@@ -143,7 +143,7 @@ extension Region {
             locks.noteDecided(id, commitBytes: decision.reservedBytes, minCommit: minCommit)
             // What has expired for the prewrite must have expired at the commit timestamp, even if
             // another leader issues that.
-            let version = timestamps.snapshot(at: now.wall)
+            let version = timestamps.readVersion(at: now.wall)
             if !isRecorded(version) { raiseBound(for: version) }
         }
         nextBatch.append(decision.batch)
@@ -160,7 +160,7 @@ extension Region {
         guard let id = step.lock, hasSeenAllLocks(task) else { return }
         if case .prewrite = step { return locks.noteStored(id, at: now.instant) }
         // A slice of an oversize part leaves the lock in place.
-        if task.outcome != .stepped(.undecided) {
+        if task.outcome != .commitStep(.undecided) {
             shard.admitAgain(locks.remove(id, claimant: nil))
         }
         // The time of versions, because the clock of this region may be far ahead of region 1.

@@ -1,7 +1,8 @@
 /// The rules on which snapshots and transactions rest: each has a function of its own, because a
 /// known bug can switch it off (`Mutation`), and the simulator has to notice.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -46,10 +47,10 @@ extension Region {
     // MARK: Snapshots
 
     /// A snapshot is later than every commit so far, and every later commit is later than it.
-    mutating func issueSnapshot(at wall: WallTime) -> Timestamp {
+    mutating func issueReadVersion(at wall: WallTime) -> Timestamp {
         let before = timestamps
-        let version = timestamps.snapshot(at: wall)
-        if settings.mutations.has(.snapshotsAreForgotten) { timestamps = before }
+        let version = timestamps.readVersion(at: wall)
+        if settings.mutations.has(.readVersionsAreForgotten) { timestamps = before }
         return version
     }
 
@@ -59,9 +60,9 @@ extension Region {
     }
 
     /// A snapshot is read when everything up to its version is applied.
-    func isReadable(_ read: SnapshotRead) -> Bool {
+    func isReadable(_ read: VersionRead) -> Bool {
         guard areHoldsRecorded, !read.locks.contains(where: locks.contains) else { return false }
-        return isApplied(read.entry) || settings.mutations.has(.snapshotsDoNotWait)
+        return isApplied(read.entry) || settings.mutations.has(.versionReadsDoNotWait)
     }
 
     // MARK: Optimistic transactions and repeated requests

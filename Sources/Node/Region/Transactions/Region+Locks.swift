@@ -4,8 +4,9 @@
 /// transactions may commit at or below its version. Neither resolves a lock: the leader does that
 /// for every lock that is overdue, whether a request waits or not.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -44,7 +45,7 @@ extension Region {
 
     /// A leader that does not serve proposes no step, so the result is valid for its whole term.
     mutating func locksWereRead(
-        _ result: Result<RawOutcome, Refusal>, in term: Term, at now: Now,
+        _ result: Result<Outcome, Refusal>, in term: Term, at now: Now,
         on shard: inout ShardState
     ) {
         guard case .success(.ruled(.locks(let stored))) = result else {
@@ -109,7 +110,7 @@ extension Region {
             }
             answerAtOnce(write, shard.refuse(command, .locked(id)), on: &shard)
         }
-        endOverdueSnapshots(at: now, on: &shard)
+        endOverdueVersionReads(at: now, on: &shard)
     }
 
     // MARK: Reads and decisions
@@ -126,7 +127,7 @@ extension Region {
         guard !locks.isEmpty, !settings.mutations.has(.readsSkipLocks) else { return [] }
         return request.commands.flatMap { command -> [LockTable.Handle] in
             guard case .transaction(let read) = command, waitsForLocks(read) else { return [] }
-            let version = if case .version(let named) = read.snapshot { named } else { issued }
+            let version = if case .version(let named) = read.asOf { named } else { issued }
             return locks.holders(of: KeySet(read.footprint)).filter {
                 locks.mayCommit($0, upTo: version) && isVisible($0)
             }
@@ -153,12 +154,12 @@ extension Region {
     }
 
     /// A latest read never skips an intent. Its gateway repeats it as a snapshot read.
-    func outcomeOfBlocked(_ command: RawCommand, in engine: any KeyValueEngine) throws(StorageError)
-        -> RawOutcome?
+    func outcomeOfBlocked(_ command: Command, in engine: any KeyValueEngine) throws(StorageError)
+        -> Outcome?
     {
         guard settings.mutations.has(.latestReadSkipsIntent), case .transaction(let read) = command
-        else { return .stepped(.blocked) }
-        return try RawRead.snapshot(read, timestamps.last).run(
+        else { return .commitStep(.blocked) }
+        return try EngineRead.atVersion(read, timestamps.last).run(
             on: engine, at: .never, tier: .cached)
     }
 

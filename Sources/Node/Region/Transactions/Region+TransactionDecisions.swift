@@ -1,6 +1,7 @@
 /// Decides a transaction that holds its latches, and adds its writes to the next log entry.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -42,7 +43,9 @@ extension Region {
             abandon(write, .versionUnknown(at: timestamps.last.rawValue), at: now, on: &shard)
             return
         }
-        if case .step(let step) = task.command { return decide(step, write, at: now, on: &shard) }
+        if case .commitStep(let step) = task.command {
+            return decide(step, write, at: now, on: &shard)
+        }
         guard case .transaction(var transaction) = task.command else { return }
         transaction.readSet = checkedReads(of: transaction)
         let usual = transaction.isExpiry ? commitTime(at: now) : decisionTime(at: now)
@@ -84,7 +87,7 @@ extension Region {
     ) throws(StorageError) -> TransactionRuling {
         let state = transaction.isBlind ? NothingToRead.view : view(of: transaction, engine)
         var looksLeft = transaction.isBlind || !rules.boundsInlineWork ? .max : settings.looksInline
-        let ruling = try RawRead.ruling(
+        let ruling = try EngineRead.ruling(
             of: transaction, state, wall: wall, tier: .cached, records: group.records,
             limits: settings.rules
         ) {
@@ -104,7 +107,7 @@ extension Region {
             // Requests for the rest of a large range name the same version.
             hold(version, at: now)
             var transaction = transaction
-            transaction.snapshot = .version(version)
+            transaction.asOf = .version(version)
             if case .undo(let undo) = transaction.then[0] {
                 transaction.then = [
                     transaction.then[0].restricted(to: undo.range.intersection(keys.versioned))
@@ -143,12 +146,12 @@ extension Region {
         case .stepped(let decision): store(decision, of: write, task, at: now, on: &shard)
         case .recorded(let outcome):
             if outcome.isReplayed { shard.counters.replays += 1 }
-            shard.writes[write]?.outcome = .transacted(outcome)
+            shard.writes[write]?.outcome = .transaction(outcome)
             answerUnchanged(write, at: now, on: &shard)
         // Without an identity the two are answered at once, else when they are recorded.
         case .notIncremented(let number, let key) where task.command.identity == nil:
             let outcome = TransactionOutcome(failure: .notIncremented(number, key: key))
-            shard.writes[write]?.outcome = .transacted(outcome)
+            shard.writes[write]?.outcome = .transaction(outcome)
             answerUnchanged(write, at: now, on: &shard)
         case .notIncremented(let number, let key):
             let decision = TransactionDecision(failure: .notIncremented(number, key: key))
@@ -159,7 +162,7 @@ extension Region {
                 let decision = TransactionDecision(conflicts: conflicts)
                 return commit(decision, of: write, task, at: now, on: &shard)
             }
-            shard.writes[write]?.outcome = .transacted(TransactionOutcome(conflicts: conflicts))
+            shard.writes[write]?.outcome = .transaction(TransactionOutcome(conflicts: conflicts))
             answerUnchanged(write, at: now, on: &shard)
         case .rangeTooLarge: abandon(write, .rangeTooLarge, at: now, on: &shard)
         case .answerTooLarge: abandon(write, .answerTooLarge, at: now, on: &shard)
@@ -184,14 +187,14 @@ extension Region {
         shard.writes[write]?.hold?.hasTimestamp = false
         let identity = task.command.identity
         guard !decision.writes.isEmpty || identity != nil else {
-            let version = timestamps.snapshot(at: task.hold?.decidedAt ?? now.wall)
+            let version = timestamps.readVersion(at: task.hold?.decidedAt ?? now.wall)
             // Other transactions may have advanced the time while a reader thread evaluated this
             // one.
             if isOutdated(decision, at: version) {
                 decideAgain(write, task, by: version.wall, at: now, on: &shard)
                 return
             }
-            shard.writes[write]?.outcome = .transacted(decision.outcome(at: version))
+            shard.writes[write]?.outcome = .transaction(decision.outcome(at: version))
             answerWhenRecorded(version, write, at: now, on: &shard)
             return
         }
@@ -228,7 +231,7 @@ extension Region {
             garbage.noteOutcome()
         }
         if !isRecorded(version) { raiseBound(for: version) }
-        shard.writes[write]?.outcome = .transacted(outcome)
+        shard.writes[write]?.outcome = .transaction(outcome)
         shard.writes[write]?.state = .atDisk
         joinNext(write, at: now)
     }
@@ -245,7 +248,7 @@ extension Region {
         guard count >= Limits.decisionsWithoutLocks, rules.outrunsExpiries,
             shard.requests[task.place.request]?.commands.count == 1
         else { return decideTransaction(write, by: wall, at: now, on: &shard) }
-        complete(task.place, .stepped(.blocked), on: &shard)
+        complete(task.place, .commitStep(.blocked), on: &shard)
         leave(write, at: now, on: &shard)
     }
 
@@ -268,7 +271,7 @@ extension Region {
     }
 }
 
-extension RawCommand {
+extension Command {
     /// The identity of a request with an `Idempotency-Key`.
     fileprivate var identity: TransactionIdentity? {
         if case .transaction(let transaction) = self { transaction.identity } else { nil }
@@ -279,7 +282,7 @@ extension RawCommand {
     }
 
     fileprivate var readSet: Transaction.ReadSet? {
-        if case .step(.prewrite(let prewrite)) = self { return prewrite.work.readSet }
+        if case .commitStep(.prewrite(let prewrite)) = self { return prewrite.work.readSet }
         if case .transaction(let transaction) = self { return transaction.readSet }
         return nil
     }

@@ -5,7 +5,7 @@
 /// so that no two wait for each other. Then the rule decides over the newest state, and the writes
 /// get the next timestamp.
 internal import Base
-internal import Regions
+internal import Commands
 internal import Storage
 internal import Transactions
 
@@ -82,7 +82,7 @@ extension Region {
 
     /// Ends a write that holds no latch. Its outcome does no harm if this replica no longer leads.
     mutating func answerAtOnce(
-        _ write: WriteTask.Handle, _ outcome: RawOutcome, on shard: inout ShardState
+        _ write: WriteTask.Handle, _ outcome: Outcome, on shard: inout ShardState
     ) {
         guard let task = shard.writes.remove(write) else { return }
         complete(task.place, outcome, on: &shard)
@@ -118,7 +118,7 @@ extension Region {
     {
         if let hold = task.hold { releaseLatches(hold, of: write, task, on: &shard) }
         if let ticket = task.ticket { shard.admitAgain(gate.leave(ticket)) }
-        if case .step(let step) = task.command, let id = step.lock {
+        if case .commitStep(let step) = task.command, let id = step.lock {
             shard.admitAgain(locks.remove(id, claimant: write))
         }
     }

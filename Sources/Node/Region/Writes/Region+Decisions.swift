@@ -5,8 +5,10 @@
 /// and hears nothing more, (2) its successor takes an if-absent put, (3) the old leader answers an
 /// if-present one from what it has: that the key is absent.
 internal import Base
+internal import Commands
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 
 extension Region {
@@ -31,7 +33,7 @@ extension Region {
         if let refusal = refusalAfterSplit(of: task.command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        if case .touch = task.command, isTooMuch(task) {
+        if case .raw(.touch) = task.command, isTooMuch(task) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
         if let refusal = takeSpace(
@@ -40,10 +42,14 @@ extension Region {
             abandon(write, refusal, at: now, on: &shard)
             return
         }
+        guard case .raw(let command) = task.command else {
+            return invariant(false, "\(task.command) is not a raw write")
+        }
         let before = nextBatch.count
         // An event during which this replica has begun to lead may show an earlier time.
         let wall = max(now.wall, time.record.start)
-        var outcome = RawRules.decide(task.command, current: current, at: wall, into: &nextBatch)
+        var outcome = Outcome.raw(
+            RawRules.decide(command, current: current, at: wall, into: &nextBatch))
         if current != nil { shard.requests[task.place.request]?.count(&outcome) }
         if recordsTime { time.recordExpired() }
         guard nextBatch.count > before || recordsTime else {

@@ -4,8 +4,10 @@
 /// progress at a time. Writes into the keys of the intent wait in the `RangeGate`. Reads find the
 /// intent in the data, on any replica, and their gateway repeats them.
 internal import Base
+internal import Commands
 internal import DequeModule
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 
 struct RegionDeletions: Sendable {
@@ -79,13 +81,14 @@ extension Region {
     ) {
         // A prepare comes here again after it has waited for a delete within the region.
         endDeletionStep(write, on: &shard)
-        if let refusal = isServing && mayDecide ? refusalAfterSplit(of: .deletion(step)) : .noLeader
+        if let refusal = isServing && mayDecide
+            ? refusalAfterSplit(of: .rangeDeletion(step)) : .noLeader
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
         if let outcome = answerFromMemory(step, at: now) {
             guard let task = shard.writes.remove(write) else { return }
-            return complete(task.place, .deletion(outcome), on: &shard)
+            return complete(task.place, .rangeDeletion(outcome), on: &shard)
         }
         guard step.action.isPrepare ? deletions.isIdle : deletions.active == nil else {
             return enqueue(step, write, at: now, on: &shard)
@@ -178,7 +181,7 @@ extension Region {
     ) {
         deletions.proposed = record
         nextBatch.put(.raw, DeletionRecord.key(of: group), record.encoded)
-        shard.writes[write]?.outcome = .deletion(outcome)
+        shard.writes[write]?.outcome = .rangeDeletion(outcome)
         shard.writes[write]?.state = .atDisk
         joinNext(write, at: now)
     }

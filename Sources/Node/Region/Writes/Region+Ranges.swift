@@ -4,7 +4,9 @@
 /// wait (`RangeGate`), so nothing comes between the count and the delete. The size is bounded,
 /// because the engine deletes key by key.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
+internal import Replication
 internal import Storage
 
 extension Region {
@@ -13,7 +15,7 @@ extension Region {
     ) {
         guard !range.isEmpty else {
             // Nothing is in an empty range; there is nothing to wait for and nothing to write.
-            let nothing = RawOutcome.rangeDeleted(count: 0, dryRun: false)
+            let nothing = Outcome.raw(.rangeDeleted(count: 0, dryRun: false))
             guard let task = shard.writes.remove(write) else { return }
             shard.counters.count(task.command, nothing)
             complete(task.place, nothing, on: &shard)
@@ -39,7 +41,7 @@ extension Region {
     }
 
     mutating func deleteCounted(
-        _ write: WriteTask.Handle, _ outcome: RawOutcome, at now: Now, on shard: inout ShardState
+        _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
         guard let task = shard.writes[write], let range = task.command.rawRange else {
             return
@@ -56,7 +58,7 @@ extension Region {
         if let refusal = refusalAfterSplit(of: task.command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        guard case .measured(let count, let weight) = outcome else {
+        guard case .raw(.measured(let count, let weight)) = outcome else {
             invariant(outcome == .refused(.rangeTooLarge), "a range is measured, or is too large")
             abandon(write, .rangeTooLarge, at: now, on: &shard)
             return
@@ -70,12 +72,12 @@ extension Region {
             abandon(write, refusal, at: now, on: &shard)
             return
         }
-        if case .deletion(let step) = task.command {
+        if case .rangeDeletion(let step) = task.command {
             return prepare(step, write, live: count, weight, at: now, on: &shard)
         }
         let deleted = RawSpace.range(settings.mutations.deleted(range))
         nextBatch.deleteRange(.raw, deleted, weight: weight)
-        shard.writes[write]?.outcome = .rangeDeleted(count: count, dryRun: false)
+        shard.writes[write]?.outcome = .raw(.rangeDeleted(count: count, dryRun: false))
         shard.writes[write]?.state = .atDisk
         joinNext(write, at: now)
     }

@@ -1,9 +1,11 @@
 /// Writes of a region: admission and latches. How they are decided is in Region+Decisions, what
 /// becomes of the next batch in Region+Proposals.
 internal import Base
+internal import Commands
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Raw
+internal import Replication
 internal import Storage
 internal import Transactions
 
@@ -12,7 +14,7 @@ struct WriteTask: Sendable {
 
     var region: RegionSlot
     var place: CommandPlace
-    var command: RawCommand
+    var command: Command
     /// Which latch the task holds or waits for; nil for the delete of a range.
     var slot: Int?
     var mode: Latches.Mode = .shared
@@ -30,7 +32,7 @@ struct WriteTask: Sendable {
     /// The term in which that read, or the leadership confirmation, began.
     var term: Term = 0
     /// The answer, once decided.
-    var outcome: RawOutcome?
+    var outcome: Outcome?
 
     enum State: Hashable, Sendable {
         /// Waits for a latch or a closed range, and may be withdrawn.
@@ -49,7 +51,7 @@ struct WriteTask: Sendable {
     /// the timeout of a step, (2) its decision is discarded, (3) so is that of every resolver, and
     /// a committed transaction keeps its lock.
     var isEndingLock: Bool {
-        guard state == .reading, case .step(let step) = command else { return false }
+        guard state == .reading, case .commitStep(let step) = command else { return false }
         return step.lock != nil && step.isRepeatable
     }
 }
@@ -78,13 +80,13 @@ extension Region {
     }
 
     /// Why a new write is refused; nil if it is accepted.
-    private func refusal(of command: RawCommand, after failure: StorageError?) -> Refusal? {
+    private func refusal(of command: Command, after failure: StorageError?) -> Refusal? {
         if let failure { return Self.refusal(of: failure) }
         guard hasReplica, isServing else { return .noLeader }
         guard hasTooMuchUnsynced else { return nil }
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {
-        case .step(.timestamp), .step(.grant), .step(.heartbeat): return nil
+        case .commitStep(.timestamp), .commitStep(.grant), .commitStep(.heartbeat): return nil
         default: return .overloaded(resource: .unsyncedWrites)
         }
     }
@@ -109,7 +111,7 @@ extension Region {
     /// condition keeps its reservation until the next disk check.
     /// - Parameter freesSpace: Also true for a write that turned out to delete only.
     mutating func takeSpace(
-        for command: RawCommand, _ byteCount: Int, freesSpace: Bool = false,
+        for command: Command, _ byteCount: Int, freesSpace: Bool = false,
         on shard: inout ShardState
     ) -> Refusal? {
         guard rules.dropsRefusedWrites else { return nil }
@@ -132,7 +134,7 @@ extension Region {
     mutating func admit(_ write: WriteTask.Handle, at now: Now, on shard: inout ShardState) {
         // A write may be woken for two reasons, and have passed the gate after the first.
         guard let task = shard.writes[write], task.hold == nil else { return }
-        if case .deleteRange(let range, _) = task.command {
+        if case .raw(.deleteRange(let range, _)) = task.command {
             beginDelete(of: range, write, at: now, on: &shard)
             return
         }
@@ -140,10 +142,12 @@ extension Region {
             admit(transaction, write, at: now, on: &shard)
             return
         }
-        if case .deletion(let step) = task.command {
+        if case .rangeDeletion(let step) = task.command {
             return admit(step, write, at: now, on: &shard)
         }
-        if case .step(let step) = task.command { return admit(step, write, at: now, on: &shard) }
+        if case .commitStep(let step) = task.command {
+            return admit(step, write, at: now, on: &shard)
+        }
         guard let key = task.command.writtenKey else { return }
         if rules.writesWaitForRange, ranges.holdsBack(key, write) { return }
         let slot = shard.latches.slot(of: key)
@@ -192,7 +196,7 @@ extension Region {
             return
         }
         shard.writes[write]?.state = .reading
-        let read = RawRead.get(key)
+        let read = EngineRead.get(key)
         var time = rules.conditionsIgnoreExpired ? firstTime(at: now) : .never
         // The write has passed the range gate.
         time.mayBeClosed = false
@@ -204,7 +208,7 @@ extension Region {
         }
         do {
             switch try read.run(on: shard.engine, at: time, tier: .cached) {
-            case .found(let value):
+            case .raw(.found(let value)):
                 shard.conditionBytes += value.value.count
                 decide(write, current: value, at: now, on: &shard)
             case .expiryUnrecorded:
@@ -241,9 +245,9 @@ extension Region {
         shard.writes.remove(write)
         if task.isVersioned {
             return release(write, task, on: &shard)
-        } else if case .deletion = task.command {
+        } else if case .rangeDeletion = task.command {
             endDeletionStep(write, on: &shard)
-        } else if case .deleteRange = task.command {
+        } else if case .raw(.deleteRange) = task.command {
             if !rules.withdrawalOpensRange { return }
             for next in ranges.open(write) { shard.runnable.append(.admit(next)) }
         } else if let slot = task.slot {
@@ -265,11 +269,11 @@ extension Region {
     ) {
         guard let task = shard.writes.remove(write) else { return }
         if task.isVersioned { return release(write, task, on: &shard) }
-        if case .deleteRange = task.command {
+        if case .raw(.deleteRange) = task.command {
             for next in ranges.open(write) { shard.runnable.append(.admit(next)) }
             return
         }
-        if case .deletion = task.command { return endDeletionStep(write, on: &shard) }
+        if case .rangeDeletion = task.command { return endDeletionStep(write, on: &shard) }
         shard.releaseLatch(of: task)
         ranges.leave(epoch: task.epoch)
         startReadyDeletes(at: now, on: &shard)

@@ -4,7 +4,7 @@
 /// split or for a snapshot, and gives keys up only after the host has finished the split or the
 /// snapshot that takes them. So a report that is late only keeps keys claimed for longer.
 internal import Base
-internal import Regions
+internal import Replication
 
 /// What a shard reports to the directory whenever it changes.
 struct RegionSummary: Equatable, Sendable {

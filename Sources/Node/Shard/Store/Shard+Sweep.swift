@@ -4,7 +4,7 @@
 /// An idle region is visited again only when it has taken a step or the store has changed.
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 internal import Storage
 
 extension Shard {

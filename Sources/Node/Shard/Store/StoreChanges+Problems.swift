@@ -2,7 +2,7 @@
 internal import API
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 
 extension StoreChanges {
     /// The problem for a result; nil for success.

@@ -6,7 +6,7 @@
 package import API
 package import Base
 internal import Raft
-package import Regions
+package import Replication
 
 package struct StoreChanges: Sendable {
     /// The request that waits for a result.

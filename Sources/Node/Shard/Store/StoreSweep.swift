@@ -3,7 +3,7 @@
 internal import Base
 internal import DequeModule
 internal import Raft
-internal import Regions
+internal import Replication
 
 /// The state of the whole store. Core 0 keeps it, and sends it with each portion of a sweep.
 struct StoreView: Sendable {

@@ -6,7 +6,7 @@
 /// with a disk that was mounted late.
 internal import Base
 internal import Raft
-internal import Regions
+internal import Replication
 
 struct VacatedPlaces: Sendable {
     enum Former {

@@ -2,7 +2,6 @@
 /// all before it (docs/bugs.md rows 22 and 56).
 package import Base
 package import Raft
-internal import Regions
 
 /// Log Matching: an index and a term name one entry, and one predecessor.
 package struct LogMatching {

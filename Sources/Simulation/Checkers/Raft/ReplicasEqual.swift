@@ -1,7 +1,7 @@
 /// Replicas that have applied the same entries hold the same data, byte for byte, except for values
 /// that expire.
 internal import Base
-internal import Regions
+internal import Raw
 package import Storage
 
 package struct ReplicasEqual {

@@ -1,7 +1,7 @@
 /// At any instant at most one replica may answer reads of a key from its lease (docs/bugs.md rows
 /// 39 to 41 and 43). This detects overlapping leases even if no client reads during the overlap.
 internal import Base
-package import Regions
+package import Replication
 
 package enum SingleServer {
     /// Returns a violation if two leases of the same instant have a key in common.

@@ -4,7 +4,8 @@
 /// read may return a value in its range that is older than the delete. Stale reads are exempt.
 /// One page or count includes all keys that only the delete changes, or none of them.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 struct AtomicRangeDeletes {
     let history: History
@@ -16,7 +17,7 @@ struct AtomicRangeDeletes {
     }
 
     private func tornRead(of delete: Call) -> Violation? {
-        guard case .deleteRange(let range, _) = delete.command else { return nil }
+        guard case .raw(.deleteRange(let range, _)) = delete.command else { return nil }
         var keys = SimKeys.sorted.filter(range.contains)
         for call in history.calls[delete.id...] {
             guard call.invokedAt < delete.effectBefore, keys.count > 1 else { break }
@@ -54,7 +55,7 @@ struct AtomicRangeDeletes {
             }
         }
         return history.calls.filter(\.mayHaveWritten).compactMap { delete in
-            guard case .deleteRange(let range, _) = delete.command,
+            guard case .raw(.deleteRange(let range, _)) = delete.command,
                 let old = values.last(where: {
                     $0.writtenAt < delete.invokedAt && range.contains($0.key)
                 }),

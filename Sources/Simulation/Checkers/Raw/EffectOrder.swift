@@ -3,7 +3,8 @@
 /// The linearizability search uses it only as a hint, and its verdict never depends on it.
 /// `StateOrderChecker` relies on it.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 internal import Storage
 
 struct EffectOrder {
@@ -111,11 +112,12 @@ struct EffectOrder {
         if let value = call.command.storedValue?.value { return stored[value] ?? Self.unknown }
         let deletion: Deletion
         switch call.command {
-        case .deleteRange(let range, _):
+        case .raw(.deleteRange(let range, _)):
             let whole = RawSpace.range(range.intersection(region))
             deletion = Deletion(start: whole.start, end: whole.end, isRange: true)
-        case .get, .put, .delete, .compareAndSwap, .scan, .count, .touch, .increment,
-            .transaction, .step, .deletion:
+        case .raw(.get), .raw(.put), .raw(.delete), .raw(.compareAndSwap), .raw(.scan),
+            .raw(.count), .raw(.touch), .raw(.increment),
+            .transaction, .commitStep, .rangeDeletion:
             guard let key = call.command.writtenKey else { return Self.unknown }
             deletion = Deletion(start: RawSpace.key(key), isRange: false)
         }

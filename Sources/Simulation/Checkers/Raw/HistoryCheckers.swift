@@ -2,7 +2,6 @@
 ///
 /// Restarts, resource limits and liveness are checked during the simulation (`World+Checks`).
 package import Base
-internal import Regions
 
 package struct HistoryCheckers {
     let history: History

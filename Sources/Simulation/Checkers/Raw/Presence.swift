@@ -4,7 +4,8 @@
 /// A key is present if a write was acknowledged and every possible delete ended before this write
 /// began. Absence is symmetric.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 struct Presence {
     private struct Write {
@@ -30,7 +31,7 @@ struct Presence {
                 isAcknowledged: call.isAcknowledged, stores: effect == .stores,
                 removes: effect == .removes,
                 expires: call.command.storedValue?.timeToLive != nil)
-            if case .deleteRange(let range, _) = call.command {
+            if case .raw(.deleteRange(let range, _)) = call.command {
                 for key in SimKeys.sorted where range.contains(key) { add(write, key) }
             } else if let key = call.command.writtenKey {
                 add(write, key)
@@ -109,7 +110,7 @@ struct Presence {
     }
 }
 
-extension RawCommand {
+extension Command {
     fileprivate enum EffectOnPresence {
         case stores, removes
         /// The command may remove the value or keep it.
@@ -118,10 +119,14 @@ extension RawCommand {
 
     fileprivate var effectOnPresence: EffectOnPresence {
         switch self {
-        case .put, .increment: .stores
-        case .delete, .deleteRange: .removes
-        case .compareAndSwap(let swap): swap.replacement == .delete ? .removes : .stores
-        case .touch, .get, .scan, .count, .transaction, .step, .deletion: .mayEither
+        case .raw(let raw):
+            switch raw {
+            case .put, .increment: .stores
+            case .delete, .deleteRange: .removes
+            case .compareAndSwap(let swap): swap.replacement == .delete ? .removes : .stores
+            case .touch, .get, .scan, .count: .mayEither
+            }
+        case .transaction, .commitStep, .rangeDeletion: .mayEither
         }
     }
 }

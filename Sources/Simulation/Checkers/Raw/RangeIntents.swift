@@ -3,7 +3,8 @@
 /// A delete is decided only while intents close its whole range. No entry writes a closed key. Each
 /// intent is applied if its delete was decided, and cancelled otherwise.
 package import Base
-package import Regions
+internal import Raw
+package import Replication
 package import Storage
 
 package struct RangeIntents {

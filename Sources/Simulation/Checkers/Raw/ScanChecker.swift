@@ -3,7 +3,8 @@
 ///
 /// A raw cursor pins no snapshot, so there is no further guarantee across pages.
 internal import Base
-internal import Regions
+internal import Commands
+internal import Raw
 
 struct ScanChecker {
     let history: History
@@ -22,10 +23,10 @@ struct ScanChecker {
         var last: Key?
         var seen: [Key] = []
         var isComplete = false
-        guard case .scan(let whole)? = pages.first?.command else { return [] }
+        guard case .raw(.scan(let whole))? = pages.first?.command else { return [] }
         for call in pages {
             guard case .page(let entries, let cursor)? = call.answer,
-                case .scan(let scan) = call.command
+                case .raw(.scan(let scan)) = call.command
             else { break }
             if entries.count > scan.limit {
                 messages.append("call \(call.id) has \(entries.count) of \(scan.limit) entries")
@@ -65,9 +66,13 @@ struct CountChecker {
         history.calls.compactMap { call in
             let range: KeyRange
             switch call.command {
-            case .count(let asked), .deleteRange(let asked, _): range = asked
-            case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment, .transaction,
-                .step, .deletion:
+            case .raw(let raw):
+                switch raw {
+                case .count(let asked), .deleteRange(let asked, _): range = asked
+                case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment:
+                    return nil
+                }
+            case .transaction, .commitStep, .rangeDeletion:
                 return nil
             }
             guard let end = call.endedAt, let count = call.answer?.count else { return nil }

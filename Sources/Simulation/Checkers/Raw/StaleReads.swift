@@ -4,7 +4,7 @@
 /// The linearizability search checks that these headers are true (`KeyHistories`). A stale read may
 /// return data as old as its header states, and a read with a write's version follows that write.
 internal import Base
-internal import Regions
+internal import Commands
 
 struct StaleReads {
     let history: History

@@ -5,7 +5,7 @@
 /// `EffectOrder` numbers the states. Absent keys are not checked, because expiry has no position in
 /// that order.
 internal import Base
-internal import Regions
+internal import Commands
 
 struct StateOrderChecker {
     let history: History

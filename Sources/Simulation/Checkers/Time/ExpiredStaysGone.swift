@@ -4,7 +4,6 @@
 /// `Linearizability` cannot check this for expiring values, because it uses a clock, and a clock
 /// that was set back would allow any result. Stale reads are exempt.
 internal import Base
-internal import Regions
 
 package struct ExpiredStaysGone {
     /// The responses that reported a key as absent, in order of arrival.

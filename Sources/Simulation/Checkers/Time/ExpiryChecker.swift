@@ -1,7 +1,6 @@
 /// An expiry time is set once, from the group's time when the write is ordered. It is the same in
 /// every response, and no response returns the value after it.
 internal import Base
-internal import Regions
 
 struct ExpiryChecker {
     let history: History

@@ -3,7 +3,7 @@
 /// in the order of their timestamps.
 internal import Base
 
-package struct SnapshotReads {
+package struct ReadsAtVersion {
     let calls: [VersionedCall]
     let replay: VersionReplay
 
@@ -14,14 +14,14 @@ package struct SnapshotReads {
             else { return nil }
             if let named = call.request.version, named != version {
                 return Violation(
-                    checker: .snapshots,
+                    checker: .readsAtVersion,
                     message: "\(call.request.shown) was answered at version \(version)")
             }
             let expected = replay.outcome(
                 of: call.request, reading: version, at: version, goesOn: results.goesOn)
             guard !expected.agrees(mismatch, results, at: version) else { return nil }
             return Violation(
-                checker: .snapshots,
+                checker: .readsAtVersion,
                 message: "\(call.request.shown) at version \(version) returned "
                     + "\(VersionedWords.shown(mismatch, results)); a replay returns "
                     + VersionedWords.shown(expected.mismatch, expected.results))

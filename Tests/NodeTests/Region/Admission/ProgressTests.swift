@@ -1,13 +1,13 @@
 // Every write gets its turn, every lock ends, and no step or entry grows without a bound.
 import API
 import Base
+import Commands
 import Node
-import Regions
 import Storage
 import Testing
 import Transactions
 
-extension RawCommand {
+extension Command {
     fileprivate static func write(_ key: String, after reads: [Transaction.Operation] = []) -> Self
     {
         .transaction(Transaction(then: reads + [.put(key)]))
@@ -16,11 +16,11 @@ extension RawCommand {
     fileprivate static func prewrite(_ id: LockID, canWait: Bool = true) -> Self {
         let key = String(decoding: id.anchor.bytes, as: UTF8.self)
         let work = Transaction(then: [.put(key)])
-        return .step(.prewrite(Prewrite(id: id, primary: id, work: work, canWait: canWait)))
+        return .commitStep(.prewrite(Prewrite(id: id, primary: id, work: work, canWait: canWait)))
     }
 
     fileprivate static func rollBack(_ id: LockID) -> Self {
-        .step(.finish(id, .rolledBack, outcome: []))
+        .commitStep(.finish(id, .rolledBack, outcome: []))
     }
 }
 
@@ -44,8 +44,8 @@ extension Transaction.Operation {
         return LockID(start: Timestamp(rawValue: first + start), part: part, anchor: Key(utf8: key))
     }
 
-    private static func isPrepared(_ outcome: RawOutcome?) -> Bool {
-        if case .stepped(.prepared)? = outcome { true } else { false }
+    private static func isPrepared(_ outcome: Outcome?) -> Bool {
+        if case .commitStep(.prepared)? = outcome { true } else { false }
     }
 
     @Test func aCommitContinuesWithoutItsSender() throws {
@@ -53,7 +53,7 @@ extension Transaction.Operation {
         let id = Self.lock("a", start: 1)
         #expect(Self.isPrepared(host.run(.prewrite(id))))
         let version = Timestamp(rawValue: id.start.rawValue + 1)
-        let finish = host.send(.step(.finish(id, .committed(version), outcome: [])))
+        let finish = host.send(.commitStep(.finish(id, .committed(version), outcome: [])))
         host.expire(finish)
         host.finishReads()
         host.settle()
@@ -69,7 +69,7 @@ extension Transaction.Operation {
         #expect(Self.isPrepared(host.run(.prewrite(first))))
         let range = host.send(.write("total", after: [.count("z/")]))
         let impatient = host.run(.prewrite(Self.lock("z/2", start: 2), canWait: false))
-        #expect(impatient == .stepped(.blocked))
+        #expect(impatient == .commitStep(.blocked))
         let patient = host.send(.prewrite(Self.lock("z/3", start: 3)))
         #expect(Self.isPrepared(host.run(.prewrite(Self.lock("other", start: 4)))))
         var replies = host.replies
@@ -145,7 +145,7 @@ extension Transaction.Operation {
     @Test func timestampsPassAFullLog() {
         var host = ShardHost(settings: ShardSettings(unsyncedBytesLimit: 100))
         _ = host.send(.put("a", String(repeating: "v", count: 200)))
-        guard case .stepped(.timestamp)? = host.run(.step(.timestamp)) else {
+        guard case .commitStep(.timestamp)? = host.run(.commitStep(.timestamp)) else {
             Issue.record("no timestamp")
             return
         }

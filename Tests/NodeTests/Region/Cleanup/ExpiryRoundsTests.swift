@@ -1,13 +1,13 @@
 // Expired versioned values become expiry records, soon enough and never in place of a newer value.
 import Base
+import Commands
 import Node
-import Regions
 import Storage
 import Testing
 import Transactions
 
 @Suite struct ExpiryRoundsTests {
-    private static func put(_ key: String, seconds: UInt64?) -> RawCommand {
+    private static func put(_ key: String, seconds: UInt64?) -> Command {
         .transaction(
             Transaction(then: [
                 .put(Key(utf8: key), [1], timeToLive: seconds, returnPrevious: false)

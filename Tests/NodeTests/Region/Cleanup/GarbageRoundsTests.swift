@@ -1,7 +1,7 @@
 // Every leader refuses old versions once they may be collected.
 import Base
+import Commands
 import Node
-import Regions
 import Storage
 import Testing
 import Transactions
@@ -9,27 +9,27 @@ import Transactions
 @Suite struct GarbageRoundsTests {
     private static let key = Key(utf8: "k")
 
-    private static func put(_ value: String) -> RawCommand {
+    private static func put(_ value: String) -> Command {
         .transaction(
             Transaction(then: [
                 .put(key, Bytes(value.utf8), timeToLive: nil, returnPrevious: false)
             ]))
     }
 
-    private static func get(at version: Timestamp) -> RawCommand {
+    private static func get(at version: Timestamp) -> Command {
         var transaction = Transaction(then: [.get(key)])
-        transaction.snapshot = .version(version)
+        transaction.asOf = .version(version)
         return .transaction(transaction)
     }
 
-    private static func version(_ outcome: RawOutcome?) throws -> Timestamp {
-        guard case .transacted(let outcome)? = outcome else { throw StrangeOutcome() }
+    private static func version(_ outcome: Outcome?) throws -> Timestamp {
+        guard case .transaction(let outcome)? = outcome else { throw StrangeOutcome() }
         return outcome.version
     }
 
     private struct StrangeOutcome: Error {}
 
-    private static func isExpired(_ outcome: RawOutcome?) -> Bool {
+    private static func isExpired(_ outcome: Outcome?) -> Bool {
         if case .refused(.versionExpired)? = outcome { true } else { false }
     }
 
@@ -46,7 +46,7 @@ import Transactions
         _ = host.run(Self.put("2"))
         Self.pass(Limits.historyKept - .seconds(2), &host)
         let early = host.run(Self.get(at: first))
-        guard case .transacted(let outcome)? = early else { throw StrangeOutcome() }
+        guard case .transaction(let outcome)? = early else { throw StrangeOutcome() }
         guard case .found(let value)? = outcome.results.first else { throw StrangeOutcome() }
         #expect(value.value == Bytes("1".utf8))
         // The read holds the version for twice as long.
@@ -74,7 +74,7 @@ import Transactions
         _ = host.run(Self.put("2"))
         Self.pass(Limits.garbageRoundPause, &host)
         var next = page
-        next.snapshot = .version(version)
+        next.asOf = .version(version)
         #expect(!Self.isExpired(host.run(.transaction(next))))
     }
 
@@ -157,21 +157,21 @@ import Transactions
     }
 
     @Test func aTimeNamesTheLastVersionOfItsMillisecond() throws {
-        func version(_ snapshot: Transaction.Snapshot) -> RawCommand {
-            .transaction(Transaction(then: [], snapshot: snapshot))
+        func version(_ asOf: Transaction.AsOf) -> Command {
+            .transaction(Transaction(then: [], asOf: asOf))
         }
         var host = ShardHost()
         let first = try Self.version(host.run(Self.put("1")))
         Self.pass(.seconds(10), &host)
         let second = try Self.version(host.run(Self.put("2")))
         for (named, isFirst) in [
-            (Transaction.Snapshot.time(first.wall), true), (.age(seconds: 1), true),
+            (Transaction.AsOf.time(first.wall), true), (.age(seconds: 1), true),
             (.time(second.wall), false), (.age(seconds: 0), false),
         ] {
             let found = try Self.version(host.run(version(named)))
             #expect(first <= found)
             #expect((found < second) == isFirst)
-            guard case .transacted(let read)? = host.run(Self.get(at: found)),
+            guard case .transaction(let read)? = host.run(Self.get(at: found)),
                 case .found(let value)? = read.results.first
             else { throw StrangeOutcome() }
             #expect(value.version == (isFirst ? first : second))

@@ -1,9 +1,10 @@
 // The cleanup of versions continues while the leader of region 1 changes, and keeps what clients
 // read. History is kept for 4 seconds here, so each read holds its version for 8.
 import Base
+import Commands
 import Node
 import Raft
-import Regions
+import Replication
 import Storage
 import Testing
 import Transactions
@@ -17,8 +18,8 @@ extension RegionCluster {
         }
     }
 
-    fileprivate static func get(at version: Timestamp) -> RawCommand {
-        .transaction(Transaction(then: [.get(key)], snapshot: .version(version)))
+    fileprivate static func get(at version: Timestamp) -> Command {
+        .transaction(Transaction(then: [.get(key)], asOf: .version(version)))
     }
 
     @discardableResult
@@ -56,7 +57,7 @@ extension RegionCluster {
 
 extension RegionReply {
     fileprivate var version: Timestamp? {
-        if case .transacted(let outcome) = outcomes[0] { outcome.version } else { nil }
+        if case .transaction(let outcome) = outcomes[0] { outcome.version } else { nil }
     }
 }
 
@@ -108,7 +109,7 @@ extension RegionReply {
         cluster.drops = { !$0.entries.isEmpty }
         var numbers: [UInt64] = []
         for version in [recent, old] {
-            let grant = RawCommand.step(.grant(TimestampRequest(count: 1, holds: [version])))
+            let grant = Command.commitStep(.grant(TimestampRequest(count: 1, holds: [version])))
             let command = isOfOtherRegion ? grant : RegionCluster.get(at: version)
             numbers.append(cluster[1].send(command, by: .first))
             try cluster.settle()

@@ -1,8 +1,9 @@
 // The cleanup advances under a steady load and frequent elections, and deletes nothing too early.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Replication
 import Storage
 import Testing
 import Transactions
@@ -21,7 +22,7 @@ extension KeyValueEngine {
 @Suite struct SteadyCleanupTests {
     private static let versions = VersionedSpace.range(.all)
 
-    private static func put(_ keys: [String], named name: String? = nil) -> RawCommand {
+    private static func put(_ keys: [String], named name: String? = nil) -> Command {
         let keys = keys.map { Key(utf8: $0) }
         let identity = name.map {
             TransactionIdentity(
@@ -57,8 +58,8 @@ extension KeyValueEngine {
         settings.cleanup.holdsMax = 8
         var host = ShardHost(settings: settings)
         for _ in 0..<100 {
-            guard case .transacted(let put)? = host.run(Self.put(["k"])) else { throw Refused() }
-            let read = Transaction(then: [.get(Key(utf8: "k"))], snapshot: .version(put.version))
+            guard case .transaction(let put)? = host.run(Self.put(["k"])) else { throw Refused() }
+            let read = Transaction(then: [.get(Key(utf8: "k"))], asOf: .version(put.version))
             _ = host.run(.transaction(read))
             Self.pass(seconds: 1, &host)
             host.settle()

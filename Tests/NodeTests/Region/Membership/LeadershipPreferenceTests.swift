@@ -1,7 +1,9 @@
+import Commands
 // What a store does whose disk is full, or slower than those of the others: it leaves the lead to
 // them, and takes no more of their entries than it can hold.
 import Node
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct LeadershipPreferenceTests {
@@ -61,7 +63,7 @@ import Testing
         let last = full.status?.last
         leader.put("a", "1")
         try group.pass(.seconds(5))
-        #expect(leader.outcomes == [.written(previous: nil)], "there is another one")
+        #expect(leader.outcomes == [.raw(.written(previous: nil))], "there is another one")
         #expect(full.status?.last == last && full.appendsWithoutRoom > 1)
         full.see(free: 1 << 29)
         try group.pass(.seconds(5))

@@ -2,7 +2,7 @@
 import Base
 import Node
 import Raft
-import Regions
+import Replication
 import Testing
 
 @Suite struct MembershipTests {

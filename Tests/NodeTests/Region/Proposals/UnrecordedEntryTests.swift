@@ -1,22 +1,23 @@
 // An entry that a leader's log refuses is not applied: nothing may rest on what it contained.
 import Base
+import Commands
 import Node
-import Regions
+import Replication
 import Testing
 import Transactions
 
 @Suite struct UnrecordedEntryTests {
-    private static func put(_ key: String) -> RawCommand {
+    private static func put(_ key: String) -> Command {
         let put = Transaction.Operation.put(
             Key(utf8: key), [1], timeToLive: nil, returnPrevious: false)
         return .transaction(Transaction(then: [put]))
     }
 
-    private static let count = RawCommand.transaction(Transaction(then: [.count(.all)]))
+    private static let count = Command.transaction(Transaction(then: [.count(.all)]))
 
     /// A leader that hands over proposes nothing. A snapshot whose timestamp is above the recorded
     /// bound is refused then, because the next leader could commit at a lower one.
-    @Test func aSnapshotNeedsTheRecordOfItsTimestamp() throws {
+    @Test func aVersionReadNeedsTheRecordOfItsTimestamp() throws {
         var group = try GroupHost(1...3)
         let leader = try #require(group.leader)
         leader.send(Self.put("a"))
@@ -40,7 +41,7 @@ import Transactions
         try group.settle()
         try leader.answerReads()
         try group.settle()
-        guard case .transacted(let outcome)? = leader.outcomes.last else {
+        guard case .transaction(let outcome)? = leader.outcomes.last else {
             Issue.record("\(leader.outcomes)")
             return
         }

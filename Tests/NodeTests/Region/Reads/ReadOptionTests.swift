@@ -1,19 +1,21 @@
 // Reads that say how fresh they want the data and whose: what a follower answers by itself, what it
 // asks its leader for, what it waits for, and what it refuses.
 import Base
+import Commands
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct ReadOptionTests {
-    private let key = RawCommand.get(Key(utf8: "k"))
+    private let key = Command.raw(.get(Key(utf8: "k")))
 
-    private static func found(_ text: String) -> RawOutcome {
-        .found(RawValue(value: Bytes(text.utf8)))
+    private static func found(_ text: String) -> Outcome {
+        .raw(.found(RawValue(value: Bytes(text.utf8))))
     }
 
-    private func isTooStale(_ outcome: RawOutcome?) -> Bool {
+    private func isTooStale(_ outcome: Outcome?) -> Bool {
         if case .refused(.replicaTooStale)? = outcome { true } else { false }
     }
 
@@ -151,7 +153,7 @@ import Testing
     /// named a follower.
     @Test func theServingRoleIsThatAtTheTimeOfTheRead() throws {
         var (host, leader, follower) = try three()
-        host[leader].send(.count(.all), ReadRule(replica: .leader))
+        host[leader].send(.raw(.count(.all)), ReadRule(replica: .leader))
         try host.settle()
         host[leader].ask(.transfer(to: StoreID(follower)))
         try host.pass(.seconds(1))
@@ -159,7 +161,7 @@ import Testing
         #expect(host[leader].outcomes.count == 1, "the reader thread is not done")
         try host[leader].answerReads()
         try host.settle()
-        #expect(host[leader].outcomes.last == .counted(1))
+        #expect(host[leader].outcomes.last == .raw(.counted(1)))
         #expect(host[leader].stamps.last??.role == .leader)
     }
 

@@ -2,7 +2,8 @@
 import Base
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 

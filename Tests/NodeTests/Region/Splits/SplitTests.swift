@@ -1,8 +1,10 @@
 // Splits, and the requests that are in progress while a region splits.
 import Base
+import Commands
 import Node
 import Raft
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
@@ -39,8 +41,8 @@ import Testing
         try cluster.settle()
         #expect(store.outcome(moved) == .refused(.staleRoute([regions[0]])))
         #expect(store.outcome(both) == .refused(.staleRoute(regions)))
-        #expect(store.outcome(stayed) == .written(previous: nil))
-        #expect(try cluster.get("a") == .missing)
+        #expect(store.outcome(stayed) == .raw(.written(previous: nil)))
+        #expect(try cluster.get("a") == .raw(.missing))
     }
 
     /// In every turn of a split, a write either precedes the split entry or has no effect.
@@ -57,16 +59,16 @@ import Testing
         try cluster.settle()
         let splitIndex = try #require(store.status(at: "a")?.base)
         for (turn, write) in writes.enumerated() {
-            #expect(store.outcome(write.right) == .written(previous: nil))
+            #expect(store.outcome(write.right) == .raw(.written(previous: nil)))
             let isRefused = try #require(store.outcome(write.left)).letsSendAgain
-            #expect(try cluster.get("a\(turn)") == (isRefused ? .missing : .found("1")))
+            #expect(try cluster.get("a\(turn)") == (isRefused ? .raw(.missing) : .found("1")))
             #expect(store.replies[write.left]?.stamp?.version ?? 0 < splitIndex)
         }
         #expect(writes.contains { store.outcome($0.left) == .refused(.noLeader) })
     }
 
-    @Test(arguments: [RawCommand.get("a"), .swap("a", "1", "3"), .deleteRange("a", "b")])
-    func aCommandAtAReaderThreadIsRefusedAfterTheSplit(_ command: RawCommand) throws {
+    @Test(arguments: [Command.get("a"), .swap("a", "1", "3"), .deleteRange("a", "b")])
+    func aCommandAtAReaderThreadIsRefusedAfterTheSplit(_ command: Command) throws {
         let cluster = try RegionCluster(1)
         let store = cluster[1]
         try cluster.put("a", "1")
@@ -189,12 +191,12 @@ import Testing
         try cluster.put("a", "1", seconds: 5)
         if !expiresBeforeSplit { try cluster.split("m") }
         try cluster.pass(.seconds(6))
-        #expect(try cluster.get("a") == .missing)
+        #expect(try cluster.get("a") == .raw(.missing))
         try cluster.split("m")
         cluster.wallOrigin -= 3_600_000
         try cluster[1].restart(at: cluster.now)
         try cluster.settle()
-        #expect(try cluster.get("a") == .missing)
+        #expect(try cluster.get("a") == .raw(.missing))
     }
 
     @Test func compactionsWaitForTheTimeOfEveryRegion() throws {

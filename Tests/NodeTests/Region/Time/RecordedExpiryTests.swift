@@ -1,19 +1,22 @@
 // A value has expired when the log says so: no restart, clock or other reader takes that back.
 import Base
+import Commands
 import DequeModule
 import Node
-import Regions
+import Raw
+import Replication
 import Storage
 import Testing
 
 @Suite struct RecordedExpiryTests {
     private static func put(
         _ value: String, for seconds: UInt64?, if condition: RawCondition = .none
-    ) -> RawCommand {
-        .put(
-            RawPut(
-                key: Key(utf8: "k"), value: Bytes(value.utf8), timeToLive: seconds,
-                condition: condition))
+    ) -> Command {
+        .raw(
+            .put(
+                RawPut(
+                    key: Key(utf8: "k"), value: Bytes(value.utf8), timeToLive: seconds,
+                    condition: condition)))
     }
 
     private static func record(of engine: MemoryEngine) throws -> TimeRecord? {
@@ -23,12 +26,12 @@ import Testing
         return try TimeRecord(decoding: value)
     }
 
-    private static let asks: [(RawCommand, RawOutcome)] = [
-        (.get("k"), .missing),
-        (.count(.all), .counted(0)),
-        (.scan(RawScan(range: .all)), .page(RawPage())),
-        (put("2", for: nil, if: .present), .conditionFailed(actual: nil)),
-        (.swap("k", "1", "2"), .notSwapped(previous: nil)),
+    private static let asks: [(Command, Outcome)] = [
+        (.get("k"), .raw(.missing)),
+        (.raw(.count(.all)), .raw(.counted(0))),
+        (.raw(.scan(RawScan(range: .all))), .raw(.page(RawPage()))),
+        (put("2", for: nil, if: .present), .raw(.conditionFailed(actual: nil))),
+        (.swap("k", "1", "2"), .raw(.notSwapped(previous: nil))),
     ]
 
     /// Started anew, the node has the clock of the first start: earlier than the expiry.
@@ -43,7 +46,7 @@ import Testing
         again.step(.deadlineReached)
         again.settle()
         #expect(again.now.wall < host.now.wall)
-        #expect(again.run(.get("k")) == .missing)
+        #expect(again.run(.get("k")) == .raw(.missing))
     }
 
     @Test func aKeyThatHasExpiredIsTakenWithOneEntry() throws {
@@ -108,7 +111,7 @@ import Testing
         follower.send(.get("k"), ReadRule(replica: .follower))
         try host.settle()
         #expect(follower.outcomes.count == 2)
-        #expect(follower.outcomes.last == .missing)
+        #expect(follower.outcomes.last == .raw(.missing))
         let after = try #require(follower.shard.timeOfExpiry(at: host.now))
         #expect(after >= before.adding(seconds: 2))
         #expect(leader.shard.timeOfExpiry(at: host.now) == after)
@@ -128,7 +131,7 @@ import Testing
             follower.send(.get("k"), ReadRule(replica: .any, ageMillisecondsMax: bound))
             try host.pass(.seconds(4))
         }
-        guard case .found? = follower.outcomes.first else {
+        guard case .raw(.found)? = follower.outcomes.first else {
             Issue.record("\(follower.outcomes)")
             return
         }

@@ -1,7 +1,7 @@
 // What a leader may answer by: the record of the time that the group's data has.
 import Base
 import Node
-import Regions
+import Replication
 import Testing
 
 @Suite struct RecordedTimeTests {

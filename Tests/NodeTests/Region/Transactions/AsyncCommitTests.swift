@@ -1,7 +1,7 @@
 // What async commit saves, with a gateway and two regions whose leaders are on different stores.
 import API
 import Base
-import Regions
+import Commands
 import Telemetry
 import Testing
 import Transactions
@@ -13,7 +13,7 @@ import Transactions
 
     /// The steps that precede the response. Those of one round trip are delivered together.
     private func roundTrips(of body: String, _ gateway: ClusterGateway) throws -> [String] {
-        var (waiting, released): ([RawCommand], [RawCommand]) = ([], [])
+        var (waiting, released): ([Command], [Command]) = ([], [])
         gateway.holds = { command in
             guard let index = released.firstIndex(of: command) else {
                 if !waiting.contains(command) { waiting.append(command) }
@@ -34,11 +34,11 @@ import Transactions
         return trips
     }
 
-    private static func name(of command: RawCommand) -> String {
+    private static func name(of command: Command) -> String {
         switch command {
-        case .step(.timestamp), .step(.grant): "timestamp"
-        case .step(.prewrite): "prewrite"
-        case .step(.finish): "finish"
+        case .commitStep(.timestamp), .commitStep(.grant): "timestamp"
+        case .commitStep(.prewrite): "prewrite"
+        case .commitStep(.finish): "finish"
         default: "other"
         }
     }
@@ -74,9 +74,9 @@ import Transactions
 
     @Test func theNextTransactionWaitsForLocksThatAreEnding() throws {
         let gateway = try ClusterGateway.divided()
-        gateway.holds = { if case .step(.finish) = $0 { true } else { false } }
+        gateway.holds = { if case .commitStep(.finish) = $0 { true } else { false } }
         try gateway.run(.post, "/v1/txn", Self.increments)
-        gateway.holds = { if case .step(.timestamp) = $0 { false } else { true } }
+        gateway.holds = { if case .commitStep(.timestamp) = $0 { false } else { true } }
         try gateway.ask(.post, "/v1/txn", Self.increments)
         gateway.holds = { _ in false }
         try gateway.pass { gateway.responses.count == 2 && gateway.isIdle }

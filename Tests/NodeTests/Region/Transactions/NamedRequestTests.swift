@@ -1,8 +1,8 @@
 // Where the records of a request with an `Idempotency-Key` are, and what a question learns of them.
 import API
 import Base
+import Commands
 import Node
-import Regions
 import Testing
 import Transactions
 
@@ -20,7 +20,7 @@ import Transactions
     ) throws -> String {
         gateway.holds = { if case .transaction = $0 { !isReceived } else { false } }
         gateway.replaces = {
-            if case .transacted = $0 { .refused(.outcomeUnknown("")) } else { $0 }
+            if case .transaction = $0 { .refused(.outcomeUnknown("")) } else { $0 }
         }
         let lost = try gateway.run(.post, "/v1/txn?timeout_ms=500", body, name: "p").text
         gateway.dropHeld()
@@ -46,7 +46,9 @@ import Transactions
     /// parts, (3) the client repeats the request in another order.
     @Test func aResolverMarksTheNameAsTaken() throws {
         let gateway = try ClusterGateway.divided()
-        gateway.holds = { if case .step(.finish(let id, _, _)) = $0 { id.part > 0 } else { false } }
+        gateway.holds = {
+            if case .commitStep(.finish(let id, _, _)) = $0 { id.part > 0 } else { false }
+        }
         #expect(
             try gateway.run(.post, "/v1/txn", Self.increments(["z", "a"]), name: "p").status == 200)
         gateway.restart()
@@ -81,7 +83,7 @@ import Transactions
             let transaction = Transaction(
                 then: [.deleteRange(KeyRange(start: key, end: key), dryRun: false)],
                 identity: .init(anchor: anchor, name: [1], fingerprint: Fingerprint(of: [])))
-            guard case .transacted(let outcome)? = host.run(.transaction(transaction)) else {
+            guard case .transaction(let outcome)? = host.run(.transaction(transaction)) else {
                 return false
             }
             return outcome.isReplayed

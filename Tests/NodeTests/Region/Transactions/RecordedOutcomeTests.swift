@@ -1,7 +1,7 @@
 // A request with an `Idempotency-Key` takes effect once, whatever happens between two attempts.
 import Base
+import Commands
 import Node
-import Regions
 import Storage
 import Testing
 import Transactions
@@ -12,7 +12,7 @@ import Transactions
     /// - Parameter request: what the client has sent; nil for a question about the outcome.
     private static func withdraw(
         _ name: String = "payment", request: String? = "withdraw 30"
-    ) -> RawCommand {
+    ) -> Command {
         let identity = TransactionIdentity(
             anchor: account, name: Bytes(name.utf8),
             fingerprint: request.map { Fingerprint(of: Bytes($0.utf8)) })
@@ -22,15 +22,15 @@ import Transactions
     }
 
     private static func balance(_ host: inout ShardHost) -> Bytes? {
-        let read = RawCommand.transaction(Transaction(then: [.get(account)]))
-        guard case .transacted(let outcome)? = host.run(read),
+        let read = Command.transaction(Transaction(then: [.get(account)]))
+        guard case .transaction(let outcome)? = host.run(read),
             case .found(let value)? = outcome.results.first
         else { return nil }
         return value.value
     }
 
-    private static func outcome(_ outcome: RawOutcome?) throws -> TransactionOutcome {
-        guard case .transacted(let outcome)? = outcome else {
+    private static func outcome(_ outcome: Outcome?) throws -> TransactionOutcome {
+        guard case .transaction(let outcome)? = outcome else {
             throw DecodeError(expected: "an outcome, not \(outcome as Any)", offset: 0)
         }
         return outcome

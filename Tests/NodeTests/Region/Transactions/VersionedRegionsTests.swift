@@ -1,8 +1,9 @@
 // Transactions and snapshots over versioned keys of several regions, with leaders on three stores.
 import API
 import Base
+import Commands
 import Node
-import Regions
+import Replication
 import Storage
 import Testing
 import Transactions
@@ -142,7 +143,7 @@ extension ClusterGateway {
 
     @Test func aPartIsCutAgainAfterASplit() throws {
         let gateway = try ClusterGateway.divided()
-        gateway.holds = { if case .step(.prewrite) = $0 { true } else { false } }
+        gateway.holds = { if case .commitStep(.prewrite) = $0 { true } else { false } }
         try gateway.ask(.post, "/v1/txn", Self.transfer)
         try gateway.split("c", leader: 3)
         gateway.holds = { _ in false }
@@ -153,7 +154,7 @@ extension ClusterGateway {
 
     @Test func aLatestReadWaitsForAWriteThatHasAskedForItsTimestamp() throws {
         let gateway = try ClusterGateway.divided()
-        gateway.holds = { if case .step(.grant) = $0 { true } else { false } }
+        gateway.holds = { if case .commitStep(.grant) = $0 { true } else { false } }
         try gateway.ask(.put, "/v1/kv/a", "new")
         try gateway.ask(.get, "/v1/kv/a")
         #expect(gateway.responses.isEmpty)

@@ -1,7 +1,8 @@
 // Deleting a range against everything that can stand beside it.
 import Base
+import Commands
 import Node
-import Regions
+import Raw
 import Storage
 import Testing
 
@@ -9,14 +10,15 @@ import Testing
     @Test func theCountIsExactAndTheDeleteAtomic() {
         var host = ShardHost()
         for index in 0..<10 { _ = host.run(.put("k\(index)", "v")) }
-        let dry = RawCommand.deleteRange(
-            KeyRange(start: Key(utf8: "k2"), end: Key(utf8: "k5")), dryRun: true)
-        #expect(host.run(dry) == .rangeDeleted(count: 3, dryRun: true))
+        let dry = Command.raw(
+            .deleteRange(
+                KeyRange(start: Key(utf8: "k2"), end: Key(utf8: "k5")), dryRun: true))
+        #expect(host.run(dry) == .raw(.rangeDeleted(count: 3, dryRun: true)))
         #expect(host.run(.get("k2")) == .found("v"))
-        #expect(host.run(.deleteRange("k2", "k5")) == .rangeDeleted(count: 3, dryRun: false))
-        #expect(host.run(.get("k2")) == .missing)
+        #expect(host.run(.deleteRange("k2", "k5")) == .raw(.rangeDeleted(count: 3, dryRun: false)))
+        #expect(host.run(.get("k2")) == .raw(.missing))
         #expect(host.run(.get("k5")) == .found("v"))
-        #expect(host.run(.count(.all)) == .counted(7))
+        #expect(host.run(.raw(.count(.all))) == .raw(.counted(7)))
     }
 
     /// The engine deletes key by key: without a bound one small request would be a batch of any
@@ -32,11 +34,11 @@ import Testing
         try engine.write(batch, sync: true)
         var host = ShardHost(engine: engine)
         #expect(host.run(.deleteRange("1", "2")) == .refused(.rangeTooLarge))
-        #expect(host.run(.count(.all)) == .counted(Limits.keysPerRangeDelete + 1))
+        #expect(host.run(.raw(.count(.all))) == .raw(.counted(Limits.keysPerRangeDelete + 1)))
         let held = host.shard.heldResource
         #expect(held == nil)
-        #expect(host.run(.delete(RawDelete(key: Key(utf8: "1000000")))) != nil)
-        let all = RawOutcome.rangeDeleted(count: Limits.keysPerRangeDelete, dryRun: false)
+        #expect(host.run(.raw(.delete(RawDelete(key: Key(utf8: "1000000"))))) != nil)
+        let all = Outcome.raw(.rangeDeleted(count: Limits.keysPerRangeDelete, dryRun: false))
         #expect(host.run(.deleteRange("1", "2")) == all)
     }
 
@@ -50,14 +52,14 @@ import Testing
         let second = host.send(.deleteRange("m", "n"))
         #expect(host.replies[second] == [.refused(.overloaded(resource: .unsyncedWrites))])
         host.settle()
-        #expect(host.replies[first] == [.rangeDeleted(count: 100, dryRun: false)])
-        #expect(host.run(.deleteRange("m", "n")) == .rangeDeleted(count: 100, dryRun: false))
+        #expect(host.replies[first] == [.raw(.rangeDeleted(count: 100, dryRun: false))])
+        #expect(host.run(.deleteRange("m", "n")) == .raw(.rangeDeleted(count: 100, dryRun: false)))
     }
 
     @Test func aCancelledCountIsStopped() {
         var host = ShardHost()
         _ = host.run(.put("k", "v"))
-        let count = host.send(.count(.all))
+        let count = host.send(.raw(.count(.all)))
         let delete = host.send(.deleteRange("a", "z"))
         #expect(host.readCount == 2)
         host.expire(count)
@@ -81,7 +83,7 @@ import Testing
         #expect(host.replies[elsewhere] != nil, "a write outside the range waits for nothing")
         #expect(host.replies[after] == nil)
         host.settle()
-        #expect(host.replies[delete] == [.rangeDeleted(count: 1, dryRun: false)])
+        #expect(host.replies[delete] == [.raw(.rangeDeleted(count: 1, dryRun: false))])
         #expect(host.run(.get("k")) == .found("after"))
     }
 
@@ -91,8 +93,8 @@ import Testing
         let first = host.send(.deleteRange("a", "c"))
         let second = host.send(.deleteRange("b", "d"))
         host.settle()
-        #expect(host.replies[first] == [.rangeDeleted(count: 2, dryRun: false)])
-        #expect(host.replies[second] == [.rangeDeleted(count: 1, dryRun: false)])
+        #expect(host.replies[first] == [.raw(.rangeDeleted(count: 2, dryRun: false))])
+        #expect(host.replies[second] == [.raw(.rangeDeleted(count: 1, dryRun: false))])
     }
 
     @Test func aSwapThatWaitedForItsLatchStillWaitsForTheRange() {
@@ -101,9 +103,9 @@ import Testing
         let swap = host.send(.swap("k", nil, "2"))
         let delete = host.send(.deleteRange("a", "z"))
         host.settle()
-        #expect(host.replies[put] == [.written(previous: nil)])
-        #expect(host.replies[delete] == [.rangeDeleted(count: 1, dryRun: false)])
-        #expect(host.replies[swap] == [.swapped(previous: nil)])
+        #expect(host.replies[put] == [.raw(.written(previous: nil))])
+        #expect(host.replies[delete] == [.raw(.rangeDeleted(count: 1, dryRun: false))])
+        #expect(host.replies[swap] == [.raw(.swapped(previous: nil))])
         #expect(host.run(.get("k")) == .found("2"))
     }
 
@@ -119,7 +121,7 @@ import Testing
             host.expire(waiting)
             #expect(host.replies[waiting] == [.refused(.deadlineExceeded)])
             host.settle()
-            #expect(host.run(.get("k")) == .missing)
+            #expect(host.run(.get("k")) == .raw(.missing))
         case "waiting delete":
             host.expire(delete)
             #expect(host.replies[delete] == [.refused(.deadlineExceeded)])
@@ -133,7 +135,7 @@ import Testing
             host.settle()
             #expect(host.run(.get("k")) == .found("3"), "an expired delete deletes nothing")
         }
-        #expect(host.replies[held] == [.written(previous: nil)])
+        #expect(host.replies[held] == [.raw(.written(previous: nil))])
         let isIdle = host.shard.isIdle
         #expect(isIdle)
     }
@@ -158,7 +160,7 @@ import Testing
         let delete = host.send(.deleteRange("a", "z"))
         let waiting = (0..<10_000).map { _ in host.send(.swap("k", "no such value", "x")) }
         host.settle()
-        #expect(host.replies[delete] == [.rangeDeleted(count: 0, dryRun: false)])
-        #expect(waiting.allSatisfy { host.replies[$0] == [.notSwapped(previous: nil)] })
+        #expect(host.replies[delete] == [.raw(.rangeDeleted(count: 0, dryRun: false))])
+        #expect(waiting.allSatisfy { host.replies[$0] == [.raw(.notSwapped(previous: nil))] })
     }
 }

@@ -1,8 +1,10 @@
 // A write whose condition failed writes nothing and is therefore a read: a leader that may have a
 // successor does not answer it by what it knows.
 import Base
+import Commands
 import Node
-import Regions
+import Raw
+import Replication
 import Testing
 
 @Suite struct UnwrittenTests {
@@ -14,7 +16,8 @@ import Testing
         try group.settle()
         // The one that is written waits for its entry.
         let tag = Fingerprint(of: Bytes("1".utf8))
-        #expect(leader.outcomes == [.written(previous: nil), .conditionFailed(actual: tag)])
+        #expect(
+            leader.outcomes == [.raw(.written(previous: nil)), .raw(.conditionFailed(actual: tag))])
     }
 
     @Test func withoutALeaseAMajorityIsAskedFirst() throws {
@@ -29,7 +32,7 @@ import Testing
         group.cut = []
         leader.put("b", "1", if: .present)
         try group.settle()
-        let failed = RawOutcome.conditionFailed(actual: nil)
+        let failed = Outcome.raw(.conditionFailed(actual: nil))
         #expect(leader.outcomes == [failed, failed])
     }
 

@@ -1,0 +1,17 @@
+/// Everything that a gateway can ask of a region.
+///
+/// `API` converts requests into commands, and outcomes into responses. `CommandTraits` has the
+/// properties that the node needs, and `CommandRouting` finds the region of a command.
+package import Raw
+package import Transactions
+
+package enum Command: Hashable, Sendable {
+    case raw(RawCommand)
+    // Indirect: otherwise every get and put would have the size of the largest command.
+    /// Any operation on versioned keys.
+    indirect case transaction(Transaction)
+    /// A step of two-phase commit, which only gateways create.
+    indirect case commitStep(CommitStep)
+    /// A step of a raw range delete that spans regions. Only gateways create it.
+    indirect case rangeDeletion(DeletionStep)
+}

@@ -1,0 +1,123 @@
+/// The properties of each command that the rest of the node needs.
+///
+/// Latches, disk space, batches, failpoints and the traffic between stores use these instead of the
+/// commands themselves. `RawTraits` has the rows of the raw commands.
+package import Base
+package import Raw
+package import Replication
+internal import Transactions
+
+extension Command {
+    /// The number of the command between stores (`peers.proto`). It never changes.
+    package enum Kind: UInt64, CaseIterable, Hashable, Sendable {
+        case get, put, delete, swap, scan, count, deleteRange, touch, increment
+        case transaction, commitStep, rangeDeletion
+    }
+
+    package var kind: Kind {
+        switch self {
+        case .raw(let command): command.kind
+        case .transaction: .transaction
+        case .commitStep: .commitStep
+        case .rangeDeletion: .rangeDeletion
+        }
+    }
+
+    /// The level of the first program that understands the command.
+    package var level: ProgramLevel {
+        switch self {
+        case .raw(let command): command.level
+        case .transaction(let transaction): transaction.level
+        case .commitStep(let step): step.level
+        case .rangeDeletion: .regions
+        }
+    }
+
+    package var isWrite: Bool {
+        switch self {
+        case .raw(let command): command.isWrite
+        case .transaction(let transaction): transaction.isWrite
+        case .commitStep: true
+        case .rangeDeletion(let step): step.action != .readMarks
+        }
+    }
+
+    /// Whether the rule needs the current value.
+    package var needsCurrentValue: Bool {
+        switch self {
+        case .raw(let command): command.needsCurrentValue
+        case .transaction, .commitStep: true
+        case .rangeDeletion: false
+        }
+    }
+
+    /// Whether the write frees disk space, so that it is allowed on a full disk.
+    package var freesSpace: Bool {
+        switch self {
+        case .raw(let command): command.freesSpace
+        case .transaction(let transaction): transaction.freesSpace
+        case .commitStep: false
+        case .rangeDeletion: true
+        }
+    }
+
+    /// The one raw key that a write changes.
+    package var writtenKey: Key? {
+        if case .raw(let command) = self { command.writtenKey } else { nil }
+    }
+
+    /// The time to live of the raw value that a write stores; nil if the value never expires.
+    package var timeToLive: UInt64? {
+        if case .raw(let command) = self { command.timeToLive } else { nil }
+    }
+
+    /// The approximate size that a raw write adds to a batch. The size of a transaction is known
+    /// only after it is decided.
+    package func storedBytes(over current: RawValue?) -> Int {
+        if case .raw(let command) = self { command.storedBytes(over: current) } else { 0 }
+    }
+}
+
+extension RawCommand {
+    fileprivate var kind: Command.Kind {
+        switch self {
+        case .get: .get
+        case .put: .put
+        case .delete: .delete
+        case .compareAndSwap: .swap
+        case .scan: .scan
+        case .count: .count
+        case .deleteRange: .deleteRange
+        case .touch: .touch
+        case .increment: .increment
+        }
+    }
+
+    fileprivate var level: ProgramLevel {
+        switch self {
+        case .get, .put, .delete, .compareAndSwap, .scan, .count, .deleteRange: .first
+        case .touch, .increment: .counters
+        }
+    }
+}
+
+extension Transaction {
+    /// A program of a lower level would skip the fields that it does not know, and commit without
+    /// the check that they ask for.
+    fileprivate var level: ProgramLevel {
+        if identity?.subject != nil { return .comparisons }
+        for comparison in comparisons {
+            switch comparison.expectation {
+            case .otherValue, .number: return .comparisons
+            case .present, .absent, .value, .anyVersion, .noVersion: break
+            }
+        }
+        return readSet == nil && identity == nil ? .versions : .commits
+    }
+}
+
+extension CommitStep {
+    fileprivate var level: ProgramLevel {
+        if case .prewrite(let part) = self { max(part.work.level, .commits) } else { .commits }
+    }
+}

@@ -1,0 +1,92 @@
+/// Why a command was not carried out, and what its sender may do then.
+internal import Base
+package import Raft
+package import Replication
+package import Storage
+package import Transactions
+
+/// The reason why a command was not carried out. Nothing was written, except with `outcomeUnknown`.
+package enum Refusal: Error, Hashable, Sendable {
+    /// A limited resource. The raw value is used in messages.
+    package enum Resource: String, CaseIterable, Hashable, Sendable {
+        case unsyncedWrites = "unsynced writes"
+        case readerQueue = "reader queue"
+        case peerRequests = "requests of other stores"
+        case largeAnswers = "large answers"
+        case largeTransactions = "large transactions"
+
+        /// The label in metrics, which never changes, because dashboards and alerts use it.
+        package var label: String {
+            switch self {
+            case .unsyncedWrites: "unsynced_writes"
+            case .readerQueue: "reader_queue"
+            case .peerRequests: "peer_requests"
+            case .largeAnswers: "large_answers"
+            case .largeTransactions: "large_transactions"
+            }
+        }
+    }
+
+    /// The disk has too little free space for writes. Deletes and reads continue.
+    case diskFull(SpaceShortage)
+    /// A bounded queue is full.
+    case overloaded(resource: Resource)
+    /// There is no leader here that can accept the command. Nothing was written.
+    case noLeader
+    /// The data of this replica may be older than the read allows, or has not reached the required
+    /// version. The text contains the details.
+    case replicaTooStale(String)
+    /// This replica is the leader, and the read requires a follower; the store of one, if there is
+    /// any.
+    case notFollower(elsewhere: StoreID?)
+    /// A read names a version above the current one of the group, which is in `at`.
+    case versionUnknown(at: LogIndex)
+    /// A read names a version that was already collected. The associated value is the oldest
+    /// readable version.
+    case versionExpired(oldest: UInt64)
+    case deadlineExceeded
+    /// The request has waited for this lock until its timeout. Earlier programs read it as
+    /// `deadlineExceeded`.
+    case locked(LockID)
+    /// The range has more keys than one request may delete.
+    case rangeTooLarge
+    /// A read in a batch whose response has already reached its maximum size.
+    case answerTooLarge
+    /// The store has failed. A write in progress may take effect or not.
+    case outcomeUnknown(String)
+    /// A read failed because the data is corrupt or cannot be read.
+    case storageFailed(String)
+    /// A store that has a part in it may run a program that does not understand it; nothing was
+    /// done.
+    case notUnderstood(ClusterLevel.Obstacle)
+    /// The store has another region at these keys, or the region has another epoch. Nothing was
+    /// done. These are the regions that the store has.
+    case staleRoute([RegionDescriptor])
+    /// A range delete that spans regions has closed keys of the read. The gateway repeats the read.
+    case rangeClosed
+
+    /// Whether no region has taken the command, so that it may be sent again: to another leader, or
+    /// by a newer map of the regions.
+    package var letsSendAgain: Bool {
+        switch self {
+        case .noLeader, .staleRoute: true
+        case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
+            .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
+            .storageFailed, .notUnderstood, .rangeClosed, .locked:
+            false
+        }
+    }
+
+    /// The level of the first program that understands the refusal.
+    package var level: ProgramLevel {
+        switch self {
+        case .diskFull, .overloaded, .noLeader, .replicaTooStale, .notFollower, .versionUnknown,
+            .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
+            .locked:
+            .first
+        case .notUnderstood: .counters
+        case .versionExpired, .staleRoute: .versions
+        case .rangeClosed: .regions
+        }
+    }
+}
