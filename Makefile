@@ -161,9 +161,9 @@ soak: setup ## simulate new clusters of NODES=3 for MINUTES=60
 	$(SIM) --nodes $${NODES:-3} --seconds 4 --seed $$(date +%s)000 --minutes $${MINUTES:-60} \
 	    --coverage
 
-mutants: setup ## switch on known bugs one by one, and print which checker finds each
+mutants: setup ## print which checker finds each known bug; KILLS=1 is the fastest
 	$(SWIFT_BUILD) --product martlet-sim --scratch-path .build/mutants -Xswiftc -DMARTLET_MUTATIONS
-	.build/mutants/release/martlet-sim mutants
+	.build/mutants/release/martlet-sim mutants --jobs $$(nproc) --kills $${KILLS:-3}
 
 openapi: setup-test ## check openapi.yaml with two validators, and convert it for the server
 	.venv/bin/openapi-spec-validator openapi.yaml

@@ -1,8 +1,11 @@
-/// `martlet-sim mutants`: switches on one known bug at a time, each in a separate process.
+/// `martlet-sim mutants`: switches on one known bug at a time, and searches for several at once.
 ///
-/// A bug may break an invariant, which ends its process. This does not count as found, unless a
-/// checker reported the bug before. The parent process continues with the next seed.
+/// Each bug has its own process (`Search`), which prints the row of the table when it is known. The
+/// worlds run in further processes (`Trials`), because a bug may break an invariant, which ends its
+/// process. This does not count as found, unless a checker reported the bug before. The search
+/// continues with the next seed.
 internal import ArgumentParser
+internal import Glibc
 internal import Simulation
 
 struct Mutants: ParsableCommand {
@@ -10,14 +13,13 @@ struct Mutants: ParsableCommand {
         abstract: "Switch known bugs on, one at a time; exit 1 if one of them is not found.",
         discussion: "Only a build with MARTLET_MUTATIONS has the bugs of the node itself.")
 
-    @Option(help: "Seeds to try for each.") var seeds: UInt64 = 500
-    @Option(help: "How often each has to be found, for the median and the percentile.")
-    var kills: Int = 3
-    @Option(help: "The directory of the scenarios that run when no seed finds a bug.")
-    var scenarios = "Tests/SimulationTests/Scenarios"
+    @OptionGroup var search: SearchOptions
+    @Option(help: "How many bugs are searched at once; by default one for each core.")
+    var jobs: Int?
     @Argument(help: "Only these bugs.") var names: [String] = []
 
     func validate() throws {
+        guard jobs ?? 1 > 0 else { throw ValidationError("--jobs is at least 1") }
         let known = KnownBug.all.map(\.description)
         guard let name = names.first(where: { !known.contains($0) }) else { return }
         let hint = known.contains("cluster.\(name)") ? "use cluster.\(name)" : "see docs/bugs.md"
@@ -25,51 +27,116 @@ struct Mutants: ParsableCommand {
     }
 
     func run() throws {
-        var survivors = 0
-        var scripted = 0
-        var count = 0
+        let bugs = KnownBug.all.filter { names.isEmpty || names.contains("\($0)") }
         let start = ContinuousClock.now
         print(Verdict.header)
-        for bug in KnownBug.all where names.isEmpty || names.contains("\(bug)") {
-            let verdict = try find(bug)
-            count += 1
-            if !verdict.isKilled { survivors += 1 }
-            if verdict.isScripted { scripted += 1 }
-            print(verdict.row)
-            flushStandardOutput()
-        }
-        let random = count - survivors - scripted
+        flushStandardOutput()
+        let endings = try searchAll(bugs)
+        let random = endings.count { $0 == .foundBySeed }
+        let scripted = endings.count { $0 == .foundByScript }
+        let survivors = bugs.count - random - scripted
         let minutes = (ContinuousClock.now - start) / .seconds(60)
         print(
-            "\(count) bugs: \(random) (\(random * 100 / max(1, count)) %) found by random seeds, "
-                + "\(scripted) by scripts, \(survivors) survived; \(Int(minutes.rounded(.up))) "
-                + "minutes")
+            "\(bugs.count) bugs: \(random) (\(random * 100 / max(1, bugs.count)) %) found by "
+                + "random seeds, \(scripted) by scripts, \(survivors) survived; "
+                + "\(Int(minutes.rounded(.up))) minutes")
         if survivors > 0 { throw ExitCode(1) }
     }
 
-    private func find(_ bug: KnownBug) throws -> Verdict {
-        var verdict = Verdict(of: bug)
-        while verdict.seedsTried < seeds, verdict.seedsToKill.count < kills {
-            let missing = kills - verdict.seedsToKill.count
+    /// A search that fails counts as a bug that has survived.
+    private func searchAll(_ bugs: [KnownBug]) throws -> [Search.Ending] {
+        let jobs = jobs ?? max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
+        var waiting = bugs[...]
+        var running: [pid_t: KnownBug] = [:]
+        var endings: [Search.Ending] = []
+        while endings.count < bugs.count {
+            while running.count < jobs, let bug = waiting.popFirst() {
+                running[try ChildProcess.start(["search", "\(bug)"] + search.arguments)] = bug
+            }
+            let (child, status) = try ChildProcess.waitForAny()
+            guard let bug = running.removeValue(forKey: child) else { continue }
+            let ending = status.flatMap { Search.Ending(rawValue: $0) }
+            if ending == nil {
+                print("\(bug)  FAILED: its search ended without a result; try --bug \(bug)")
+                flushStandardOutput()
+            }
+            endings.append(ending ?? .survived)
+        }
+        return endings
+    }
+}
+
+struct SearchOptions: ParsableArguments {
+    /// All scenario files together take about as long as this many seeds of a cluster.
+    private static let quickSeeds: UInt64 = 4
+
+    @Option(help: "Seeds to try for each.") var seeds: UInt64 = 500
+    @Option(help: "How often each has to be found, for the median and the percentile.")
+    var kills: Int = 3
+    @Option(help: "The directory of the scenarios that run when no seed finds a bug.")
+    var scenarios = "Tests/SimulationTests/Scenarios"
+    @Option(help: "Seeds to try before the scenarios; by default all, or 4 with --kills 1.")
+    var scenariosAfter: UInt64?
+
+    /// A single find gives no statistics of seeds, so the fastest way to it is the best.
+    var seedsBeforeScenarios: UInt64 {
+        min(seeds, scenariosAfter ?? (kills == 1 ? Self.quickSeeds : seeds))
+    }
+
+    var arguments: [String] {
+        [
+            "--seeds", "\(seeds)", "--kills", "\(kills)", "--scenarios", scenarios,
+            "--scenarios-after", "\(seedsBeforeScenarios)",
+        ]
+    }
+}
+
+/// The child process of `mutants`: searches for one bug, and prints its row.
+struct Search: ParsableCommand {
+    /// The exit status. Other failures of the program have 1 or 64.
+    enum Ending: Int32 {
+        case foundBySeed = 0
+        case foundByScript = 10
+        case survived = 11
+    }
+
+    static let configuration = CommandConfiguration(
+        abstract: "The row of one known bug.", shouldDisplay: false)
+
+    @Argument var name: String
+    @OptionGroup var options: SearchOptions
+
+    func run() throws {
+        var verdict = Verdict(of: try KnownBug.named(name))
+        try trySeeds(through: options.seedsBeforeScenarios, &verdict)
+        try tryScenarios(&verdict)
+        if !verdict.isScripted { try trySeeds(through: options.seeds, &verdict) }
+        if !verdict.isKilled { verdict.tryScripts() }
+        print(verdict.row)
+        let ending: Ending =
+            verdict.isScripted ? .foundByScript : verdict.isKilled ? .foundBySeed : .survived
+        throw ExitCode(ending.rawValue)
+    }
+
+    private func trySeeds(through last: UInt64, _ verdict: inout Verdict) throws {
+        while verdict.seedsTried < last, verdict.seedsToKill.count < options.kills {
+            let missing = options.kills - verdict.seedsToKill.count
             let first = verdict.seedsTried + 1
             let output = try ChildProcess.run([
-                "trial", "\(bug)", "--seed", "\(first)", "--seeds", "\(seeds - first + 1)",
+                "trial", name, "--seed", "\(first)", "--seeds", "\(last - first + 1)",
                 "--kills", "\(missing)",
             ])
             for trial in Trials.read(output) { verdict.add(trial) }
             guard verdict.seedsTried >= first else {
-                throw ValidationError("a world of \(bug) could not start: \(output)")
+                throw ValidationError("a world of \(name) could not start: \(output)")
             }
         }
-        verdict.tryScripts()
-        if !verdict.isKilled { try tryScenarios(bug, &verdict) }
-        return verdict
     }
 
-    private func tryScenarios(_ bug: KnownBug, _ verdict: inout Verdict) throws {
-        for scenario in Scenario.names {
-            let file = "\(scenarios)/\(scenario).txt"
-            let output = try ChildProcess.run(["scenario", "--bug", "\(bug)", file])
+    private func tryScenarios(_ verdict: inout Verdict) throws {
+        for scenario in Scenario.names where !verdict.isKilled {
+            let file = "\(options.scenarios)/\(scenario).txt"
+            let output = try ChildProcess.run(["scenario", "--bug", name, file])
             let found = output.split(separator: "\n").filter { $0.hasPrefix("FOUND ") }
                 .compactMap { CheckerName(rawValue: String($0.dropFirst(6))) }
             verdict.add(script: scenario, Set(found))
@@ -77,7 +144,7 @@ struct Mutants: ParsableCommand {
     }
 }
 
-/// The child process of `mutants`: simulations with one bug, with a line for each seed and each
+/// The child process of a search: simulations with one bug, with a line for each seed and each
 /// checker that reports it.
 struct Trials: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -9,7 +9,9 @@ struct MartletSim: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "martlet-sim",
         abstract: "Run simulated nodes, disks, clocks and clients from a seed.",
-        subcommands: [Run.self, Sweep.self, RunScenarios.self, Mutants.self, Trials.self],
+        subcommands: [
+            Run.self, Sweep.self, RunScenarios.self, Mutants.self, Search.self, Trials.self,
+        ],
         defaultSubcommand: Run.self)
 }
 
