@@ -61,18 +61,16 @@ final class SimCore {
     var lastArrivals: [Int: Instant] = [:]
     /// Reads that were cancelled.
     var stoppedReads: Set<ReadToken> = []
-    private let bug: HostBug?
+    private let rules: HostRules
 
     private var queue: Deque<(unit: UnitAddress.Unit, event: Event)> = []
     private var effects: Effects = []
 
-    init(
-        index: Int, incarnation: Int, units: consuming Units, bug: HostBug?
-    ) {
+    init(index: Int, incarnation: Int, units: consuming Units, rules: HostRules) {
         self.index = index
         self.incarnation = incarnation
         self.units = units
-        self.bug = bug
+        self.rules = rules
     }
 
     /// The group's time; nil while the replica does not know it.
@@ -143,12 +141,10 @@ final class SimCore {
             } else {
                 output.envelopes.append(envelope)
             }
-        case .respond(let exchange, var response, _):
-            if bug == .tagChangesAtRestart, incarnation > 1, let tag = response.entityTag {
-                response.entityTag = Fingerprint(high: tag.low, low: tag.high)
+        case .respond(let exchange, let response, _):
+            rules.sendOnce(response, isRestarted: incarnation > 1) {
+                output.responses.append((exchange, $0))
             }
-            output.responses.append((exchange, response))
-            if bug == .respondedTwice { output.responses.append((exchange, response)) }
         case .sendFromLog(let group, let message): output.fromLog.append((group, message))
         case .sendSnapshot(let group, let id, let term, let beat, let least):
             output.snapshots.append(
@@ -164,9 +160,7 @@ final class SimCore {
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
         case .append(let append):
             output.logged.append(.append(core: index, append))
-            if bug == .reportedBeforeWrite {
-                queue.append((.shard, .logged(append.group, append.write.token)))
-            }
+            rules.awaitSync(of: append) { queue.append((.shard, $0)) }
         case .compact(let group, let base): output.logged.append(.compact(group, base))
         case .apply(let apply):
             output.applied.append(.apply(core: index, apply))

@@ -59,16 +59,9 @@ struct SimDisk {
     var space = SimSpace()
     /// Makes the next write to this part fail permanently.
     var failsNext: Part?
-    private var writeCount = 0
-    let replica: ReplicaID
-    let bug: HostBug?
-    /// The data before the last write, for `snapshotIsMislabelled`.
-    private(set) var viewBefore: (any EngineView)?
+    private(set) var rules: DiskRules
 
-    init(replica: ReplicaID, bug: HostBug?) {
-        self.replica = replica
-        self.bug = bug
-    }
+    init(rules: DiskRules) { self.rules = rules }
 
     var isIdle: Bool { logQueue.isIdle && dataQueue.isIdle && order.isIdle }
 
@@ -77,7 +70,7 @@ struct SimDisk {
     /// True if the worker was idle and has to be woken.
     mutating func submit(_ items: [LogItem]) -> Bool {
         logQueue.add(items)
-        if bug == .visibleBeforeSync { show(items) }
+        rules.hideUntilApplied(items, from: engine)
         return logQueue.takeNext()
     }
 
@@ -95,10 +88,10 @@ struct SimDisk {
 
     mutating func writeLog() {
         let batch = logBatch
-        writeCount += 1
+        let mustSync = rules.mustSyncNextWrite()
         attempt(.log, batch.byteCount) { disk throws(StorageError) in
             try disk.log.begin(batch)
-            if !disk.leavesSyncOut { disk.log.sync() }
+            if mustSync { disk.log.sync() }
         }
         logQueue.isDone = true
     }
@@ -182,16 +175,13 @@ struct SimDisk {
 
     mutating func writeData() {
         var batch = WriteBatch()
-        var items = dataQueue.underWay
-        if bug == .mergeLosesLast, items.count > 1 { items.removeLast() }
-        if bug == .mergeReversed { items.reverse() }
-        for item in items { batch.append(written(by: item)) }
-        if bug == .snapshotIsMislabelled { viewBefore = engine.view() }
+        let items = rules.mergeInOrder(dataQueue.underWay)
+        for item in items { batch.append(rules.exactBatch(of: item)) }
+        rules.releaseView(beforeWriteTo: engine)
         let installs = items.contains { if case .install = $0 { true } else { false } }
         attempt(.data, batch.byteCount) { disk throws(StorageError) in
             try disk.engine.write(batch, sync: false)
-            // The snapshot must be durable before the log is truncated.
-            if installs, disk.bug != .snapshotIsNotFlushed { disk.engine.flush() }
+            if installs { disk.rules.flushInstalledSnapshot(in: disk.engine) }
         }
         dataQueue.isDone = true
     }
@@ -219,19 +209,13 @@ struct SimDisk {
 
     mutating func takeNextData() -> Bool { failure == nil && dataQueue.takeNext() }
 
-    func flush() {
-        switch bug {
-        case .flushReportedEarly: break
-        case .flushLeavesFamilyOut: engine.flush(leavingOut: .raw)
-        default: engine.flush()
-        }
-    }
+    func flush() { rules.flushEverything(in: engine) }
 
     /// Valid directly after a flush.
     func flushedIndex(of group: GroupID) throws(StorageError) -> LogIndex? {
         let applied = try RecoveredReplica.applied(of: group, in: engine)
         guard let index = applied?.snapshot.position.index else { return nil }
-        return bug == .flushReportedTooFar ? index + 1 : index
+        return rules.flushedIndex(applied: index)
     }
 
     // MARK: Faults
@@ -250,13 +234,13 @@ struct SimDisk {
         do throws(StorageError) {
             try body(self)
         } catch {
-            if bug != .failedSyncAcknowledged { failure = error }
+            if rules.stopsAtFailure { failure = error }
         }
     }
 
     /// Reports a failure for a write that succeeded.
     mutating func fail(_ error: StorageError) {
-        if bug != .failedSyncAcknowledged { failure = failure ?? error }
+        if rules.stopsAtFailure { failure = failure ?? error }
     }
 
     private mutating func fail(_ part: Part, _ reason: String) {
@@ -273,34 +257,7 @@ struct SimDisk {
             if !logQueue.isDone, !isBroken, failure == nil, tail != .lost {
                 try log.begin(logBatch)
             }
-            let newest = try engine.get(.meta, AppliedRecord.key(of: .first), tier: .disk)
-            switch tail {
-            case .kept:
-                log.crash(keeping: log.unsyncedCount)
-                engine.flush()
-                engine.crash()
-            case .lost, .drawn:
-                log.crash(keepingUnsynced: &generator)
-                if bug == .flushLeavesFamilyOut {
-                    // The last flush was just before the crash.
-                    engine.flush(leavingOut: .raw)
-                    engine.crash()
-                } else {
-                    engine.crash(keepingUnsynced: &generator)
-                }
-            }
-            if bug == .voteWrittenApart, let found = try log.recover().first {
-                var late = LogBatch()
-                let term = HardState(term: found.hardState.term, vote: nil)
-                late.setHardState(term, of: .first)
-                try log.write(late)
-            }
-            try damage()
-            if bug == .flushTornApart, case .found(let record) = newest {
-                var torn = WriteBatch()
-                torn.put(.meta, AppliedRecord.key(of: .first), record)
-                try engine.write(torn, sync: true)
-            }
+            try rules.keepDurableState(of: self) { lose(tail, &generator) }
         } catch {
             invariant(false, "a disk without faults takes a write: \(error)")
         }
@@ -315,21 +272,15 @@ struct SimDisk {
         space.forget()
     }
 
-    private var leavesSyncOut: Bool {
-        bug == .syncSkipped || bug == .syncSometimesSkipped && writeCount % 8 == 0
-    }
-
-    /// Implements `visibleBeforeSync`: applies entries that are not persisted yet.
-    private func show(_ items: [LogItem]) {
-        for case .append(_, let append) in items {
-            for record in append.records {
-                do {
-                    guard let batch = try CommandRecord.batch(ofEntry: record) else { continue }
-                    try engine.write(batch, sync: false)
-                } catch {
-                    invariant(false, "a proposed entry can be decoded: \(error)")
-                }
-            }
+    private func lose(_ tail: Tail, _ generator: inout SeededGenerator) {
+        switch tail {
+        case .kept:
+            log.crash(keeping: log.unsyncedCount)
+            engine.flush()
+            engine.crash()
+        case .lost, .drawn:
+            log.crash(keepingUnsynced: &generator)
+            rules.keepPrefixOfWrites(in: engine, &generator)
         }
     }
 

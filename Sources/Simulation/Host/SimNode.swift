@@ -9,13 +9,13 @@ internal import Storage
 internal import Transactions
 
 final class SimNode {
-
     let id: Int
     private(set) var store: StoreID
     private(set) var replica: ReplicaID
     /// The initial membership; empty for a store that joins later.
     private var membership: Membership
     private let isSolo: Bool
+    private let rules: HostRules
     var clock: SimClock
     var disk: SimDisk
     /// The failpoints, which persist across restarts.
@@ -60,7 +60,7 @@ final class SimNode {
     /// `isSolo` means that the simulation has no other node.
     init(
         id: Int, founders: Int, isSolo: Bool, clock: SimClock, failpoints: FailpointTable,
-        bug: HostBug?
+        rules: HostRules
     ) {
         self.id = id
         self.failpoints = failpoints
@@ -70,7 +70,8 @@ final class SimNode {
         membership = Membership(voters: id < founders ? voters : [])
         self.isSolo = isSolo
         self.clock = clock
-        disk = SimDisk(replica: replica, bug: bug)
+        self.rules = rules
+        disk = SimDisk(rules: rules.ofDisk(replica))
     }
 
     /// Small enough that batches of a few operations are deferred to the next turn.
@@ -102,7 +103,7 @@ final class SimNode {
 
     func start(
         cores count: Int, settings: ShardSettings, raft: RaftSettings,
-        logBytesKept: LogBytesKept, commitLimits: CommitLimits, meter: WorkMeter?, bug: HostBug?,
+        logBytesKept: LogBytesKept, commitLimits: CommitLimits, meter: WorkMeter?,
         at instant: Instant,
         generator: inout SeededGenerator
     ) throws(StorageError) {
@@ -114,9 +115,7 @@ final class SimNode {
             version: "0.0.0", revision: "simulated", nodeID: "sim-\(id)",
             store: store, engine: "memory", memoryBoundBytes: nil,
             startedAt: clock.now(at: instant))
-        if bug == .expiryStartsAnew, incarnation > 1 {
-            try disk.postponeExpiry(byMilliseconds: 500)
-        }
+        if incarnation > 1 { try disk.rules.keepExpiryTimes(in: disk.engine) }
         let recovered = try openStore()
         for found in try disk.log.recover() { try self[found.group].read(found, from: disk.log) }
         let started = recovered.map {
@@ -140,7 +139,7 @@ final class SimNode {
             cores.append(
                 SimCore(
                     index: index, incarnation: incarnation,
-                    units: Units(gateway: gateway, shard: shard), bug: bug))
+                    units: Units(gateway: gateway, shard: shard), rules: rules))
         }
     }
 
@@ -150,14 +149,7 @@ final class SimNode {
             try RecoveredReplica.begin(
                 .first, disk.log, replica: replica, membership: membership)
         }
-        let store = try RecoveredReplica.all(log: disk.log, data: disk.engine)
-        guard disk.bug == .logIsForgotten, incarnation > 1 else { return store }
-        let applied = try RecoveredReplica.applied(of: .first, in: disk.engine)
-        guard let applied else { return store }
-        var batch = LogBatch()
-        batch.cut(.first, from: applied.snapshot.position.index + 1)
-        try disk.log.write(batch)
-        return try RecoveredReplica.all(log: disk.log, data: disk.engine)
+        return try disk.rules.recoverWholeLog(of: disk, isRestart: incarnation > 1)
     }
 
     func crash(at instant: Instant, _ generator: inout SeededGenerator, tail: SimDisk.Tail) {
@@ -188,7 +180,7 @@ final class SimNode {
         self.store = store
         replica = ReplicaID(on: store)
         membership = Membership()
-        disk = SimDisk(replica: replica, bug: disk.bug)
+        disk = SimDisk(rules: rules.ofDisk(replica))
         isNew = true
         level = .current
         for replica in replicas { replica.entries = [:] }

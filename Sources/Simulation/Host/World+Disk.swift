@@ -101,7 +101,7 @@ extension World {
         guard node.isUp, node.incarnation == incarnation else { return }
         var told: [(core: Int, event: Event)]
         switch part {
-        case .log: told = node.disk.reportLog()
+        case .log: told = rules.reportAfterSync(node.disk.reportLog())
         case .data:
             let report = node.disk.reportData(at: events.now)
             told = report.told
@@ -109,7 +109,6 @@ extension World {
         }
         for (core, event) in told {
             if case .applied(let group, let index) = event { noteApplied(index, node[group], node) }
-            if part == .log, options.hostBug == .reportedBeforeWrite { continue }
             post(event, to: node.place(core), .shard, from: -1, delay: 0)
         }
         settle(node)

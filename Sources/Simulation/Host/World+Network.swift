@@ -71,7 +71,7 @@ extension World {
         }
         let bytes = message.encoded
         if case .vote = message.message.body { repeatVoteRequest(bytes, link) }
-        let lane = lane(of: message, byteCount: bytes.count)
+        let lane = rules.orderedLane(of: message, byteCount: bytes.count)
         let copies = network.isDoubled(&networkStream) ? 2 : 1
         for _ in 0..<copies {
             let delay = network.delay(&networkStream)
@@ -84,11 +84,6 @@ extension World {
             }
             events.schedule(.carries(.raft(bytes), link), at: arrival)
         }
-    }
-
-    private func lane(of message: PeerMessage, byteCount: Int) -> PeerLane {
-        if options.hostBug == .probesOvertake, message.entries.isEmpty { return .urgent }
-        return PeerEnvelope(core: 0, body: .raft(message)).lane(byteCount: byteCount)
     }
 
     func mayResend(_ link: Link) {

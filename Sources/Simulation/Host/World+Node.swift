@@ -42,8 +42,7 @@ extension World {
                 besideSnapshot: shape.logBytesKept + 1_000_000)
             try node.start(
                 cores: shape.cores, settings: settings, raft: raft, logBytesKept: kept,
-                commitLimits: commitLimits, meter: steady?.meter, bug: options.hostBug,
-                at: events.now,
+                commitLimits: commitLimits, meter: steady?.meter, at: events.now,
                 generator: &clockStream)
         } catch {
             violate(.durability, "node \(node.id) cannot start: \(error)")

@@ -26,30 +26,6 @@ struct SnapshotTransfer: Sendable {
     var underWay: UnderWay?
 }
 
-/// Implements `snapshotIsMislabelled`: the data of one view with the metadata of a later one.
-private final class MislabelledView: EngineView {
-    private let content: any EngineView
-    private let label: any EngineView
-
-    init(content: any EngineView, label: any EngineView) {
-        self.content = content
-        self.label = label
-    }
-
-    func get(
-        _ family: ColumnFamily, _ key: Key, tier: ReadTier
-    ) throws(StorageError) -> Lookup {
-        try label.get(family, key, tier: tier)
-    }
-
-    func scan(
-        _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
-        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
-    ) throws(StorageError) -> ScanOutcome {
-        try content.scan(family, range, reverse: reverse, tier: tier, visit)
-    }
-}
-
 extension World {
     private static let chunkBytes = 100
 
@@ -60,10 +36,7 @@ extension World {
             return
         }
         do throws(StorageError) {
-            var view = node.disk.engine.view()
-            if let content = node.disk.viewBefore {
-                view = MislabelledView(content: content, label: view)
-            }
+            let view = node.disk.rules.consistentView(of: node.disk.engine)
             transferCount += 1
             let origin = UInt64(transferCount)
             let source = try SnapshotSource(

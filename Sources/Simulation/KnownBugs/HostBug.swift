@@ -1,5 +1,6 @@
 /// Known bugs of the host. Each is switched on alone, to show that a checker detects it.
 ///
+/// `HostRules` and `DiskRules` contain their wrong steps.
 /// `Node.Mutation` contains the known bugs of the node's units.
 
 package enum HostBug: String, CaseIterable, Hashable, Sendable {

@@ -148,7 +148,7 @@ extension World {
     func wipe(_ node: SimNode) {
         operation.count("wiped")
         crash(node)
-        let store = options.hostBug == .wipedKeepsItsName ? node.store : operation.newStore()
+        let store = rules.storeAfterWipe(of: node.store, unused: operation.newStore())
         note(node.id, .named("node"), "loses its disk, and comes back as store \(store)")
         node.wipe(as: store)
     }

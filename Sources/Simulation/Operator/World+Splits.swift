@@ -163,7 +163,7 @@ extension World {
         guard splits.hasBegun else { return }
         var levels = ClusterLevel()
         for node in nodes where node.isUp {
-            levels[node.store] = options.hostBug == .levelIsAssumed ? .current : node.level
+            levels[node.store] = rules.announcedLevel(of: node)
         }
         for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
     }
@@ -193,9 +193,7 @@ extension World {
 
     /// Whether the messages and snapshots of this group pass a link that works.
     func passes(_ group: GroupID, _ link: Link) -> Bool {
-        if options.hostBug == .unknownRegionIsIgnored, nodes[link.to][group].status == nil {
-            return false
-        }
+        guard rules.receives(group, on: nodes[link.to]) else { return false }
         return !splits.cuts.contains {
             $0.group == group && events.now < $0.until
                 && ($0.node == link.from || $0.node == link.to)

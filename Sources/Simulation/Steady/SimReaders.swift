@@ -19,8 +19,8 @@ struct SimReaders {
     private var waiting: Deque<Job> = []
     private var longReads: LongReads<Job>
 
-    init(longReadsMax: Int, bug: HostBug?) {
-        threadCount = longReadsMax * (bug == .longReadsTakeAllThreads ? 1 : 2)
+    init(longReadsMax: Int, rules: HostRules) {
+        threadCount = rules.readerThreadCount(longReadsMax: longReadsMax)
         longReads = LongReads(limit: longReadsMax)
     }
 

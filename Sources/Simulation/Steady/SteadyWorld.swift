@@ -45,12 +45,12 @@ final class SteadyWorld {
         clients = SteadyClients(shape: shape, generator: generator.split())
         faults = SteadyFaults(shape: shape, generator: generator.split())
         checks = SteadyChecks(shape: shape, clientCount: clients.count)
-        readers = Array(
-            repeating: SimReaders(longReadsMax: shape.readerThreads, bug: options.hostBug),
-            count: shape.cluster.nodes)
         var options = options
         (options.shape, options.script) = (shape.cluster, [])
         world = World(options)
+        readers = Array(
+            repeating: SimReaders(longReadsMax: shape.readerThreads, rules: world.rules),
+            count: shape.cluster.nodes)
         world.steady = self
     }
 
@@ -201,7 +201,7 @@ final class SteadyWorld {
     }
 
     func noteCrash(of node: SimNode) {
-        readers[node.id] = SimReaders(longReadsMax: shape.readerThreads, bug: world.options.hostBug)
+        readers[node.id] = SimReaders(longReadsMax: shape.readerThreads, rules: world.rules)
         for client in clients.waiting(at: node.id) { receive(.lost, by: client) }
     }
 

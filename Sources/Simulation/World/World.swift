@@ -51,6 +51,7 @@ package struct WorldOptions: Sendable {
 package final class World {
     package let options: WorldOptions
     package let shape: Shape
+    let rules: HostRules
     var events = EventQueue()
     package internal(set) var trace: Trace
     package internal(set) var history = History()
@@ -111,6 +112,7 @@ package final class World {
 
     package init(_ options: WorldOptions) {
         self.options = options
+        rules = HostRules(bug: options.hostBug)
         trace = Trace(keeping: options.traceLines)
         var root = SeededGenerator(seed: options.seed)
         var shapeStream = root.split()
@@ -173,7 +175,7 @@ package final class World {
                 SimNode(
                     id: id, founders: shape.nodes,
                     isSolo: shape.nodes + shape.spares == 1, clock: clock, failpoints: table,
-                    bug: options.hostBug))
+                    rules: rules))
         }
     }
 

@@ -1,0 +1,73 @@
+/// The rules that the simulated host keeps apart from its disks, each as a function that is named
+/// after the correct rule.
+///
+/// A known bug (`HostBug`) breaks one rule. Only this type and `DiskRules` can see which one is
+/// switched on, so the host's algorithms contain only the correct steps.
+internal import API
+internal import Base
+internal import Node
+internal import Peers
+internal import Raft
+internal import Replication
+
+struct HostRules: Sendable {
+    private let bug: HostBug?
+
+    init(bug: HostBug?) { self.bug = bug }
+
+    func ofDisk(_ replica: ReplicaID) -> DiskRules { DiskRules(of: replica, bug: bug) }
+
+    // MARK: Cores
+
+    /// A core hears nothing of an append before it is on disk (docs/bugs.md row 2).
+    func awaitSync(of append: LogAppend, report: (Event) -> Void) {
+        if bug == .reportedBeforeWrite { report(.logged(append.group, append.write.token)) }
+    }
+
+    /// The cores hear of their appends after the sync.
+    func reportAfterSync(_ reports: [(core: Int, event: Event)]) -> [(core: Int, event: Event)] {
+        bug == .reportedBeforeWrite ? [] : reports
+    }
+
+    /// A response leaves once, and as the gateway has made it.
+    func sendOnce(_ response: Response, isRestarted: Bool, send: (Response) -> Void) {
+        var response = response
+        if bug == .tagChangesAtRestart, isRestarted, let tag = response.entityTag {
+            response.entityTag = Fingerprint(high: tag.low, low: tag.high)
+        }
+        send(response)
+        if bug == .respondedTwice { send(response) }
+    }
+
+    /// Half of the reader threads are kept for short reads.
+    func readerThreadCount(longReadsMax: Int) -> Int {
+        longReadsMax * (bug == .longReadsTakeAllThreads ? 1 : 2)
+    }
+
+    // MARK: The network
+
+    /// The lane of production, in which an empty append stays behind the entries that it probes
+    /// for.
+    func orderedLane(of message: PeerMessage, byteCount: Int) -> PeerLane {
+        if bug == .probesOvertake, message.entries.isEmpty { return .urgent }
+        return PeerEnvelope(core: 0, body: .raft(message)).lane(byteCount: byteCount)
+    }
+
+    /// A node receives the messages of every region, even before it has applied the split that
+    /// creates the region (docs/bugs.md row 53).
+    func receives(_ group: GroupID, on node: SimNode) -> Bool {
+        bug != .unknownRegionIsIgnored || node[group].status != nil
+    }
+
+    // MARK: Stores
+
+    /// A node announces the level of its own program.
+    func announcedLevel(of node: SimNode) -> ProgramLevel {
+        bug == .levelIsAssumed ? .current : node.level
+    }
+
+    /// A store that has lost its disk returns with an unused id (docs/bugs.md row 34).
+    func storeAfterWipe(of old: StoreID, unused: StoreID) -> StoreID {
+        bug == .wipedKeepsItsName ? old : unused
+    }
+}
