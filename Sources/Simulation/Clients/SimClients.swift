@@ -80,8 +80,17 @@ struct SimClients {
         clients[client].script = [ScriptStep(commands: commands)]
     }
 
-    /// Returns a unique value for the cross-node reader.
-    mutating func newValue() -> Bytes { workload.value(&asks) }
+    /// Sometimes gives the cross-node reader a request for this key, and returns whether it did.
+    mutating func submit(_ reader: CrossNodeReader, key: Key, after responder: Int, deposed: Int?)
+        -> Bool
+    {
+        guard let node = reader.drawNode(after: responder, deposed: deposed, from: &asks) else {
+            return false
+        }
+        let command = reader.drawCommand(for: key, in: &workload, from: &asks)
+        submit(crossNodeReader, [command], at: node)
+        return true
+    }
 
     mutating func beginVerification() {
         clients[verifier].script = workload.verification()

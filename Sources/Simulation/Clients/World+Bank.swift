@@ -11,7 +11,7 @@ extension World {
         guard bank.tellers[teller].exchange == nil else { return }
         let isOver = events.now >= endsAt
         // After the end, only unfinished tasks and the last audit run.
-        guard bank.tellers[teller].task != nil || !isOver || bankHasLastAudit else { return }
+        guard bank.tellers[teller].task != nil || !isOver || bank.hasLastAudit else { return }
         let node = nodes[Int(bank.generator.next() % UInt64(nodes.count))]
         guard node.isListening else {
             events.schedule(.bankActs(teller), after: 5_000_000)
@@ -37,10 +37,10 @@ extension World {
             let isOver = try bank.answered(teller, response)
             if isOver {
                 // A background search can fill a small reader queue. The audit is repeated then.
-                if bankHasLastAudit, response.status != 429 {
+                if bank.hasLastAudit, response.status != 429 {
                     let isServed = response.status == 200
                     if !isServed { violate(.liveness, "after all faults, an audit was refused") }
-                    bankHasLastAudit = false
+                    bank.hasLastAudit = false
                 }
                 bank.lost(teller)
             }

@@ -115,6 +115,19 @@ extension World {
         events.schedule(.clientActs(client), after: pause + clients.generator.next() % think)
     }
 
+    private func readOnOtherNode(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer])
+    {
+        guard let reader = crossNodeReader, client < clients.count, events.now < endsAt,
+            clients.isFree(clients.crossNodeReader),
+            let key = reader.key(toReadAfter: waiting.commands, answers)
+        else { return }
+        let deposed = deposedLeader(ofStored: RawSpace.key(key))?.id
+        guard clients.submit(reader, key: key, after: waiting.node, deposed: deposed) else {
+            return
+        }
+        events.schedule(.clientActs(clients.crossNodeReader), after: 0)
+    }
+
     func finish(_ client: Int, _ waiting: SimClients.Waiting, _ answers: [Answer]) {
         history.end(waiting.calls, answers, at: events.now)
         clients.clients[client].waiting = nil

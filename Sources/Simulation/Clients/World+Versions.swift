@@ -79,58 +79,31 @@ extension World {
 
     // MARK: The log
 
-    /// A split entry contains the first safe point of the new region.
-    func noteSafePoint(in batch: WriteBatch, ofChild group: GroupID) {
-        do throws(UnreadableResponse) {
-            var change = VersionedChange(
-                safePoint: try VersionedChange(batch, of: group)?.safePoint)
-            change.region = group.number
-            versionedChanges.append(change)
-        } catch {
-            violate(.atomicity, error.reason)
-        }
-    }
-
     func noteVersions(_ batch: WriteBatch, of group: GroupID) {
         do throws(UnreadableResponse) {
-            guard let change = try VersionedChange(batch, of: group) else { return }
-            versionedChanges.append(change)
-            for record in change.commitRecords { commits.locks.apply(record, at: events.now) }
+            for record in try versions.apply(batch, of: group) {
+                locks.apply(record, at: events.now)
+            }
         } catch {
             violate(.atomicity, error.reason)
         }
-    }
-
-    /// The versions that were written and not removed, oldest first.
-    var versionsLeft: [Key: [VersionedChange.Write]] {
-        var left: [Key: [VersionedChange.Write]] = [:]
-        for change in versionedChanges {
-            for write in change.writes { left[write.key, default: []].append(write) }
-            for removal in change.removals {
-                left[removal.key]?.removeAll { $0.version == removal.version }
-            }
-        }
-        return left.filter { !$0.value.isEmpty }
     }
 
     private static let cleanupRoundsMax = 50
 
     /// Checks that an idle cluster removes every version that no read can see.
     func checkCleanup() {
-        func superseded() -> [Key] {
-            versionsLeft.filter { $0.value.count > 1 || $0.value.last?.value == nil }.keys.sorted()
-        }
         for _ in 0..<Self.cleanupRoundsMax where violations.isEmpty {
-            if superseded().isEmpty { return }
+            if versions.superseded.isEmpty { return }
             advance(100_000_000)
         }
         guard violations.isEmpty else { return }
-        let keys = superseded().map(\.shown).joined(separator: ", ")
+        let keys = versions.superseded.map(\.shown).joined(separator: ", ")
         violate(.versionCleanup, "old versions remain of \(keys)")
     }
 
     func checkVersions() -> [Violation] {
-        VersionedHistory(calls: versioned.calls, changes: versionedChanges)
+        VersionedHistory(calls: versioned.calls, changes: versions.changes)
             .violations(historyKept: Self.historyKept * 2)
     }
 }

@@ -57,7 +57,7 @@ extension World {
         guard node.isUp, node.incarnation == life,
             let action = node.failpoints.reached(point)
         else { return true }
-        failpointHits[point, default: 0] += 1
+        tally.failpointHits[point, default: 0] += 1
         note(id, .named("failpoint"), "\(point.name): \(action)")
         switch action {
         case .off, .print, .yield: return true
@@ -101,7 +101,7 @@ extension World {
         case .arrives(_, _, .change(_, let id, _, _)):
             changed(id, fault == .overloaded ? .overloaded : .notLeader(nil))
         case .carries(.raft, let link): mayResend(link)
-        case .carries: network.underWay -= 1
+        case .carries: network.noteArrival()
         case .writes(let part, _, _):
             node.disk.failsNext = part
             return true

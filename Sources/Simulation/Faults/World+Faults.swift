@@ -1,4 +1,4 @@
-/// The faults of a world: when they happen, and how they end.
+/// Carries out the periodic faults that `FaultSchedule` selects, and ends them.
 internal import Base
 internal import Node
 internal import Raw
@@ -27,51 +27,33 @@ package struct CrashPoint: Hashable, Sendable {
 }
 
 extension World {
-    func scheduleNext(_ fault: Fault, _ everyMilliseconds: UInt64) {
-        let wait = crashStream.next() % (everyMilliseconds * 2_000_000)
-        let at = events.now + .nanoseconds(Int64(wait))
-        if at < healsAt { events.schedule(.fault(fault), at: at) }
+    func scheduleNext(_ fault: Fault) {
+        guard let next = faults.drawNext(fault, after: events.now) else { return }
+        events.schedule(.fault(fault), at: next)
     }
 
     func inject(_ fault: Fault) {
-        let node = nodes[Int(crashStream.next() % UInt64(nodes.count))]
+        let node = nodes[faults.drawNode()]
         if node.isUp {
-            faultTimes.append((fault, events.now))
+            tally.faults.append((fault, events.now))
             inject(fault, to: node)
         }
-        if let every = shape.faults.first(where: { $0.fault == fault })?.everyMilliseconds {
-            scheduleNext(fault, every)
-        }
+        scheduleNext(fault)
     }
 
     private func inject(_ fault: Fault, to node: SimNode) {
         switch fault {
-        case .crash:
-            // Most crashes wait for a sync, where more data is at risk.
-            guard crashStream.chance(3, in: 4) else { return crash(node) }
-            node.crashesAtSync = crashStream.chance(1, in: 2) ? .any : .ofRangeDelete
+        case .crash: perform(faults.drawCrash(of: node.id))
         case .pause:
-            let core = node.cores[Int(crashStream.next() % UInt64(node.cores.count))]
-            guard core.pausedUntil == nil else { return }
-            let place = node.place(core.index)
-            core.pausedUntil = events.now + .nanoseconds(Int64(crashStream.next() % 50_000_000))
-            note(node.id, .core(core.index), "is paused")
-            events.schedule(.resumes(place), at: core.pausedUntil ?? events.now)
+            let isPaused = node.cores.map { $0.pausedUntil != nil }
+            perform(faults.drawPause(on: node.id, isPaused: isPaused))
         case .partition: cutLinks()
         case .split: changeRegions()
-        case .transfer: askForTransfer()
-        case .membership: askForChange()
+        case .transfer: perform(operation.drawTransfer(in: operatorView))
+        case .membership: perform(operation.drawChange(in: operatorView))
         case .wipe: if mayLose(node) { wipe(node) }
-        case .rollingRestart:
-            let gap = 200_000_000 + crashStream.next() % 1_500_000_000
-            for (place, other) in nodes.enumerated() {
-                let at = events.now + .nanoseconds(Int64(UInt64(place) * gap))
-                guard at < healsAt else { break }
-                let stop = WorldEvent.stops(node: other.id, incarnation: other.incarnation)
-                events.schedule(stop, at: at)
-            }
-        case .freeze:
-            freeze(node, nanoseconds: 100_000_000 + crashStream.next() % 3_000_000_000)
+        case .rollingRestart: perform(faults.drawRollingRestart(at: events.now))
+        case .freeze: perform(faults.drawFreeze(of: node.id))
         case .targeted: injectTargetedFault(presentLeader ?? node)
         case .wallJump:
             let jump = drawnJump()
@@ -81,12 +63,11 @@ extension World {
             note(node.id, .named("clock"), "jumps by \(jump) ms")
         case .diskFull:
             guard !node.disk.space.isFilled else { return }
-            setDiskFull(node, true)
+            let length = faults.fill(&node.disk.space)
+            reportSpace(node)
             events.schedule(
-                .diskHasRoom(node: node.id, incarnation: node.incarnation),
-                after: crashStream.next() % 200_000_000)
-        case .diskFailure:
-            node.disk.failsNext = crashStream.chance(1, in: 4) ? .data : .log
+                .diskHasRoom(node: node.id, incarnation: node.incarnation), after: length)
+        case .diskFailure: node.disk.failsNext = faults.drawFailingPart()
         case .compaction:
             guard let wall = node.cores.first?.timeOfExpiry(at: node.clock.now(at: events.now))
             else { return }
@@ -116,21 +97,36 @@ extension World {
         _ node: SimNode, tail: SimDisk.Tail = .drawn, downNanoseconds: UInt64? = nil
     ) {
         guard node.isUp else { return }
-        crashCount += 1
+        tally.crashes += 1
         note(node.id, .named("node"), "crashes")
-        node.crash(at: events.now, &crashStream, tail: tail)
-        // The operator's request will get no reply.
-        if operation.asked?.node == node.id { operation.asked = nil }
+        faults.cutPower(of: node, tail: tail, at: events.now)
+        time.noteCrash(of: node.id, at: events.now)
+        operation.noteCrash(of: node.id)
         connectionsBreak(node)
         breakConnections(of: node)
-        splits.asked.removeAll { $0.node == node.id }
         announceLevels()
         node.disk.space.empty()
         record("\(node.id + 1) crashes")
         // In a scenario the node stays down until a `start` command.
-        guard !isRecording || downNanoseconds != nil else { return }
-        let down = downNanoseconds ?? shape.downMilliseconds * 1_000_000
-        events.schedule(.restarts(node: node.id), after: crashStream.next() % max(1, down))
+        guard !recorder.isRecording || downNanoseconds != nil else { return }
+        events.schedule(
+            .restarts(node: node.id), after: faults.drawDowntime(below: downNanoseconds))
+    }
+
+    func pause(_ core: Int, of node: SimNode, for nanoseconds: UInt64) {
+        let until = events.now + .nanoseconds(nanoseconds)
+        node.cores[core].pausedUntil = until
+        note(node.id, .core(core), "is paused")
+        events.schedule(.resumes(node.place(core)), at: until)
+    }
+
+    func freeze(_ node: SimNode, nanoseconds: UInt64) {
+        note(node.id, .named("node"), "is paused")
+        for core in node.cores where core.pausedUntil == nil {
+            let until = events.now + .nanoseconds(Int64(nanoseconds))
+            core.pausedUntil = until
+            events.schedule(.resumes(node.place(core.index)), at: until)
+        }
     }
 
     func resumes(_ place: CorePlace) {
@@ -141,8 +137,8 @@ extension World {
         events.schedule(.turn(place), after: 0)
     }
 
-    func setDiskFull(_ node: SimNode, _ isFull: Bool) {
-        if isFull { node.disk.space.fill(&crashStream) } else { node.disk.space.empty() }
+    func makeRoom(on node: SimNode) {
+        node.disk.space.empty()
         reportSpace(node)
     }
 

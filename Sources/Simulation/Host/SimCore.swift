@@ -22,14 +22,6 @@ final class SimCore {
         var time: ReadTime
     }
 
-    struct SnapshotWanted: Sendable {
-        var group: GroupID
-        var to: ReplicaID
-        var term: Term
-        var beat: Beat
-        var atLeast: LogIndex
-    }
-
     struct Output {
         var logged: [SimDisk.LogItem] = []
         var applied: [SimDisk.DataItem] = []

@@ -9,15 +9,29 @@
 ///
 /// Some simulations limit the bandwidth. Raft messages then use two ordered lanes, as on a real
 /// connection, so that urgent messages do not wait. Forwarded requests use no bandwidth.
+///
+/// The network has its own random stream. It only answers questions; `World+Network` schedules the
+/// messages.
 internal import Base
 internal import Node
 internal import Peers
 internal import Raft
+internal import Replication
 
 /// A directed link between two nodes.
-struct Link: Hashable, Sendable {
-    var from: Int
-    var to: Int
+package struct Link: Hashable, Sendable {
+    package var from: Int
+    package var to: Int
+
+    package init(from: Int, to: Int) {
+        self.from = from
+        self.to = to
+    }
+
+    /// The links in both directions between two nodes.
+    static func between(_ one: Int, _ other: Int) -> [Link] {
+        [Link(from: one, to: other), Link(from: other, to: one)]
+    }
 }
 
 enum Payload: Sendable {
@@ -40,26 +54,56 @@ struct SimNetwork {
     private var connections: [Link: UInt32] = [:]
     /// The departure and arrival time of the last message in each lane.
     private var lanes: [Link: [PeerLane: (isFreeAt: UInt64, arrivesAt: UInt64)]] = [:]
-    var isFaulty = true
-    let shape: Shape
-    var underWay = 0
+    /// The replicas that can neither send nor receive, while other regions of their node can.
+    private var replicaCuts: [(group: GroupID, node: Int, until: Instant)] = []
+    private var isFaulty = true
+    private let shape: Shape
+    private var generator: SeededGenerator
+    /// The number of cuts and stalls so far, which is the number of the last one.
+    private(set) var partitionCount = 0
+    /// The last partition of the fault `partition`. The next one replaces it.
+    private(set) var lastDrawnCut: Int?
+    /// The number of forwarded requests, replies and notices of a loss in flight.
+    private(set) var underWay = 0
 
-    init(shape: Shape) { self.shape = shape }
+    init(shape: Shape, generator: SeededGenerator) {
+        self.shape = shape
+        self.generator = generator
+    }
+
+    var nextDraw: UInt64 { generator.peek }
 
     func passes(_ link: Link) -> Bool { !cut.contains(link) }
+
+    /// Whether the messages and snapshots of this group pass a link that works.
+    func passes(_ group: GroupID, _ link: Link, at now: Instant) -> Bool {
+        !replicaCuts.contains {
+            $0.group == group && now < $0.until && ($0.node == link.from || $0.node == link.to)
+        }
+    }
+
+    mutating func noteDeparture() { underWay += 1 }
+
+    mutating func noteArrival() { underWay -= 1 }
 
     func connection(_ link: Link) -> UInt32 { connections[link] ?? 1 }
 
     mutating func breakConnection(_ link: Link) { connections[link] = connection(link) + 1 }
 
-    mutating func add(_ links: Set<Link>, as number: Int) {
-        cuts[number] = links
+    mutating func add(_ links: Set<Link>) {
+        partitionCount += 1
+        cuts[partitionCount] = links
         cut.formUnion(links)
     }
 
-    mutating func stall(_ links: Set<Link>, as number: Int) {
-        stalls[number] = links
+    mutating func stall(_ links: Set<Link>) {
+        partitionCount += 1
+        stalls[partitionCount] = links
         stalled.formUnion(links)
+    }
+
+    mutating func cutOff(_ group: GroupID, at node: Int, until end: Instant) {
+        replicaCuts.append((group, node, end))
     }
 
     /// Queues the payload and returns true if its link is stalled.
@@ -90,24 +134,28 @@ struct SimNetwork {
         cut = []
         stalls = [:]
         stalled = []
+        replicaCuts = []
         isFaulty = false
     }
 
-    func isLost(_ generator: inout SeededGenerator) -> Bool {
+    mutating func isLost() -> Bool {
         isFaulty && shape.lossOfThousand > 0 && generator.chance(shape.lossOfThousand, in: 1_000)
     }
 
-    func isDoubled(_ generator: inout SeededGenerator) -> Bool {
+    mutating func isDoubled() -> Bool {
         isFaulty && shape.doubledOfThousand > 0
             && generator.chance(shape.doubledOfThousand, in: 1_000)
     }
 
     /// A latency in nanoseconds. Some are a hundred times as long, which reorders messages.
-    func delay(_ generator: inout SeededGenerator) -> UInt64 {
+    mutating func delay() -> UInt64 {
         let usual = 1_000 + generator.next() % (shape.networkMicroseconds * 1_000)
         let isSlow = isFaulty && shape.slowEvery > 0 && generator.chance(1, in: shape.slowEvery)
         return usual * (isSlow ? 100 : 1)
     }
+
+    /// The nanoseconds after which one end detects a broken connection.
+    mutating func detectionDelay() -> UInt64 { generator.next() % 500_000_000 }
 
     // MARK: Slow links
 
@@ -131,10 +179,20 @@ struct SimNetwork {
 
     // MARK: Partitions
 
+    /// Some partitions are brief, and others outlast several elections.
+    mutating func drawLengthOfCut() -> (nanoseconds: UInt64, isStall: Bool) {
+        let most: UInt64 = generator.chance(1, in: 3) ? 100_000_000 : 5_000_000_000
+        // Slow links never stall, because `Resends` needs a known reason for each resend.
+        let isStall = shape.linkBytesPerSecond == 0 && generator.chance(1, in: 4)
+        return (generator.next() % most, isStall)
+    }
+
+    /// Marks the last partition as the one that the next drawn partition replaces.
+    mutating func markDrawnCut() { lastDrawnCut = partitionCount }
+
     /// Draws a partition. Half of them are centred on the leader.
-    static func drawnCut(
-        _ nodes: Int, leader: Int?, _ generator: inout SeededGenerator
-    ) -> Set<Link> {
+    mutating func drawCut(leader: Int?) -> Set<Link> {
+        let nodes = shape.nodeCount
         let all = (0..<nodes).flatMap { a in
             (0..<nodes).filter { $0 != a }.map { Link(from: a, to: $0) }
         }

@@ -51,11 +51,6 @@ final class SimNode {
     /// Overrides the latency of data writes, in nanoseconds.
     var applyTakes: UInt64?
 
-    enum AwaitedSync {
-        case any
-        case ofRangeDelete
-    }
-
     /// `founders` is the number of initial members; stores with higher numbers have to join.
     /// `isSolo` means that the simulation has no other node.
     init(
@@ -156,7 +151,7 @@ final class SimNode {
         isUp = false
         crashedAt = instant
         crashesAtSync = nil
-        for replica in replicas { replica.crash(at: instant) }
+        for replica in replicas { replica.crash() }
         disk.crash(&generator, tail: tail)
         hasFailed = false
         unappliedBytes = 0

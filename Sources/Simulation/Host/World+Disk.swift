@@ -14,7 +14,7 @@ extension World {
                 let index = append.write.firstIndex + LogIndex(offset)
                 replica.logged = index
                 replica.firstLogged = min(replica.firstLogged, index)
-                noteEntry(record, at: index, of: append.group, node)
+                report(groups.log(record, at: index, of: append.group, on: node))
                 guard let batch = batch(record, index) else { continue }
                 node.unappliedBytes += batch.byteCount
                 if splits.hasBegun { noteLogged(batch, of: append.group, node) }
@@ -65,8 +65,8 @@ extension World {
 
     /// Returns false if the node crashes during the write.
     private func writesLog(_ node: SimNode) -> Bool {
-        syncCount += 1
-        let isThePoint = options.crashPoint?.sync == syncCount
+        tally.syncs += 1
+        let isThePoint = options.crashPoint?.sync == tally.syncs
         if isThePoint, let moment = options.crashPoint?.moment, moment != .after {
             let tails: [CrashPoint.Moment: SimDisk.Tail] = [.before: .lost, .during: .kept]
             crash(node, tail: tails[moment] ?? .drawn)
@@ -79,7 +79,7 @@ extension World {
             return false
         }
         node.disk.writeLog()
-        note(node.id, .named("disk"), "sync \(syncCount) is done")
+        note(node.id, .named("disk"), "sync \(tally.syncs) is done")
         if isThePoint { crash(node) }
         return !isThePoint
     }
@@ -103,9 +103,9 @@ extension World {
         switch part {
         case .log: told = rules.reportAfterSync(node.disk.reportLog())
         case .data:
-            let report = node.disk.reportData(at: events.now)
-            told = report.told
-            if !report.log.isEmpty { submit(report.log, node) }
+            let done = node.disk.reportData(at: events.now)
+            told = done.told
+            if !done.log.isEmpty { submit(done.log, node) }
         }
         for (core, event) in told {
             if case .applied(let group, let index) = event { noteApplied(index, node[group], node) }

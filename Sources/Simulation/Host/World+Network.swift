@@ -45,37 +45,40 @@ extension World {
         }
     }
 
-    func node(of store: StoreID) -> Int? {
-        nodes.firstIndex { $0.store == store }
-    }
-
-    /// Checks a message when it is created. It may be sent after the replica's term has changed.
-    func checkVote(_ message: RaftMessage, of group: GroupID) {
-        // Region ids are requested in messages without a term, which never reach Raft.
-        if case .wakeUp = message.body, message.term == 0 { return }
-        if let found = self[group].votes.sends(message) { violate(.electionSafety, found) }
+    /// Sends an append message whose entries must be read from the log.
+    func shipFromLog(_ message: RaftMessage, of group: GroupID, _ node: SimNode) {
+        guard case .append(let append) = message.body else { return }
+        do throws(StorageError) {
+            // The message is dropped if its entries were compacted or overwritten meanwhile.
+            guard let records = try node.disk.log.records(of: group, for: append)
+            else { return }
+            let peer = PeerMessage(group: group, message: message, entries: records)
+            let shard = UnitAddress(core: 0, unit: .shard)
+            var to = shard
+            to.store = message.to.store
+            ship(Envelope(from: shard, to: to, body: .raft(peer)), from: node)
+        } catch {
+            violate(.durability, "node \(node.id) cannot read its log: \(error)")
+        }
     }
 
     private func shipRaft(_ message: PeerMessage, _ link: Link) {
         // The old leader must give up its lease even if it never learns the transfer's result.
         if case .timeoutNow = message.message.body {
             scheduleTargetedFault(
-                nodes[link.from], TargetedFault.handingOver, within: shape.networkMicroseconds)
+                nodes[link.from], TargetedFault.handingOver,
+                within: 1_000 * shape.networkMicroseconds)
         }
         // Only links with limited bandwidth keep the order. On others, reordering justifies
         // resends.
-        if shape.linkBytesPerSecond > 0,
-            let found = self[message.group].resends.sends(message.message)
-        {
-            violate(.resends, found)
-        }
+        if shape.linkBytesPerSecond > 0 { report(groups.transmit(message)) }
         let bytes = message.encoded
         if case .vote = message.message.body { repeatVoteRequest(bytes, link) }
         let lane = rules.orderedLane(of: message, byteCount: bytes.count)
-        let copies = network.isDoubled(&networkStream) ? 2 : 1
+        let copies = network.isDoubled() ? 2 : 1
         for _ in 0..<copies {
-            let delay = network.delay(&networkStream)
-            guard network.passes(link), !network.isLost(&networkStream),
+            let delay = network.delay()
+            guard network.passes(link), !network.isLost(),
                 let arrival = network.arrival(
                     of: bytes.count, by: lane, link, after: delay, at: events.now)
             else {
@@ -87,18 +90,16 @@ extension World {
     }
 
     func mayResend(_ link: Link) {
-        for group in groups {
-            group.resends.loses(between: nodes[link.from].replica, and: nodes[link.to].replica)
-        }
+        groups.noteLoss(between: nodes[link.from].replica, and: nodes[link.to].replica)
     }
 
     private func shipOnce(_ payload: Payload, _ link: Link, over connection: Link) {
-        let delay = network.delay(&networkStream)
-        guard network.passes(link), !network.isLost(&networkStream) else {
+        let delay = network.delay()
+        guard network.passes(link), !network.isLost() else {
             breakConnection(connection)
             return
         }
-        network.underWay += 1
+        network.noteDeparture()
         events.schedule(.carries(payload, link), after: delay)
     }
 
@@ -119,7 +120,7 @@ extension World {
                 violate(.answers, "a peer's message cannot be read: \(error)")
             }
         case .request(let envelope, let asker, let connection, let timeLeft):
-            network.underWay -= 1
+            network.noteArrival()
             let way = Link(from: asker, to: link.to)
             guard network.connection(way) == connection else { return }
             // The connection is refused.
@@ -136,7 +137,7 @@ extension World {
             }
             arrives(node.place(0), .shard, .received(arrived))
         case .answer(let envelope, let asker, let connection):
-            network.underWay -= 1
+            network.noteArrival()
             let way = Link(from: asker, to: link.from)
             guard node.isUp, network.connection(way) == connection else { return }
             var arrived = envelope
@@ -158,17 +159,15 @@ extension World {
     }
 
     private func noteLoss(of store: StoreID, to node: SimNode, isAsker: Bool) {
-        network.underWay += 1
+        network.noteDeparture()
         events.schedule(
             .learnsLoss(
                 node: node.id, incarnation: node.incarnation, peer: store, isAsker: isAsker),
-            after: networkStream.next() % 500_000_000)
+            after: network.detectionDelay())
     }
 
     func learnsLoss(_ node: SimNode, of store: StoreID, isAsker: Bool) {
-        for group in groups {
-            group.resends.loses(between: node.replica, and: ReplicaID(on: store))
-        }
+        groups.noteLoss(between: node.replica, and: ReplicaID(on: store))
         guard isAsker else { return arrives(node.place(0), .shard, .peerLost(store)) }
         for core in node.cores {
             arrives(node.place(core.index), .gateway, .peerLost(store))
@@ -186,16 +185,11 @@ extension World {
     // MARK: Partitions
 
     func cutLinks() {
-        let cut = SimNetwork.drawnCut(
-            nodes.count, leader: nodes.firstIndex { $0.status?.isServing == true },
-            &networkStream)
-        if let last = lastDrawnCut { healPartition(last) }
-        // Some partitions are brief, and others outlast several elections.
-        let most: UInt64 = networkStream.chance(1, in: 3) ? 100_000_000 : 5_000_000_000
-        // Slow links never stall, because `Resends` needs a known reason for each resend.
-        let isStall = shape.linkBytesPerSecond == 0 && networkStream.chance(1, in: 4)
-        self.cut(cut, for: networkStream.next() % most, isStall: isStall)
-        lastDrawnCut = partitionCount
+        let links = network.drawCut(leader: nodes.firstIndex { $0.status?.isServing == true })
+        if let last = network.lastDrawnCut { healPartition(last) }
+        let (length, isStall) = network.drawLengthOfCut()
+        cut(links, for: length, isStall: isStall)
+        network.markDrawnCut()
     }
 
     func cut(_ links: Set<Link>, for nanoseconds: UInt64, isStall: Bool = false) {
@@ -203,13 +197,18 @@ extension World {
         let shown = links.sorted { ($0.from, $0.to) < ($1.from, $1.to) }
             .map { "\($0.from)→\($0.to)" }.joined(separator: " ")
         note(-1, .named("network"), (isStall ? "stalls " : "cuts ") + shown)
-        partitionCount += 1
-        if isStall {
-            network.stall(links, as: partitionCount)
-        } else {
-            network.add(links, as: partitionCount)
-        }
-        events.schedule(.partitionHeals(partitionCount), after: nanoseconds)
+        if isStall { network.stall(links) } else { network.add(links) }
+        events.schedule(.partitionHeals(network.partitionCount), after: nanoseconds)
+    }
+
+    func cut(_ group: GroupID, at node: SimNode, for nanoseconds: UInt64) {
+        note(node.id, .named("network"), "cuts off region \(group)")
+        network.cutOff(group, at: node.id, until: events.now + .nanoseconds(nanoseconds))
+    }
+
+    /// Whether the messages and snapshots of this group pass a link that works.
+    func passes(_ group: GroupID, _ link: Link) -> Bool {
+        rules.receives(group, on: nodes[link.to]) && network.passes(group, link, at: events.now)
     }
 
     func healPartition(_ partition: Int) {
@@ -220,7 +219,6 @@ extension World {
 
     func healAll() {
         network.heal()
-        splits.cuts = []
         // Cancels disk failures that are still waiting for a write.
         for node in nodes { node.disk.failsNext = nil }
         deliverStalled()
@@ -228,7 +226,7 @@ extension World {
 
     private func deliverStalled() {
         for (payload, link) in network.takeFreed() {
-            events.schedule(.carries(payload, link), after: network.delay(&networkStream))
+            events.schedule(.carries(payload, link), after: network.delay())
         }
     }
 }

@@ -20,8 +20,8 @@ extension World {
         var settings = ShardSettings(
             cores: shape.cores, unsyncedBytesLimit: shape.unsyncedBytesLimit,
             readsWaitingLimit: shape.readsWaitingLimit,
-            entriesScannedInline: shape.entriesScannedInline, ownClockFor: World.ownClockFor,
-            timeRecordedEvery: World.timeRecordedEvery)
+            entriesScannedInline: shape.entriesScannedInline,
+            ownClockFor: TimeObserver.ownClockFor, timeRecordedEvery: TimeObserver.recordedEvery)
         settings.mutations = options.mutations
         settings.lockTimeToLive = shape.commits.lockTimeToLive
         settings.leaderTenure = shape.splits.leaderTenure
@@ -122,7 +122,7 @@ extension World {
         for (group, position) in output.discarded {
             node.disk.stepIncoming(.discarded(position), of: group, at: events.now)
         }
-        for group in output.stoppedSnapshots { stopTransfers(of: group, from: node) }
+        for group in output.stoppedSnapshots { transfers.stop(group, from: node.id) }
         for wanted in output.snapshots { beginTransfer(wanted, node) }
         for (id, result) in output.changed { changed(id, result) }
         if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
@@ -136,13 +136,13 @@ extension World {
             events.schedule(.reads(place, read), after: delay)
         }
         for (group, message) in output.fromLog {
-            checkVote(message, of: group)
+            report(groups.create(message, of: group))
             readLater(message, of: group, node)
         }
         for envelope in output.envelopes {
             guard envelope.to.store == nil else {
                 if case .raft(let message) = envelope.body {
-                    checkVote(message.message, of: message.group)
+                    report(groups.create(message.message, of: message.group))
                 }
                 ship(envelope, from: node)
                 continue

@@ -1,30 +1,10 @@
-/// The observations that the checkers need of each Raft group and of each of its replicas.
+/// What the host and the observers remember of one replica on one node.
 internal import Base
 internal import Node
 internal import Raft
 internal import Raw
 internal import Replication
 internal import Storage
-
-final class GroupWatch {
-    let id: GroupID
-    var elections = ElectionSafety()
-    var votes = VoteOnce()
-    var resends = Resends()
-    var logs = LogMatching()
-    var committed = CommittedLog()
-    /// The last index that was added to the world's `EffectOrder`.
-    var ordered: LogIndex = 0
-    /// The leader's last entry at an instant, until that entry is applied.
-    var awaitedEntry: (index: LogIndex, since: Instant)?
-    var orderedAt = Instant.origin
-    /// The latest time in any entry that was applied.
-    var recordedTime = WallTime(milliseconds: 0)
-    /// The time up to which applied entries have recorded expiries. A split passes it on.
-    var expiredTime = WallTime(milliseconds: 0)
-
-    init(of id: GroupID) { self.id = id }
-}
 
 final class ReplicaWatch {
     let group: GroupID
@@ -34,12 +14,6 @@ final class ReplicaWatch {
     var checkedApplied: LogIndex = 0
     /// The status after the last turn; nil while the node is down or has no such replica.
     var status: GroupStatus?
-    /// The time by which the replica expired keys, across restarts.
-    var groupTime = GroupTime()
-    /// The last sample of the group's time since the start.
-    var timeSample: TimeSample?
-    /// Whether the replica led at the last sample. Its clock adjusts only at the next event.
-    var ledAtTimeSample = false
     /// The successive memberships in its log since the start.
     var memberships: [Membership] = []
     /// The last entry handed to the log, and the last that the node was told is applied.
@@ -61,32 +35,13 @@ final class ReplicaWatch {
         for (index, record) in zip(first..., records) { entries[index] = record }
     }
 
-    func crash(at instant: Instant) {
+    func crash() {
         status = nil
-        timeSample = nil
-        ledAtTimeSample = false
-        groupTime.stop(at: instant)
         memberships = []
         checkedApplied = 0
         logged = 0
         applied = 0
         firstLogged = .max
         flushed = 0
-    }
-}
-
-extension World {
-    subscript(id: GroupID) -> GroupWatch {
-        if let found = groups.first(where: { $0.id == id }) { return found }
-        let watch = GroupWatch(of: id)
-        groups.append(watch)
-        return watch
-    }
-
-    /// The group that has this raw key after all committed splits.
-    func group(with key: Key) -> GroupWatch { group(withStored: RawSpace.key(key)) }
-
-    func group(withStored key: Key) -> GroupWatch {
-        self[regions.current.first { $0.range.contains(key) }?.route.region ?? .first]
     }
 }

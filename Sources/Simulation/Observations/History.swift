@@ -198,6 +198,14 @@ package struct Violation: Hashable, Sendable, CustomStringConvertible {
     package var description: String { "\(checker): \(message)" }
 }
 
+extension Violation {
+    /// The result of a checker that returns a message; nil if it has found nothing.
+    init?(_ checker: CheckerName, _ message: String?) {
+        guard let message else { return nil }
+        self.init(checker: checker, message: message)
+    }
+}
+
 extension Key {
     /// The key for display. Unprintable bytes appear as \xx.
     var shown: String {

@@ -29,9 +29,13 @@ extension World {
             }
         }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
-        if commits.locks.count > 0 { found.append("\(commits.locks.count) parts are locked") }
-        for asked in splits.asked { found.append("the operator got no result for \(asked)") }
-        if intents.count > 0 { found.append("\(intents.count) ranges are closed") }
+        if locks.count > 0 { found.append("\(locks.count) parts are locked") }
+        for asked in operation.askedInRegions {
+            found.append("the operator got no result for \(asked)")
+        }
+        if regions.closedRangeCount > 0 {
+            found.append("\(regions.closedRangeCount) ranges are closed")
+        }
         if network.underWay != 0 { found.append("\(network.underWay) messages are in flight") }
         for node in nodes {
             found.append("node \(node.id) \(node.isUp ? node.work ?? "idle" : "is down")")
@@ -98,7 +102,7 @@ extension World {
     /// Checks the stored data of a node that has restarted.
     func checkRestart(_ node: SimNode, crashedAt: Instant?) {
         var stored: [Key: Bytes] = [:]
-        for key in SimKeys.sorted where !intents.isDeleting(key) {
+        for key in SimKeys.sorted where !regions.isDeleting(key) {
             do {
                 let record = try node.disk.engine.get(.raw, RawSpace.key(key), tier: .disk)
                 guard case .found(let bytes) = record else { continue }
@@ -112,10 +116,10 @@ extension World {
             let until = times(from: call.invokedAt, to: events.now).upperBound
             return until >= wall(call).lowerBound.adding(seconds: ttl)
         }
-        if let found = durability.violation() { violate(found.checker, found.message) }
+        report(durability.violation())
         guard let crashedAt else { return }
         let atomicity = AtomicityChecker(history: history, stored: stored, crashedAt: crashedAt)
-        if let found = atomicity.violation() { violate(found.checker, found.message) }
+        report(atomicity.violation())
     }
 
     /// Runs the checkers of the complete history.
@@ -124,7 +128,7 @@ extension World {
             history: history, order: effectOrder, wall: wall,
             wallMax: { [self] in times(from: $0, to: max($0, $1)).upperBound })
         let found = checkers.violations()
-        undecidedCount += found.undecided
+        tally.undecided += found.undecided
         return found.violations
     }
 }

@@ -1,4 +1,5 @@
-/// Checks the replicas of each group, during the run and after they have converged.
+/// Shows the applied entries and the status of replicas to the observers, and checks the groups
+/// after they have converged.
 internal import Base
 internal import Node
 internal import Raft
@@ -17,90 +18,31 @@ extension World {
         }
     }
 
-    /// A node hands an entry to its log.
-    func noteEntry(_ record: Bytes, at index: LogIndex, of group: GroupID, _ node: SimNode) {
-        node[group].entries[index] = record
-        do throws(DecodeError) {
-            let term = try EntryRecord.decode(record).entry.term
-            let before = try node[group].entries[index - 1].map { (bytes) throws(DecodeError) in
-                try EntryRecord.decode(bytes).entry.term
-            }
-            let found = self[group].logs.takes(
-                record, at: index, term: term, after: before, by: node.replica)
-            if let found { violate(.logMatching, found) }
-        } catch {
-            violate(.atomicity, "entry \(index) cannot be read: \(error)")
-        }
-    }
-
-    /// Checks applied entries. Only the first application of an entry is added to the effect order.
+    /// Checks the items that a node has written to its data.
     func checkApplied(_ items: [SimDisk.DataItem], _ node: SimNode) {
         for item in items {
-            guard case .apply(_, let apply) = item else {
-                if case .install(let stage, _, _) = item { noteInstalled(stage, node) }
-                continue
-            }
-            let (group, replica) = (self[apply.group], node[apply.group])
-            let first = replica.checkedApplied + 1
-            for index in first..<max(first, apply.through + 1) {
-                guard let record = replica.entries[index] else { continue }
-                if group.committed.records[index] == nil {
-                    checkCommitment(record, index, of: group.id, node)
+            switch item {
+            case .install(let stage, _, _): noteInstalled(stage, node)
+            case .apply(_, let apply):
+                report(
+                    groups.apply(through: apply.through, of: apply.group, on: node, among: nodes))
+                while let entry = groups.takeCommitted(of: apply.group, at: events.now) {
+                    guard let batch = batch(entry.record, entry.index) else { continue }
+                    noteCommitted(batch, of: apply.group)
                 }
-                let found = group.committed.applies(
-                    record, at: index, by: node.replica, lastTerm: group.elections.lastTerm)
-                if let found { violate(.stateMachineSafety, found) }
-            }
-            replica.checkedApplied = apply.through
-            noteEffects(of: group)
-            // Neither the data nor the log of the new region is on disk yet.
-            if apply.split != nil { scheduleSplitFault(node) }
-        }
-    }
-
-    private func noteEffects(of group: GroupWatch) {
-        while let record = group.committed.records[group.ordered + 1] {
-            group.ordered += 1
-            group.orderedAt = events.now
-            guard let batch = batch(record, group.ordered) else { continue }
-            noteRegions(in: batch, of: group)
-            effectOrder.note(batch, at: events.now)
-            noteVersions(batch, of: group.id)
-            noteRecordedTime(in: batch, of: group)
-            steady?.noteCommitted(batch)
-        }
-    }
-
-    /// Checks that a majority has the entry. The deciding membership is unknown, so the last two of
-    /// each leader and of this node are tried. A membership entry needs a majority of its own new
-    /// membership.
-    private func checkCommitment(
-        _ record: Bytes, _ index: LogIndex, of group: GroupID, _ node: SimNode
-    ) {
-        let knowing = nodes.filter { $0.id == node.id || $0[group].status?.role == .leader }
-        var possible = knowing.flatMap { $0[group].memberships.suffix(2) }
-        if let own = membership(in: record) { possible = [own] }
-        let found = possible.map { membership in
-            commitment.commits(index, as: membership) { replica in
-                // The content of a wiped disk is unknown.
-                guard let holder = nodes.first(where: { $0.replica == replica }) else {
-                    return true
-                }
-                return holder.disk.log.wouldKeep(record, at: index, of: group)
+                // Neither the data nor the log of the new region is on disk yet.
+                if apply.split != nil { perform(splits.drawFault(on: node.id)) }
             }
         }
-        if let wrong = found.last, !found.contains(nil) { violate(.commitment, wrong ?? "") }
     }
 
-    private func membership(in record: Bytes) -> Membership? {
-        do throws(DecodeError) {
-            guard case .membership(let membership) = try EntryRecord.decode(record).entry.content
-            else { return nil }
-            return membership
-        } catch {
-            violate(.atomicity, "an entry cannot be read: \(error)")
-            return nil
-        }
+    /// Shows every committed entry once, in the order of its group, to each observer of the log.
+    private func noteCommitted(_ batch: WriteBatch, of group: GroupID) {
+        if splits.hasBegun { noteRegions(in: batch, of: group) }
+        effectOrder.note(batch, at: events.now)
+        noteVersions(batch, of: group)
+        report(time.apply(batch, of: group))
+        steady?.noteCommitted(batch)
     }
 
     /// Forgets the log entries that an installed snapshot replaces.
@@ -109,12 +51,12 @@ extension World {
         let replica = node[stage.arrival.region.route.region]
         replica.entries = replica.entries.filter { $0.key > index }
         replica.checkedApplied = index
-        snapshotCount += 1
+        tally.snapshots += 1
         let text = "has the snapshot of \(stage.snapshot.position) in place" + replica.group.suffix
         note(node.id, .named("node"), text)
         record("\(node.id + 1) \(text)")
         // The log write of the snapshot follows now.
-        scheduleTargetedFault(node, TargetedFault.writing, within: 2 * shape.syncMicroseconds)
+        scheduleTargetedFault(node, TargetedFault.writing, within: 2_000 * shape.syncMicroseconds)
     }
 
     // MARK: Roles
@@ -126,7 +68,7 @@ extension World {
             guard let status = core.units.shard.status(of: group) else { continue }
             let replica = node[group]
             if replica.status?.region.route != status.region.route { hasNewRange = true }
-            checkStatus(status, replica, node)
+            checkStatus(status, node)
             // Without a step, the shown time is only a forecast that the next step may revise.
             if touched.contains(group) {
                 checkTime(of: replica, node)
@@ -134,41 +76,19 @@ extension World {
                 noteTime(of: replica, node)
             }
         }
-        if hasNewRange { checkRanges(of: node) }
+        if hasNewRange { report(regions.checkRanges(of: node)) }
         checkLeases(of: node)
     }
 
-    private func checkStatus(_ status: GroupStatus, _ replica: ReplicaWatch, _ node: SimNode) {
-        if status.region.isInitialized, replica.memberships.last != status.membership {
-            replica.memberships.append(status.membership)
-        }
-        defer { replica.status = status }
-        if let found = progress.goesOn(
-            MonotonicProgress.Place(status),
-            from: replica.status.map { MonotonicProgress.Place($0) })
-        {
-            violate(.monotonicProgress, "node \(node.id) \(found)" + status.group.suffix)
-        }
-        guard status.role == .leader else { return }
-        if replica.status?.role == .leader, replica.status?.term == status.term { return }
-        let group = self[status.group]
-        let text = "leads in term \(status.term)" + group.id.suffix
+    private func checkStatus(_ status: GroupStatus, _ node: SimNode) {
+        let (violation, isNewLeader) = groups.observe(status, on: node)
+        report(violation)
+        guard isNewLeader else { return }
+        let text = "leads in term \(status.term)" + status.group.suffix
         note(node.id, .named("node"), text)
         record("\(node.id + 1) \(text)")
-        // Each fault causes an election in every group, so the faults would multiply.
-        if groups.count == 1 || splits.generator.chance(1, in: UInt64(groups.count)) {
-            scheduleTargetedFault(node)
-        }
-        if let found = group.elections.leads(status.replica, in: status.term) {
-            violate(.electionSafety, found + group.id.suffix)
-        }
-        let missing = group.committed.missing(
-            from: replica.entries, base: status.base, end: status.last, in: status.term)
-        if let missing {
-            violate(
-                .leaderCompleteness,
-                "replica \(status.replica) \(text), and \(missing)")
-        }
+        if splits.mayTargetElection(groupCount: groups.count) { scheduleTargetedFault(node) }
+        report(groups.elect(status, on: node))
     }
 
     // MARK: The end
@@ -176,7 +96,7 @@ extension World {
     /// Whether every replica has applied everything, under one leader.
     var hasConverged: Bool {
         guard nodes.count > 1 else { return true }
-        return network.underWay == 0 && groups.allSatisfy { hasConverged($0.id) }
+        return network.underWay == 0 && groups.ids.allSatisfy { hasConverged($0) }
     }
 
     private func hasConverged(_ group: GroupID) -> Bool {
@@ -211,20 +131,4 @@ extension World {
         checkTimesAgree(of: nodes)
     }
 
-    /// Sends an append message whose entries must be read from the log.
-    func shipFromLog(_ message: RaftMessage, of group: GroupID, _ node: SimNode) {
-        guard case .append(let append) = message.body else { return }
-        do throws(StorageError) {
-            // The message is dropped if its entries were compacted or overwritten meanwhile.
-            guard let records = try node.disk.log.records(of: group, for: append)
-            else { return }
-            let peer = PeerMessage(group: group, message: message, entries: records)
-            let shard = UnitAddress(core: 0, unit: .shard)
-            var to = shard
-            to.store = message.to.store
-            ship(Envelope(from: shard, to: to, body: .raft(peer)), from: node)
-        } catch {
-            violate(.durability, "node \(node.id) cannot read its log: \(error)")
-        }
-    }
 }

@@ -22,7 +22,7 @@ package struct Coverage: Sendable {
 
     init(of world: World) {
         var instants: [[Instant]] = Array(repeating: [], count: Fault.allCases.count)
-        for (fault, at) in world.faultTimes {
+        for (fault, at) in world.tally.faults {
             guard let row = Fault.allCases.firstIndex(of: fault) else { continue }
             instants[row].append(at)
         }
@@ -30,7 +30,7 @@ package struct Coverage: Sendable {
         let isLasting = [
             shape.lossOfThousand > 0, shape.doubledOfThousand > 0, shape.slowEvery > 0,
             shape.slowSyncEvery > 0, shape.driftPartsPerMillion != 0,
-            !world.failpointHits.isEmpty, shape.shortTimeoutEvery > 0, shape.leavesEvery > 0,
+            !world.tally.failpointHits.isEmpty, shape.shortTimeoutEvery > 0, shape.leavesEvery > 0,
         ]
         var sizes: [Int: Int] = [:]
         for call in world.history.calls { sizes[call.request, default: 0] += 1 }

@@ -38,21 +38,21 @@ package struct Report: Sendable {
         traceHash = world.trace.hash
         finalDraws = world.finalDraws
         simulated = world.simulatedTime
-        events = world.eventCount
+        events = world.tally.events
         calls = world.history.calls.count
-        crashes = world.crashCount
-        failpointHits = world.failpointHits
-        syncs = world.syncCount
+        crashes = world.tally.crashes
+        failpointHits = world.tally.failpointHits
+        syncs = world.tally.syncs
         acknowledgedWrites =
             world.history.calls.filter { $0.isAcknowledged && $0.mayHaveWritten }.count
-        undecided = world.undecidedCount
-        twoPhaseCommits = world.twoPhaseCommitCount
-        asyncCommits = world.asyncCommitCount
-        coordinatorStops = world.commits.stopCount
-        partitions = world.partitionCount
-        leaders = world.groups.reduce(0) { $0 + $1.elections.leaderCount }
-        snapshots = world.snapshotCount
-        changes = world.operation.counts
+        undecided = world.tally.undecided
+        twoPhaseCommits = world.versions.twoPhaseCommitCount
+        asyncCommits = world.versions.asyncCommitCount
+        coordinatorStops = world.coordinatorStops.count
+        partitions = world.network.partitionCount
+        leaders = world.groups.leaderCount
+        snapshots = world.tally.snapshots
+        changes = world.tally.changes
         coverage = Coverage(of: world)
         lastLines = []
         guard !violations.isEmpty else { return }

@@ -156,7 +156,7 @@ package struct Scenario {
         options.script = Array(repeating: [], count: 9)
         options.failpoints = []
         let world = World(options)
-        world.isRecording = true
+        world.recorder.begin()
         world.violationSink = sink
         world.trace.sink = trace
         world.begin()
@@ -190,8 +190,8 @@ package struct Scenario {
             guard let node = nodes.first, numbers.count == 2 else { return false }
             node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
         case "keep": world.versioned.named[words[0]] = world.versioned.lastVersion
-        case "versions": world.output.append(world.shownVersions)
-        case "locks": world.output.append("locks: \(world.commits.locks.count)")
+        case "versions": world.record(world.shownVersions)
+        case "locks": world.record("locks: \(world.locks.count)")
         case "await" where words[0] == "step":
             world.waitForStep(words.dropFirst().joined(separator: " "))
         case "run": world.advance(ScenarioSyntax.nanoseconds(words[0]))
@@ -202,7 +202,7 @@ package struct Scenario {
         case "cut": world.cutLinks(words)
         case "hold": world.stallLinks(words)
         case "heal": world.healAll()
-        case "status": for node in world.nodes { world.output.append(ScenarioSyntax.status(node)) }
+        case "status": for node in world.nodes { world.record(ScenarioSyntax.status(node)) }
         default: return false
         }
         return true
@@ -225,13 +225,12 @@ package struct Scenario {
 
     private mutating func collect() {
         guard let world else { return }
-        lines += world.output.map { "  " + $0 }
-        world.output = []
+        lines += world.recorder.takeLines().map { "  " + $0 }
     }
 
     private mutating func end() {
         guard let world else { return }
-        world.isRecording = false
+        world.recorder.end()
         world.finishScenario()
         for violation in world.violations { lines.append("  VIOLATION \(violation)") }
         checkers = Set(world.violations.map(\.checker))

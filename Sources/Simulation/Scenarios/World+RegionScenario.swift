@@ -22,29 +22,30 @@ extension World {
     func playRegions(_ verb: String, _ words: [String]) -> Bool {
         let node = nodes.first { words.first == "\($0.id + 1)" }
         let named =
-            words.count == 3 && words[1] == "of" ? group(withStored: border(words[2])).id : nil
+            words.count == 3 && words[1] == "of" ? regions.owner(ofStored: border(words[2])) : nil
         switch (verb, node, named) {
         case ("split", _, _) where words.count == 1: split(border: border(words[0]))
-        case ("await", _, _) where words == ["splits"]: waitFor("result") { splits.asked.isEmpty }
+        case ("await", _, _) where words == ["splits"]:
+            waitFor("result") { operation.askedInRegions.isEmpty }
         case ("await", _, _) where words == ["regions"]:
-            waitFor("leaders") { groups.allSatisfy { isServed($0.id) } }
-            for group in groups where !isServed(group.id) {
-                violate(.liveness, "region \(group.id) has no leader")
+            waitFor("leaders") { groups.ids.allSatisfy { isServed($0) } }
+            for group in groups.ids where !isServed(group) {
+                violate(.liveness, "region \(group) has no leader")
             }
         case ("lead", let node?, let group?):
             waitFor("leader") { isServed(group) }
             ask(.transfer(to: node.store), in: group)
-            waitFor("leader") { splits.asked.isEmpty && isServed(group) }
+            waitFor("leader") { operation.askedInRegions.isEmpty && isServed(group) }
         case ("cut", let node?, let group?):
             cut(group, at: node, for: shape.duration.wholeNanoseconds)
         case ("await", _, _) where words == ["split-entry"]:
-            splits.hasReachedFollower = false
-            waitFor("entry") { splits.hasReachedFollower }
+            recorder.beginWait()
+            waitFor("entry") { recorder.hasSplitAtFollower }
         case ("crash-unflushed", let node?, nil):
             node.disk.engine.crash()
             crash(node)
         case ("upgrade", let node?, nil): upgrade(node)
-        case ("regions", nil, nil): output += nodes.map(shownRegions)
+        case ("regions", nil, nil): for node in nodes { record(shownRegions(of: node)) }
         default: return false
         }
         return true

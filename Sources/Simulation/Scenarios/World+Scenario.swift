@@ -4,13 +4,14 @@ internal import Base
 internal import Commands
 internal import Node
 internal import Raft
+internal import Replication
 internal import Storage
 
 extension World {
     private static let waitLimit = Duration.seconds(20)
 
     func record(_ text: @autoclosure () -> String) {
-        if isRecording { output.append(text()) }
+        if recorder.isRecording { recorder.add(text()) }
     }
 
     // MARK: Time
@@ -29,7 +30,7 @@ extension World {
     }
 
     func waitForLeader(_ ids: [Int]) {
-        let term = groups[0].elections.lastTerm
+        let term = groups.lastTerm(of: .first)
         func leader() -> SimNode? {
             nodes.first { node in
                 node.isUp && node.status?.role == .leader
@@ -46,6 +47,12 @@ extension World {
         }
     }
 
+    /// `await step commit 1`, or `await step 4` for the fourth step from now.
+    func waitForStep(_ name: String) {
+        recorder.beginWait()
+        waitFor("step \(name)") { recorder.hasSeenStep(name) }
+    }
+
     func makeLeader(_ node: SimNode) {
         waitFor("leader") { presentLeader?.status?.isServing == true }
         guard let leader = presentLeader, leader.id != node.id else { return }
@@ -55,26 +62,18 @@ extension World {
 
     // MARK: Faults
 
-    private func cutAgain(_ links: [Link]) {
-        partitionCount += 1
-        network.add(Set(links), as: partitionCount)
-    }
-
     /// `1 2 | 3`
     func partition(_ words: [String]) {
         let sides = words.split(separator: "|").map { $0.compactMap { Int($0) } }
         func side(_ node: Int) -> Int? { sides.firstIndex { $0.contains(node + 1) } }
         healAll()
         let all = nodes.indices.flatMap { a in nodes.indices.map { Link(from: a, to: $0) } }
-        cutAgain(all.filter { side($0.from) != side($0.to) })
+        network.add(Set(all.filter { side($0.from) != side($0.to) }))
     }
 
-    func cutLinks(_ words: [String]) { cutAgain(links(words)) }
+    func cutLinks(_ words: [String]) { network.add(Set(links(words))) }
 
-    func stallLinks(_ words: [String]) {
-        partitionCount += 1
-        network.stall(Set(links(words)), as: partitionCount)
-    }
+    func stallLinks(_ words: [String]) { network.stall(Set(links(words))) }
 
     /// `1 > 2`, or `1 2`
     private func links(_ words: [String]) -> [Link] {
@@ -140,7 +139,7 @@ extension World {
 
     /// For each key, the number of versions that were written and not removed.
     var shownVersions: String {
-        let left = versionsLeft.sorted { $0.key < $1.key }
+        let left = versions.remaining.sorted { $0.key < $1.key }
         let shown = left.map { "\($0.key.shown) has \($0.value.count)" }
         return "versions: " + (shown.isEmpty ? "none" : shown.joined(separator: ", "))
     }
@@ -170,7 +169,7 @@ extension World {
         }
         advance(UInt64(shape.electionMilliseconds) * 1_000_000)
         if hasSettled { checkTimesAgree(of: self.members) }
-        for found in checkHistory() + checkVersions() { violate(found.checker, found.message) }
+        report(checkHistory() + checkVersions())
     }
 
     private var members: [SimNode] {
@@ -180,13 +179,12 @@ extension World {
 
     private var hasSettled: Bool {
         // A removed store may never learn the result of its split.
-        guard splits.asked.allSatisfy({ operation.spent.contains(nodes[$0.node].store) }),
-            intents.count == 0, network.underWay == 0, clients.areDone,
-            versioned.isIdle,
-            commits.locks.count == 0
+        let asked = operation.askedInRegions.map { nodes[$0.node].store }
+        guard asked.allSatisfy({ operation.hasAskedToRemove($0) }), regions.closedRangeCount == 0,
+            network.underWay == 0, clients.areDone, versioned.isIdle, locks.count == 0
         else { return false }
         let members = self.members
-        return groups.map(\.id).allSatisfy { group in
+        return groups.ids.allSatisfy { group in
             guard let leader = leader(of: group)?[group].status, leader.isServing else {
                 return false
             }

@@ -41,14 +41,14 @@ struct SteadyChecks {
 
     /// Sees every committed entry once, after the world has.
     mutating func check(committed batch: WriteBatch, in world: World) -> [Violation] {
-        for change in world.versionedChanges[changeCount...] {
+        for change in world.versions.changes[changeCount...] {
             cleanup.apply(change, at: cleanupTime)
             for record in change.commitRecords {
                 requests.apply(record, at: world.events.now)
                 retention.apply(record)
             }
         }
-        changeCount = world.versionedChanges.count
+        changeCount = world.versions.changes.count
         var found: [Violation?] = []
         for operation in batch.operations where operation.family == .raw {
             guard let record = OutcomeRecord(stored: batch.arena[operation.key]) else { continue }
@@ -67,7 +67,7 @@ struct SteadyChecks {
         let shown = world.nodes.filter(\.isUp).compactMap { node in
             node.core(of: .first)?.time(of: .first, at: node.clock.now(at: world.events.now))
         }
-        return shown.reduce(world[.first].recordedTime, max)
+        return shown.reduce(world.time.recordedTime(of: .first), max)
     }
 
     func check(step work: WorkMeter.Work, commandCount: Int) -> Violation? {
@@ -89,7 +89,7 @@ struct SteadyChecks {
 
     /// Checks the disks after the load has ended and all garbage is gone.
     func checkStored(in world: World) throws(StorageError) -> [Violation] {
-        let live = world.versionsLeft.values.joined()
+        let live = world.versions.remaining.values.joined()
         var found: [Violation?] = []
         for node in world.nodes {
             var count = 0

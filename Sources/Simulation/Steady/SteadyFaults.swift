@@ -47,7 +47,7 @@ struct SteadyFaults {
         let down = Duration.milliseconds(500).wholeNanoseconds
         switch generator.pick(shape.faults) {
         case .restart:
-            for node in world.groups.compactMap({ world.leader(of: $0.id) }) {
+            for node in world.groups.ids.compactMap({ world.leader(of: $0) }) {
                 world.crash(node, downNanoseconds: down)
             }
         case .transfer: moveLeaders(in: world)
@@ -59,10 +59,10 @@ struct SteadyFaults {
     }
 
     mutating func moveLeaders(in world: World) {
-        for group in world.groups {
-            let others = world.nodes.filter { $0 !== world.leader(of: group.id) }
+        for group in world.groups.ids {
+            let others = world.nodes.filter { $0 !== world.leader(of: group) }
             guard !others.isEmpty else { return }
-            world.ask(.transfer(to: generator.pick(others).store), in: group.id)
+            world.ask(.transfer(to: generator.pick(others).store), in: group)
         }
     }
 
@@ -78,11 +78,11 @@ struct SteadyFaults {
 
     /// Whether every region has a leader that all nodes know.
     static func isServing(_ world: World) -> Bool {
-        world.splits.asked.isEmpty && world.nodes.allSatisfy(\.isListening)
-            && world.groups.allSatisfy { group in
-                guard let leader = world.leader(of: group.id)?[group.id].status, leader.isServing
+        world.operation.askedInRegions.isEmpty && world.nodes.allSatisfy(\.isListening)
+            && world.groups.ids.allSatisfy { group in
+                guard let leader = world.leader(of: group)?[group].status, leader.isServing
                 else { return false }
-                return world.nodes.allSatisfy { $0[group.id].status?.leader == leader.replica }
+                return world.nodes.allSatisfy { $0[group].status?.leader == leader.replica }
             }
     }
 }

@@ -76,7 +76,7 @@ final class SteadyWorld {
     }
 
     private func setUp() {
-        world.splits.hasBegun = true
+        world.splits.begin()
         for node in world.nodes { world.start(node) }
         wait("to start") { SteadyFaults.isServing(world) }
         for border in shape.borders {
@@ -106,7 +106,7 @@ final class SteadyWorld {
         world.events.schedule(.goesOn, at: end)
         while isGood, !isDone(), let next = world.events.nextInstant, next <= end {
             // The cleanup needs leaders and reader threads, and does not pass a lock.
-            if faults.outageSince == nil, world.commits.locks.count == 0,
+            if faults.outageSince == nil, world.locks.count == 0,
                 readers.allSatisfy(\.isIdle)
             {
                 checks.allowCleanup(for: next.since(now))
@@ -122,7 +122,7 @@ final class SteadyWorld {
         passRound()
         wait("to become idle") {
             world.nodes.allSatisfy { $0.isUp && $0.isIdle } && world.hasConverged
-                && world.commits.locks.count == 0
+                && world.locks.count == 0
         }
         guard isGood else { return }
         world.checkNothingIsLeft()

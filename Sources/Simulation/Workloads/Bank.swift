@@ -57,6 +57,8 @@ struct Bank {
 
     var generator: SeededGenerator
     var tellers: [Teller]
+    /// The last audit, with everything healed, is under way or has yet to begin.
+    var hasLastAudit = false
     private(set) var transfers: [Int: Transfer] = [:]
     private var opened: UInt64?
     private var told: UInt64 = 0

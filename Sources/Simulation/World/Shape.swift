@@ -140,10 +140,20 @@ package struct Shape: Sendable {
     /// Whether each client always uses the same node.
     package var clientsStay = false
     package var failpoints: [FailpointSetting] = []
-    var commits = CommitShape()
-    var splits = SplitShape()
+    package var commits = CommitShape()
+    package var splits = SplitShape()
 
     package init() {}
+
+    /// The number of nodes, including the spare ones.
+    var nodeCount: Int { nodes + spares }
+    /// The instant at which faults end.
+    var healsAt: Instant { .origin + duration }
+    var electionNanoseconds: UInt64 { UInt64(electionMilliseconds) * 1_000_000 }
+    /// A downtime so short that a leader's lease still depends on the restarted voter.
+    var quickRestartNanoseconds: UInt64 { electionNanoseconds / 10 }
+    /// The longest that a message and a sync of the log usually take together.
+    var hopNanoseconds: UInt64 { 1_000 * (networkMicroseconds + syncMicroseconds) }
 
     package static func drawn(
         from generator: inout SeededGenerator, duration: Duration

@@ -1,0 +1,81 @@
+/// Knows the regions after all committed splits, and feeds the checkers of regions.
+///
+/// From the first split on, it sees every committed entry once. It checks that the regions cover
+/// the key space, that each writes only its own keys, and that range deletes close and open their
+/// ranges in order. It also checks the nodes: no store has overlapping regions, and no key has two
+/// leases.
+internal import Base
+internal import Node
+internal import Raft
+internal import Replication
+internal import Storage
+
+struct RegionObserver {
+    private var coverage = RegionCoverage()
+    private var intents = RangeIntents()
+
+    /// The regions in key order.
+    var current: [RegionDescriptor] { coverage.current }
+    /// The number of ranges that range deletes have closed.
+    var closedRangeCount: Int { intents.count }
+
+    func isBorder(_ stored: Key) -> Bool { current.contains { $0.range.start == stored } }
+
+    func owner(ofStored key: Key) -> GroupID {
+        current.first { $0.range.contains(key) }?.route.region ?? .first
+    }
+
+    /// Whether a range delete across regions is removing this raw key.
+    func isDeleting(_ key: Key) -> Bool { intents.isDeleting(key) }
+
+    // MARK: The log
+
+    /// The descriptors that an entry writes; none unless it is a split.
+    static func halves(in batch: WriteBatch) throws(DecodeError) -> [RegionDescriptor] {
+        var halves: [RegionDescriptor] = []
+        for operation in batch.operations where operation.family == .meta {
+            guard batch.arena[operation.key].starts(with: RegionDescriptor.keys.start.bytes)
+            else { continue }
+            halves.append(try RegionDescriptor(decoding: Bytes(batch.arena[operation.value])))
+        }
+        return halves
+    }
+
+    /// Records a committed entry.
+    /// - Parameter halves: the descriptors that it writes.
+    mutating func apply(_ batch: WriteBatch, halves: [RegionDescriptor], of group: GroupID)
+        -> [Violation]
+    {
+        var ofIntents: String?
+        do throws(DecodeError) {
+            ofIntents = try intents.apply(batch, of: group)
+        } catch {
+            ofIntents = "an intent cannot be read: \(error)"
+        }
+        let ofCoverage =
+            halves.isEmpty ? coverage.check(batch, of: group) : coverage.split(group, into: halves)
+        return [Violation(.rangeDeletes, ofIntents), Violation(.regionCoverage, ofCoverage)]
+            .compactMap { $0 }
+    }
+
+    // MARK: The nodes
+
+    func checkRanges(of node: SimNode) -> Violation? {
+        let found = RegionCoverage.check(store: node.replicas.compactMap(\.status?.region))
+        return Violation(.regionCoverage, found.map { "node \(node.id) \($0)" })
+    }
+
+    func checkLeases(of nodes: [SimNode], at instant: Instant) -> Violation? {
+        var leases: [(node: Int, region: RegionDescriptor)] = []
+        for node in nodes {
+            for replica in node.replicas where replica.status?.role == .leader {
+                let now = node.clock.now(at: instant).instant
+                guard let core = node.core(of: replica.group),
+                    let region = core.units.shard.leasedRegion(replica.group, at: now)
+                else { continue }
+                leases.append((node.id, region))
+            }
+        }
+        return Violation(.singleServer, SingleServer.check(leases))
+    }
+}

@@ -1,0 +1,42 @@
+/// Collects what happens between two commands of a scenario: the lines of its output, and the
+/// events for which a command can wait. In other worlds it collects nothing.
+
+struct ScenarioRecorder {
+    /// True from the first line of a scenario to its last.
+    private(set) var isRecording = false
+    private var lines: [String] = []
+    /// The steps that gateways have sent since a command began to wait.
+    private var steps: [String] = []
+    /// Whether a follower has received a split since a command began to wait.
+    private(set) var hasSplitAtFollower = false
+
+    mutating func begin() { isRecording = true }
+
+    mutating func end() { isRecording = false }
+
+    mutating func add(_ line: String) { lines.append(line) }
+
+    /// Removes and returns the output so far.
+    mutating func takeLines() -> [String] {
+        defer { lines = [] }
+        return lines
+    }
+
+    // MARK: Waiting
+
+    mutating func beginWait() {
+        steps = []
+        hasSplitAtFollower = false
+    }
+
+    mutating func noteStep(_ name: @autoclosure () -> String) {
+        if isRecording { steps.append(name()) }
+    }
+
+    mutating func noteSplitAtFollower() { hasSplitAtFollower = true }
+
+    /// - Parameter name: a step such as `commit 1`, or `4` for the fourth step.
+    func hasSeenStep(_ name: String) -> Bool {
+        steps.contains(name) || steps.count >= Int(name) ?? .max
+    }
+}

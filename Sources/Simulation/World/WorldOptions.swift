@@ -1,0 +1,66 @@
+/// What the caller of a simulation selects. The seed decides everything else.
+internal import Base
+package import Failpoints
+package import Node
+package import Raft
+
+package struct WorldOptions: Sendable {
+    package var seed: UInt64
+    package var duration: Duration
+    package var nodes = 1
+    /// Whether it is a steady world, which ignores the duration and the shape.
+    package var isSteady = false
+    /// The only load of a steady world; nil: the seed selects three.
+    package var load: SteadyLoad?
+    /// nil: drawn from the seed.
+    package var shape: Shape?
+    package var script: [[ScriptStep]]?
+    package var crashPoint: CrashPoint?
+    /// nil: drawn with the shape.
+    package var failpoints: [FailpointSetting]?
+    package var hostBug: HostBug?
+    /// nil: as the shape says.
+    package var versionedClients: Int?
+    /// The most keys that commit in one phase; nil: drawn with the shape.
+    package var keysPerPart: Int?
+    /// How many splits are attempted; nil: drawn, and none for half of the seeds.
+    package var splits: Int?
+    /// How many splits are at versioned keys, if regions split at all; nil: drawn.
+    package var versionedSplits: Int?
+    package var mutations = Mutations()
+    package var raftMutations = RaftMutations()
+    /// How many of the last lines of the trace are kept for a report.
+    var traceLines = 0
+
+    package init(seed: UInt64, duration: Duration = .seconds(2)) {
+        self.seed = seed
+        self.duration = duration
+    }
+
+    /// Completes the options to a shape. Stops of coordinators and splits continue with random
+    /// streams that come from the same one.
+    func drawShape(
+        from generator: inout SeededGenerator
+    ) -> (shape: Shape, ofStops: SeededGenerator, ofSplits: SeededGenerator) {
+        var drawn = shape ?? .drawn(nodes: nodes, from: &generator, duration: duration)
+        drawn.failpoints = failpoints ?? drawn.failpoints
+        drawn.versionedClients = versionedClients ?? drawn.versionedClients
+        if shape == nil { drawn.commits = CommitShape(for: drawn, from: &generator) }
+        drawn.commits.keysPerPart = keysPerPart ?? drawn.commits.keysPerPart
+        let ofStops = generator.split()
+        var ofSplits = generator.split()
+        if shape == nil {
+            drawn.splits = SplitShape(for: drawn, count: splits, from: &ofSplits)
+            drawn.splits.drawVersionedKeys(count: versionedSplits, from: &ofSplits)
+            // The borders alone cut transactions into parts then.
+            if !drawn.splits.versionedKeys.isEmpty, ofSplits.chance(2, in: 3) {
+                drawn.commits.keysPerPart = keysPerPart ?? Limits.keysPerPart
+            }
+        }
+        if !drawn.splits.keys.isEmpty {
+            // As in production, a single count must not exceed the limit.
+            drawn.readsWaitingLimit = max(drawn.readsWaitingLimit, 2 * Limits.regionsCountedAtOnce)
+        }
+        return (drawn, ofStops, ofSplits)
+    }
+}
