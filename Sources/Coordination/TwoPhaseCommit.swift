@@ -86,12 +86,8 @@ package struct TwoPhaseCommit: Sendable {
     /// Whether the client was answered directly after the prewrites.
     package private(set) var hasCommittedAsync = false
 
-    private let revisesParts: Bool
-
-    /// - Parameter revisesParts: false only for a known bug.
-    package init(_ plan: CommitPlan, revisesParts: Bool = true) {
+    package init(_ plan: CommitPlan) {
         self.plan = plan
-        self.revisesParts = revisesParts
         anchors = plan.anchors
     }
 
@@ -270,9 +266,9 @@ package struct TwoPhaseCommit: Sendable {
     /// write. A failed operation has left no intents. An optimistic transaction has a conflict,
     /// which the next attempt reports.
     private mutating func revise(_ parts: [Int], at version: Timestamp, _ effects: inout [Effect]) {
-        guard revisesParts, attempt.revision == nil, attempt.failure == nil,
-            plan?.isOptimistic == false
-        else { return finishParts(.rolledBack, &effects) }
+        guard attempt.revision == nil, attempt.failure == nil, plan?.isOptimistic == false else {
+            return finishParts(.rolledBack, &effects)
+        }
         attempt.revision = (version, parts)
         phase = .prewriting
         sendRevisions(&effects)

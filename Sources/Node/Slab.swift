@@ -6,8 +6,8 @@
 /// them, and costs ten times as much.
 internal import Base
 
-struct Slab<Item: Sendable>: Sendable {
-    struct Handle: Hashable, Sendable {
+package struct Slab<Item: Sendable>: Sendable {
+    package struct Handle: Hashable, Sendable {
         var index: UInt32
         var generation: UInt32
 
@@ -17,9 +17,9 @@ struct Slab<Item: Sendable>: Sendable {
         }
 
         /// The handle as one number, and back.
-        var number: UInt64 { UInt64(generation) << 32 | UInt64(index) }
+        package var number: UInt64 { UInt64(generation) << 32 | UInt64(index) }
 
-        init(number: UInt64) {
+        package init(number: UInt64) {
             index = UInt32(truncatingIfNeeded: number)
             generation = UInt32(truncatingIfNeeded: number >> 32)
         }

@@ -100,6 +100,6 @@ package struct GatewayCounters: Sendable {
 extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
-        scrape.add(.httpRequestsInFlight, UInt64(requestCount))
+        scrape.add(.httpRequestsInFlight, UInt64(requests.count))
     }
 }

@@ -1,5 +1,5 @@
-/// The gateway as the host of coordinators (`TwoPhaseCommit`), and as the resolver of locks whose
-/// coordinator is gone. `Gateway+Steps` delivers the steps of both.
+/// Connects the coordinators of two-phase commits (`HostedCommits`) with their requests, and them
+/// and the resolvers of locks (`LockResolvers`) with the delivery of their steps.
 internal import API
 internal import Base
 internal import Commands
@@ -7,137 +7,60 @@ internal import Coordination
 internal import Replication
 internal import Transactions
 
-/// A coordinator, which outlives its request while it unlocks the other parts.
-struct HostedCommit: Sendable {
-    typealias Handle = Slab<HostedCommit>.Handle
-
-    var coordinator: TwoPhaseCommit
-    var exchange: CommandExchange.Handle
-    var deadline: Instant
-    var hasStarted = false
-}
-
-struct Commits: Sendable {
-    let limits: CommitLimits
-    let mutations: Mutations
-    var hosted = Slab<HostedCommit>()
-    /// The coordinators of transactions with more bytes than `Limits.partsInFlight` parts, oldest
-    /// first. Only the first one runs, because the parts of several would share large log entries,
-    /// which stall the event loop. The others hold no locks, so it never waits for them.
-    var large: [HostedCommit.Handle] = []
-    var steps = Slab<PendingStep>()
-    /// The locks for which a step of the resolver is pending.
-    var resolving: [LockID: LockResolution] = [:]
-    var deletions = Slab<HostedDeletion>()
-    /// The intents that have a resolver in `deletions`.
-    var overdueIntents: Set<DeletionIntent> = []
-    /// No heartbeat and no step is due before this time.
-    var nextDeadline = Instant.distantFuture
-
-    var isIdle: Bool { hosted.isEmpty && deletions.isEmpty && steps.isEmpty }
-}
-
-extension CommitLimits {
-    /// The plan of a request that needs two phases.
-    func plan(of run: [Command], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan? {
-        guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
-        else { return nil }
-        return CommitPlan(
-            transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
-            needsLocks: needsLocks)
-    }
-}
-
 extension Gateway {
     mutating func beginCommit(
         _ plan: CommitPlan, of exchange: CommandExchange.Handle, until deadline: Instant,
-        at now: Now,
-        into effects: inout Effects
+        at now: Now, into effects: inout Effects
     ) {
         guard !plan.isTooLarge else {
             return answerCommit(exchange, .refused(.rangeTooLarge), at: now, into: &effects)
         }
-        guard commits.hosted.count < Limits.coordinatorsPerCore else {
+        switch commits.admit(plan, of: exchange, until: deadline) {
+        case .ready(let handle):
+            requests[exchange]?.commit = handle
+            stepCommit(handle, .started, at: now, into: &effects)
+        case .waiting(let handle): requests[exchange]?.commit = handle
+        case .overloaded:
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .largeTransactions)
-            return answerCommit(exchange, .refused(refusal), at: now, into: &effects)
+            answerCommit(exchange, .refused(refusal), at: now, into: &effects)
         }
-        let coordinator = TwoPhaseCommit(
-            plan, revisesParts: !commits.mutations.has(.expiriesRestartForever))
-        let handle = commits.hosted.insert(
-            HostedCommit(coordinator: coordinator, exchange: exchange, deadline: deadline))
-        exchanges[exchange]?.commit = handle
-        if plan.byteCount / Limits.partsInFlight > commits.limits.bytes {
-            commits.large.append(handle)
-            guard commits.large.count == 1 else { return }
-        }
-        startCommit(handle, at: now, into: &effects)
-    }
-
-    private mutating func startCommit(
-        _ handle: HostedCommit.Handle, at now: Now, into effects: inout Effects
-    ) {
-        guard commits.hosted[handle]?.hasStarted == false else { return }
-        commits.hosted[handle]?.hasStarted = true
-        stepCommit(handle, .started, at: now, into: &effects)
     }
 
     mutating func stepCommit(
         _ handle: HostedCommit.Handle, _ event: TwoPhaseCommit.Event, at now: Now,
         into effects: inout Effects
     ) {
-        var wanted: [TwoPhaseCommit.Effect] = []
-        commits.hosted[handle]?.coordinator.step(event, at: now.instant, into: &wanted)
-        guard let commit = commits.hosted[handle] else { return }
-        for effect in wanted {
+        guard let progress = commits.step(handle, event, at: now.instant) else { return }
+        for effect in progress.effects {
             switch effect {
             case .send(let step):
-                var deadline = now.instant + commits.limits.stepTimeout
-                if step.isAwaitedByClient { deadline = max(deadline, commit.deadline) }
-                // The leader names the lock for which a prewrite has waited until then.
-                if case .prewrite = step { deadline = commit.deadline }
-                beginStep(step, for: .coordinator(handle), until: deadline, into: &effects)
-            case .withdrawSteps: withdrawSteps(of: .coordinator(handle), into: &effects)
+                let deadline = progress.deadline(of: step, at: now.instant)
+                send(.commitStep(step), for: .commit(handle), until: deadline, into: &effects)
+            case .withdrawSteps: steps.withdrawAll(of: .commit(handle), into: &effects)
             case .answer(let outcome):
-                if commit.coordinator.hasCommittedAsync { counters.commits.asyncCommits += 1 }
-                answerCommit(commit.exchange, outcome, at: now, into: &effects)
+                if progress.hasCommittedAsync { counters.commits.asyncCommits += 1 }
+                answerCommit(progress.exchange, outcome, at: now, into: &effects)
             }
         }
-        if commit.coordinator.isDone {
-            counters.commits.restarts += UInt64(commit.coordinator.restartCount)
-            commits.hosted.remove(handle)
-            commits.large.removeAll { $0 == handle }
-            if let next = commits.large.first { startCommit(next, at: now, into: &effects) }
-        } else if let due = commit.coordinator.nextDeadline {
-            commits.nextDeadline = min(commits.nextDeadline, due)
-        }
+        guard let (restartCount, next) = commits.conclude(handle) else { return }
+        counters.commits.restarts += UInt64(restartCount)
+        if let next { stepCommit(next, .started, at: now, into: &effects) }
     }
 
     private mutating func answerCommit(
         _ handle: CommandExchange.Handle, _ outcome: Outcome, at now: Now,
         into effects: inout Effects
     ) {
-        guard let run = exchanges[handle]?.run else { return }
-        exchanges[handle]?.commit = nil
+        guard let run = requests[handle]?.run else { return }
+        requests[handle]?.commit = nil
         // A region has split inside a part. Nothing was committed, and the parts are cut anew.
         if case .refused(.staleRoute) = outcome {
             return send(run, of: handle, at: now, into: &effects)
         }
         counters.commits.count(outcome)
-        if case .refused = outcome { exchanges[handle]?.served = nil }
+        if case .refused = outcome { requests[handle]?.reads.forgetServed() }
         proceed(handle, with: [outcome], endsRequest: outcome.isUnknown, at: now, into: &effects)
-    }
-
-    mutating func continueDueCommits(at now: Now, into effects: inout Effects) {
-        guard commits.nextDeadline <= now.instant else { return }
-        commits.nextDeadline = .distantFuture
-        continueDueSteps(at: now, into: &effects)
-        for handle in commits.deletions.handles {
-            stepDeletion(handle, .deadlineReached, at: now, into: &effects)
-        }
-        for handle in commits.hosted.handles where commits.hosted[handle]?.hasStarted == true {
-            stepCommit(handle, .deadlineReached, at: now, into: &effects)
-        }
     }
 
     /// A latest read has found an intent. As a snapshot read it waits at the leader for the
@@ -149,17 +72,17 @@ extension Gateway {
         _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now,
         into effects: inout Effects
     ) {
-        guard let exchange = exchanges[handle], exchange.target?.store == store else { return }
+        guard let exchange = requests[handle], exchange.target?.store == store else { return }
         guard !exchange.isExpired, case .transaction(var read)? = exchange.run.first else {
             let reply = RegionReply(number: handle.number, outcomes: [.refused(.deadlineExceeded)])
             return received(reply, from: store, at: now, into: &effects)
         }
-        if let plan = commits.limits.plan(of: exchange.run, in: regions, needsLocks: true) {
-            exchanges[handle]?.target = nil
+        if let plan = commits.limits.plan(of: exchange.run, in: routing.regions, needsLocks: true) {
+            requests[handle]?.target = nil
             return beginCommit(plan, of: handle, until: exchange.deadline, at: now, into: &effects)
         }
         read.requireTimestamp()
-        exchanges[handle]?.rule = nil
+        requests[handle]?.reads.requireLeader()
         send([.transaction(read)], of: handle, at: now, into: &effects)
     }
 
@@ -168,34 +91,25 @@ extension Gateway {
     mutating func resolve(
         _ lock: LockID, primary: LockID, at now: Now, into effects: inout Effects
     ) {
-        guard commits.resolving[lock] == nil else { return }
-        let resolution = LockResolution(of: lock, primary: primary)
-        commits.resolving[lock] = resolution
-        let deadline = now.instant + commits.limits.stepTimeout
-        beginStep(resolution.firstStep, for: .resolver(lock), until: deadline, into: &effects)
+        guard let step = resolvers.begin(lock, primary: primary) else { return }
+        send(step, resolving: lock, at: now, into: &effects)
     }
 
     mutating func continueResolution(
         of lock: LockID, after step: CommitStep, _ outcome: Outcome, at now: Now,
         into effects: inout Effects
     ) {
-        let found: StepOutcome? = if case .commitStep(let found) = outcome { found } else { nil }
-        let next = commits.resolving[lock]?.next(after: step, found)
-        if case .send(let step)? = next {
-            let deadline = now.instant + commits.limits.stepTimeout
-            return beginStep(step, for: .resolver(lock), until: deadline, into: &effects)
+        switch resolvers.next(for: lock, after: step, outcome) {
+        case .send(let step): send(step, resolving: lock, at: now, into: &effects)
+        case .resolved: counters.commits.locksResolved += 1
+        case .postponed: break
         }
-        if next == .resolved { counters.commits.locksResolved += 1 }
-        commits.resolving[lock] = nil
     }
-}
 
-extension CommitStep {
-    fileprivate var isAwaitedByClient: Bool {
-        switch self {
-        case .timestamp, .prewrite: true
-        case .finish(let id, let verdict, _): id.part == 0 && verdict != .rolledBack
-        case .heartbeat, .status, .check, .grant: false
-        }
+    private mutating func send(
+        _ step: CommitStep, resolving lock: LockID, at now: Now, into effects: inout Effects
+    ) {
+        let deadline = now.instant + commits.limits.stepTimeout
+        send(.commitStep(step), for: .resolver(lock), until: deadline, into: &effects)
     }
 }

@@ -10,9 +10,9 @@ extension Gateway {
     func localRoute(of question: borrowing CommandQuestion) -> RegionRoute? {
         guard question.request.commands.count == 1, question.request.rule == nil,
             !question.request.commands[0].isWrite,
-            let route = regions.route(ofAll: question.request.commands[0])
+            let route = routing.regions.route(ofAll: question.request.commands[0])
         else { return nil }
-        if case .store = leader(of: route) { return nil }
+        if case .store = routing.leader(of: route.region) { return nil }
         return route
     }
 
@@ -28,10 +28,10 @@ extension Gateway {
             var exchange = CommandExchange(question)
             _ = exchange.firstRun()
             exchange.batch.received([found.outcome])
-            exchange.served = served
+            exchange.note(served.stamp, of: served.store)
             return finish(exchange, at: now, into: &effects)
         }
-        answerBytes += byteCount
+        turn.spend(answerBytes: byteCount)
         let response = API.respond(
             to: question.request, with: found.outcome, served: served,
             requestID: question.context.requestID)

@@ -3,6 +3,7 @@ internal import API
 internal import Base
 internal import Commands
 internal import Coordination
+internal import DequeModule
 
 extension Gateway {
     private static let timeoutDefault = Limits.requestTimeoutDefault.wholeNanoseconds
@@ -14,35 +15,31 @@ extension Gateway {
             : now.instant + timeout
     }
 
-    mutating func noteDeadline(_ deadline: Instant) {
-        // With only one request in progress, every earlier deadline is obsolete.
-        earliestDeadline =
-            requestCount == 1 ? deadline : min(earliestDeadline, deadline)
-    }
-
     /// Expires overdue requests. Their shard replies at once with the outcomes that it knows.
     mutating func expireDue(at now: Now, into effects: inout Effects) {
-        // Deferred work calls this often, and the search visits every request.
-        guard earliestDeadline <= now.instant else { return }
-        earliestDeadline = .distantFuture
-        for handle in exchanges.handles {
-            guard let exchange = exchanges[handle], !exchange.isExpired else { continue }
-            if exchange.deadline <= now.instant {
-                giveUp(handle, at: now, into: &effects)
-            } else {
-                earliestDeadline = min(earliestDeadline, exchange.deadline)
+        for place in requests.overdue(at: now.instant) {
+            switch place {
+            case .commands(let handle):
+                // The parts of a run are given up with their request, and the reverse.
+                if requests[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
+            case .scrape(let handle):
+                guard let exchange = requests.remove(scrape: handle) else { continue }
+                refuse(exchange.context, exchange.question.expired, at: now, into: &effects)
             }
         }
-        for handle in scrapes.handles {
-            guard let exchange = scrapes[handle] else { continue }
-            if exchange.deadline <= now.instant {
-                removeScrape(handle)
-                let problem = exchange.question.expired
-                let response = Response(problem, requestID: exchange.context.requestID)
-                answer(exchange.context, response, at: now, into: &effects)
-            } else {
-                earliestDeadline = min(earliestDeadline, exchange.deadline)
-            }
+    }
+
+    mutating func cancel(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        // nil: the answer has left already.
+        guard let place = requests.place(of: exchange) else { return }
+        counters.cancelled += 1
+        switch place {
+        case .commands(let handle):
+            requests[handle]?.isCancelled = true
+            if requests[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
+        case .scrape(let handle):
+            _ = requests.remove(scrape: handle)
+            effects.append(.released(exchange))
         }
     }
 
@@ -50,26 +47,26 @@ extension Gateway {
     mutating func giveUp(
         _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
     ) {
-        if let commit = exchanges[handle]?.commit {
-            exchanges[handle]?.isExpired = true
+        if let commit = requests[handle]?.commit {
+            requests[handle]?.isExpired = true
             return stepCommit(commit, .abandoned, at: now, into: &effects)
         }
-        if let coordinator = exchanges[handle]?.coordinator {
-            exchanges[handle]?.isExpired = true
+        if let coordinator = requests[handle]?.coordinator {
+            requests[handle]?.isExpired = true
             switch coordinator {
             case .deletion(let deletion):
                 return stepDeletion(deletion, .abandoned, at: now, into: &effects)
             case .run(let run): return abandonRun(run, at: now, into: &effects)
             }
         }
-        let isWaiting = exchanges[handle]?.deferredRun != nil || exchanges[handle]?.target == nil
-        if isWaiting, var exchange = exchanges.remove(handle) {
+        let isWaiting = requests[handle]?.deferredRun != nil || requests[handle]?.target == nil
+        if isWaiting, var exchange = requests.remove(handle) {
             exchange.batch.abandon(.deadlineExceeded)
             finish(exchange, at: now, into: &effects)
             return
         }
-        guard let target = exchanges[handle]?.target else { return }
-        exchanges[handle]?.isExpired = true
+        guard let target = requests[handle]?.target else { return }
+        requests[handle]?.isExpired = true
         let body = Envelope.Body.expire(handle.number)
         effects.append(.send(Envelope(from: address, to: target, body: body)))
         // The answer of another store may never come.
@@ -77,28 +74,5 @@ extension Gateway {
             counters.forwarded[.expired, default: 0] += 1
             answerUnknown(handle, reads: .deadlineExceeded, at: now, into: &effects)
         }
-    }
-
-    mutating func cancel(
-        _ exchange: ExchangeID, at now: Now, into effects: inout Effects
-    ) {
-        // nil: the answer has left already.
-        guard let place = places[exchange] else { return }
-        counters.cancelled += 1
-        switch place {
-        case .raw(let handle):
-            exchanges[handle]?.isCancelled = true
-            if exchanges[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
-        case .scrape(let handle):
-            removeScrape(handle)
-            effects.append(.released(exchange))
-        }
-    }
-
-    @discardableResult
-    mutating func removeScrape(_ handle: ScrapeExchange.Handle) -> ScrapeExchange? {
-        guard let scrape = scrapes.remove(handle) else { return nil }
-        places[scrape.context.exchange] = nil
-        return scrape
     }
 }

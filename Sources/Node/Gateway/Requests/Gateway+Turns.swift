@@ -1,90 +1,62 @@
-/// Limits the work for batches in one turn of the event loop.
-///
-/// Cached reads return in the turn in which they were sent, so a large batch could block the loop,
-/// including deadlines and other sockets. The gateway adds up the cost of batches in a turn. Above
-/// `Limits.batchWeightPerTurn` it queues further runs for the next turn, which it requests through
-/// `nextDeadline`.
+/// Defers the runs and responses for which a turn has no budget (`TurnBudget`), and continues them
+/// in later turns.
 internal import API
 internal import Base
 internal import Commands
-internal import Coordination
-internal import DequeModule
 
 extension Gateway {
-    mutating func goOn(
-        _ exchange: consuming CommandExchange, with run: [Command], at now: Now,
-        into effects: inout Effects
-    ) {
-        let name = exchange.context.exchange
-        let deadline = exchange.deadline
-        exchange.askedAt = now.instant
-        exchange.leaderlessSince = nil
-        exchange.target = nil
-        exchange.coordinator = nil
-        let handle = exchanges.insert(exchange)
-        places[name] = .raw(handle)
-        noteDeadline(deadline)
-        sendOrDefer(run, of: handle, at: now, into: &effects)
-    }
-
     mutating func sendOrDefer(
         _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
-        if turnWeight >= turnWeightLimit {
-            exchanges[handle]?.deferredRun = run
-            deferred.append(handle)
-            deferredAt = now.instant
+        if turn.canSendRun {
+            send(run, of: handle, at: now, into: &effects)
         } else {
+            requests[handle]?.deferredRun = run
+            turn.deferRun(of: handle, at: now.instant)
+        }
+    }
+
+    /// Sends one run of each deferred batch, within this turn's budget.
+    mutating func sendDeferred(at now: Now, into effects: inout Effects) {
+        while let handle = turn.nextRun() {
+            // nil: its deadline passed, or its client left.
+            guard let run = requests[handle]?.deferredRun.take() else { continue }
             send(run, of: handle, at: now, into: &effects)
         }
     }
 
     /// Defers a large response to a later turn. History: forty reads of 4 MiB of control characters
     /// (24 MiB each as JSON) arrived in one turn and blocked other clients for half a minute.
-    /// - Returns: false if the queue is full. Reads are then refused, and writes are answered at
-    ///   once.
-    mutating func deferResponse(_ exchange: inout CommandExchange, at now: Now) -> Bool {
-        guard unansweredBytes + exchange.answerBytes <= Limits.unansweredBytes else {
-            exchange.answerBytes = 0
+    /// - Returns: false if the queue is full. The outcomes of reads are then replaced by refusals,
+    ///   and writes are answered at once.
+    mutating func deferResponse(
+        to exchange: inout CommandExchange, with outcomes: inout [Outcome], byteCount: Int,
+        at now: Now
+    ) -> Bool {
+        guard turn.canDeferAnswer(byteCount: byteCount) else {
             if exchange.request.commands.allSatisfy({ !$0.isWrite }) {
                 counters.answersRefused += 1
                 let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
-                exchange.answer = exchange.request.commands.map { _ in refusal }
+                outcomes = exchange.request.commands.map { _ in refusal }
             }
             return false
         }
-        unansweredBytes += exchange.answerBytes
-        exchange.target = nil
-        // Nothing is left that a deadline could end.
-        exchange.isExpired = true
-        let name = exchange.context.exchange
-        let handle = exchanges.insert(exchange)
-        places[name] = .raw(handle)
-        unanswered.append(handle)
-        deferredAt = now.instant
+        exchange.answer = outcomes
+        let handle = requests.add(completed: exchange)
+        turn.deferAnswer(of: handle, byteCount: byteCount, at: now.instant)
         return true
     }
 
     /// Sends deferred responses in order, within this turn's budget.
     mutating func answerDeferred(at now: Now, into effects: inout Effects) {
-        while answerBytes < Limits.answerBytesPerTurn, let handle = unanswered.popFirst() {
+        while let handle = turn.nextAnswer(at: now.instant) {
             // A cancelled exchange stays in the queue; `finish` releases it.
-            guard let exchange = exchanges.remove(handle) else {
+            guard let exchange = requests.remove(handle) else {
                 invariant(false, "a deferred response keeps its exchange")
                 continue
             }
             finish(exchange, at: now, into: &effects)
-        }
-        if !unanswered.isEmpty { deferredAt = now.instant }
-    }
-
-    /// Sends one run of each deferred batch, within this turn's budget.
-    mutating func sendDeferred(at now: Now, into effects: inout Effects) {
-        while turnWeight < turnWeightLimit, let handle = deferred.popFirst() {
-            // nil: its deadline passed, or its client left.
-            guard let run = exchanges[handle]?.deferredRun.take() else { continue }
-            send(run, of: handle, at: now, into: &effects)
         }
     }
 }

@@ -38,8 +38,7 @@ extension Gateway {
         counters.requestSize.observe(UInt64(request.body?.count ?? 0))
         return LargeTransaction(
             request: request, generatedID: names.next(), router: router, limits: commits.limits,
-            regions: regions,
-            arrival: now)
+            regions: routing.regions, arrival: now)
     }
 
     mutating func begin(

@@ -1,4 +1,4 @@
-/// How a gateway finds the leader, and how it retries when there is none.
+/// How a gateway follows the leaders, and what it does with a run that was refused or lost.
 ///
 /// Commands go to the leader and are never forwarded a second time. A run that was refused because
 /// its target did not lead had no effect. It waits briefly and is sent again, which hides elections
@@ -9,78 +9,45 @@ internal import Coordination
 internal import DequeModule
 internal import Replication
 
+// MARK: New leaders
+
 extension Gateway {
-    mutating func follow(
-        _ place: LeaderPlace, at now: Now, into effects: inout Effects
-    ) {
-        leader = place
+    /// Takes the leader of region 1, and sends all runs that wait.
+    mutating func follow(_ place: LeaderPlace, at now: Now, into effects: inout Effects) {
+        routing.follow(place)
         guard place != .unknown else { return }
-        sendParked(at: now, into: &effects)
-        redirectSteps(of: .first, into: &effects)
+        resend(parked.takeAll(), at: now, into: &effects)
+        steps.redirect(in: .first, by: routing, into: &effects)
     }
 
-    /// Sends the parked runs of one region, or of all, to the current leader.
-    mutating func sendParked(for region: GroupID? = nil, at now: Now, into effects: inout Effects) {
-        if region == nil { retryAt = .distantFuture }
-        var waiting: Deque<CommandExchange.Handle> = []
-        swap(&waiting, &parked)
-        for handle in waiting {
+    /// Takes a notice of the local replica, and sends the runs that wait for that region.
+    mutating func follow(_ notice: RegionNotice, at now: Now, into effects: inout Effects) {
+        routing.follow(notice)
+        guard notice.leader != .unknown else { return }
+        let region = notice.descriptor.route.region
+        let ready = parked.take { handle in
+            guard let exchange = requests[handle], exchange.target == nil else { return true }
+            return routing.regions.route(of: exchange.run[0]).region == region
+        }
+        resend(ready, at: now, into: &effects)
+        steps.redirect(in: region, by: routing, into: &effects)
+    }
+
+    /// Sends runs that were parked to the current leader.
+    mutating func resend(
+        _ handles: [CommandExchange.Handle], at now: Now, into effects: inout Effects
+    ) {
+        for handle in handles {
             // nil: its deadline passed, or its client left.
-            guard let exchange = exchanges[handle], exchange.target == nil else { continue }
-            if region == nil || region == regions.route(of: exchange.run[0]).region {
-                send(exchange.run, of: handle, at: now, into: &effects)
-            } else {
-                parked.append(handle)
-            }
+            guard let exchange = requests[handle], exchange.target == nil else { continue }
+            send(exchange.run, of: handle, at: now, into: &effects)
         }
     }
+}
 
-    /// Returns the commands of a run that the target's program supports, and refuses the others
-    /// here. An unknown command would close the connection and leave every write on it with an
-    /// unknown outcome.
-    /// - Returns: nil if nothing is left to be sent; the reply that ends the run is in flight.
-    // Hot path: nothing is checked while all programs are of one level.
-    mutating func understood(
-        _ run: [Command], _ route: RegionRoute, by target: UnitAddress,
-        of handle: CommandExchange.Handle, into effects: inout Effects
-    ) -> [Command]? {
-        guard let store = target.store, let level = levels[store], level < .current,
-            route.level > level || run.contains(where: { $0.level > level })
-        else { return run }
-        let refusal = Refusal.notUnderstood(.outdated(store))
-        let rest =
-            exchanges[handle]?.batch.refuse(refusal) { max($0.level, route.level) > level } ?? []
-        guard rest.isEmpty else {
-            exchanges[handle]?.run = rest
-            return rest
-        }
-        // As an event, not as a call: a long batch would nest one call for each of its runs.
-        let reply = RegionReply(number: handle.number, outcomes: [])
-        effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
-        return nil
-    }
+// MARK: Refusals
 
-    /// The outcomes in the reply of another store. If the reply to a transaction has found no room,
-    /// the store cannot tell whether it has written. The command can.
-    func outcomes(of reply: RegionReply, _ handle: CommandExchange.Handle) -> [Outcome] {
-        guard reply.outcomes.contains(where: \.isUnknown),
-            exchanges[handle]?.run.first?.isWrite == false,
-            !commits.mutations.has(.readsHaveUnknownOutcome)
-        else { return reply.outcomes }
-        return reply.outcomes.map {
-            $0.isUnknown ? .refused(.overloaded(resource: .peerRequests)) : $0
-        }
-    }
-
-    /// Counts a reply from another store. A late reply was already counted as expired.
-    mutating func count(_ reply: RegionReply) {
-        guard exchanges[CommandExchange.Handle(number: reply.number)]?.target?.store != nil else {
-            return
-        }
-        let isRefused = reply.outcomes.allSatisfy { if case .refused = $0 { true } else { false } }
-        counters.forwarded[isRefused ? .refused : .answered, default: 0] += 1
-    }
-
+extension Gateway {
     /// Redirects or parks a refused run; returns false if the refusal is final.
     mutating func movesOn(
         _ refusal: Refusal, _ reply: RegionReply, _ handle: CommandExchange.Handle,
@@ -100,11 +67,11 @@ extension Gateway {
         _ reply: RegionReply, by known: [RegionDescriptor], _ handle: CommandExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
-        learn(known, from: store)
-        guard let exchange = exchanges[handle], exchange.target?.store == store,
+        routing.learn(known, from: store)
+        guard let exchange = requests[handle], exchange.target?.store == store,
             !exchange.isExpired, reply.outcomes.allSatisfy(\.letsSendAgain)
         else { return false }
-        guard regions.route(ofAll: exchange.run) != exchange.route else {
+        guard routing.regions.route(ofAll: exchange.run) != exchange.route else {
             return detours(.noLeader, handle, from: store, into: &effects)
                 || parks(reply, handle, from: store, at: now)
         }
@@ -112,31 +79,19 @@ extension Gateway {
         return true
     }
 
-    /// Redirects a read to a follower that the leader named, or to the leader if any replica is
-    /// allowed and the local one cannot serve it.
+    /// Redirects a read to another replica that its consistency option allows.
     private mutating func detours(
         _ refusal: Refusal, _ handle: CommandExchange.Handle, from store: StoreID?,
         into effects: inout Effects
     ) -> Bool {
-        guard let exchange = exchanges[handle], let target = exchange.target,
+        guard let exchange = requests[handle], let target = exchange.target,
             target.store == store, !exchange.isExpired, !exchange.run[0].isWrite,
-            exchange.detours < Limits.readDetours,
-            let rule = exchange.rule(in: exchange.route.region, by: regions)
+            let rule = exchange.reads.rule(in: exchange.route.region, by: routing.regions),
+            let next = routing.detour(
+                after: refusal, from: store, in: exchange.route.region, rule: rule),
+            requests[handle]?.retries.takeDetour() == true
         else { return false }
-        let next: UnitAddress
-        switch (refusal, rule.replica) {
-        case (.notFollower(let other?), .follower):
-            let remote = UnitAddress(core: 0, unit: .shard, store: other)
-            next = other == info.store ? shard(of: exchange.route.region) : remote
-        case (.noLeader, .any), (.replicaTooStale, .any):
-            guard store == nil, case .store(let leading) = leader(of: exchange.route) else {
-                return false
-            }
-            next = UnitAddress(core: 0, unit: .shard, store: leading)
-        default: return false
-        }
-        exchanges[handle]?.detours += 1
-        exchanges[handle]?.target = next
+        requests[handle]?.target = next
         let request = RegionRequest(
             number: handle.number, deadline: exchange.deadline, commands: exchange.run, rule: rule,
             route: exchange.route)
@@ -145,20 +100,18 @@ extension Gateway {
     }
 
     /// Parks a run that had no effect, unless it has waited too long for a leader.
-    mutating func parks(
+    private mutating func parks(
         _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
-        guard let exchange = exchanges[handle], exchange.target?.store == store,
+        guard let exchange = requests[handle], exchange.target?.store == store,
             !exchange.isExpired, reply.outcomes.allSatisfy(\.letsSendAgain)
         else { return false }
-        // A follower read has already waited for a leader at the replica, so its wait is counted
-        // from the start of the run.
-        let mayAskFollower = exchange.rule.map { $0.replica != .leader } ?? false
-        let begin =
-            mayAskFollower && leader(of: exchange.route) != .here ? exchange.askedAt : now.instant
-        let since = exchange.leaderlessSince ?? begin
-        guard now.instant < since + Limits.leaderWait else { return false }
-        park(handle, since: since, at: now)
+        let mayAskFollower = exchange.reads.rule.map { $0.replica != .leader } ?? false
+        let hasWaited = mayAskFollower && routing.leader(of: exchange.route.region) != .here
+        let mayWait = requests[handle]?.retries.waitForLeader(
+            at: now.instant, hasWaitedAtReplica: hasWaited)
+        guard mayWait == true else { return false }
+        parkForLeader(handle, at: now)
         return true
     }
 
@@ -169,28 +122,92 @@ extension Gateway {
         let refusedCount = reply.outcomes.count(where: \.letsSendAgain)
         // If every write was refused, `parks` has already given up on finding a leader.
         guard refusedCount > 0, refusedCount < reply.outcomes.count,
-            exchanges[handle]?.target?.store == store, exchanges[handle]?.isExpired == false,
-            let rest = exchanges[handle]?.batch.rest(after: reply.outcomes)
+            requests[handle]?.target?.store == store, requests[handle]?.isExpired == false,
+            let rest = requests[handle]?.batch.rest(after: reply.outcomes)
         else { return false }
         note(reply, handle, from: store)
-        exchanges[handle]?.run = rest
-        for case .refused(.staleRoute(let known)) in reply.outcomes { learn(known, from: store) }
-        park(handle, since: now.instant, at: now)
+        requests[handle]?.run = rest
+        for case .refused(.staleRoute(let known)) in reply.outcomes {
+            routing.learn(known, from: store)
+        }
+        requests[handle]?.retries.waitAnew(at: now.instant)
+        parkForLeader(handle, at: now)
         return true
     }
 
-    private mutating func park(_ handle: CommandExchange.Handle, since: Instant, at now: Now) {
+    private mutating func parkForLeader(_ handle: CommandExchange.Handle, at now: Now) {
         counters.leaderWaits += 1
-        exchanges[handle]?.leaderlessSince = since
-        exchanges[handle]?.target = nil
-        retryAt = min(retryAt, now.instant + Limits.leaderRetry)
-        parked.append(handle)
+        requests[handle]?.target = nil
+        parked.park(handle, until: now.instant + Limits.leaderRetry)
+    }
+
+    /// Parks a run of reads of which one has found the intent of a range delete. The whole run is
+    /// repeated, so that no read sees an older state than the one before it.
+    mutating func parksClosed(
+        _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now
+    ) -> Bool {
+        guard reply.outcomes.contains(where: \.isClosed), let target = requests[handle]?.target,
+            target.store == store, requests[handle]?.isExpired == false
+        else { return false }
+        requests[handle]?.target = nil
+        requests[handle]?.retries = RetryAllowance(at: now.instant)
+        parked.park(handle, until: now.instant + Limits.closedRangeRetry)
+        return true
+    }
+}
+
+// MARK: Other stores
+
+extension Gateway {
+    /// Returns the commands of a run that the target's program supports, and refuses the others
+    /// here. An unknown command would close the connection and leave every write on it with an
+    /// unknown outcome.
+    /// - Returns: nil if nothing is left to be sent; the reply that ends the run is in flight.
+    // Hot path: nothing is checked while all programs are of one level.
+    mutating func understood(
+        _ run: [Command], _ route: RegionRoute, by target: UnitAddress,
+        of handle: CommandExchange.Handle, into effects: inout Effects
+    ) -> [Command]? {
+        guard let (store, level) = routing.outdatedProgram(at: target),
+            route.level > level || run.contains(where: { $0.level > level })
+        else { return run }
+        let refusal = Refusal.notUnderstood(.outdated(store))
+        let rest =
+            requests[handle]?.batch.refuse(refusal) { max($0.level, route.level) > level } ?? []
+        guard rest.isEmpty else {
+            requests[handle]?.run = rest
+            return rest
+        }
+        // As an event, not as a call: a long batch would nest one call for each of its runs.
+        let reply = RegionReply(number: handle.number, outcomes: [])
+        effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
+        return nil
+    }
+
+    /// The outcomes in the reply of another store. If the reply to a transaction has found no room,
+    /// the store cannot tell whether it has written. The command can.
+    func outcomes(of reply: RegionReply, _ handle: CommandExchange.Handle) -> [Outcome] {
+        guard reply.outcomes.contains(where: \.isUnknown),
+            let command = requests[handle]?.run.first, !rules.canHaveUnknownOutcome(command)
+        else { return reply.outcomes }
+        return reply.outcomes.map {
+            $0.isUnknown ? .refused(.overloaded(resource: .peerRequests)) : $0
+        }
+    }
+
+    /// Counts a reply from another store. A late reply was already counted as expired.
+    mutating func count(_ reply: RegionReply) {
+        guard requests[CommandExchange.Handle(number: reply.number)]?.target?.store != nil else {
+            return
+        }
+        let isRefused = reply.outcomes.allSatisfy { if case .refused = $0 { true } else { false } }
+        counters.forwarded[isRefused ? .refused : .answered, default: 0] += 1
     }
 
     /// Ends the runs that were in flight on a broken connection.
     mutating func lost(_ store: StoreID, at now: Now, into effects: inout Effects) {
         loseSteps(at: store, at: now, into: &effects)
-        for handle in exchanges.handles where exchanges[handle]?.target?.store == store {
+        for handle in requests.handles where requests[handle]?.target?.store == store {
             counters.forwarded[.lost, default: 0] += 1
             answerUnknown(handle, reads: .noLeader, at: now, into: &effects)
         }
@@ -200,7 +217,7 @@ extension Gateway {
     mutating func answerUnknown(
         _ handle: CommandExchange.Handle, reads: Refusal, at now: Now, into effects: inout Effects
     ) {
-        guard let exchange = exchanges[handle], let target = exchange.target,
+        guard let exchange = requests[handle], let target = exchange.target,
             let store = target.store
         else { return }
         let writes = Refusal.outcomeUnknown("store \(store) had the write and did not answer")

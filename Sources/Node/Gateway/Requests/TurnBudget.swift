@@ -1,0 +1,88 @@
+/// Limits a gateway's work in one turn of the event loop, and queues the rest for later turns.
+///
+/// Cached reads return in the turn in which they were sent, so a large batch could block the loop,
+/// including deadlines and other sockets. So could many large responses. Each kind of work has a
+/// budget per turn and a queue:
+///
+/// - Runs of batches cost their weight (`BatchCoordinator.weight`). Above the limit, the next run
+///   of a request waits.
+/// - Responses cost their bytes. Above `Limits.answerBytesPerTurn`, a large response waits. These
+///   responses keep their order, and hold at most `Limits.unansweredBytes`.
+///
+/// While work is queued, `nextDeadline` has passed, so that the host begins another turn at once.
+package import Base
+internal import DequeModule
+
+package struct TurnBudget: Sendable {
+    private let weightLimit: Int
+    private var weight = 0
+    private var runs: Deque<CommandExchange.Handle> = []
+
+    private var answerBytes = 0
+    private var answers: Deque<(exchange: CommandExchange.Handle, byteCount: Int)> = []
+    /// The sum of the bytes in `answers`.
+    private var queuedBytes = 0
+
+    /// When work was deferred last; the next turn is due from then on.
+    private var deferredAt = Instant.origin
+
+    package init(weightLimit: Int) { self.weightLimit = weightLimit }
+
+    package var nextDeadline: Instant {
+        runs.isEmpty && answers.isEmpty ? .distantFuture : deferredAt
+    }
+
+    /// Renews both budgets.
+    package mutating func endTurn() {
+        weight = 0
+        answerBytes = 0
+    }
+
+    // MARK: Runs
+
+    package mutating func spend(weight: Int) { self.weight += weight }
+
+    package var canSendRun: Bool { weight < weightLimit }
+
+    package mutating func deferRun(of exchange: CommandExchange.Handle, at now: Instant) {
+        runs.append(exchange)
+        deferredAt = now
+    }
+
+    /// The request whose run has waited longest; nil if there is none, or no budget.
+    package mutating func nextRun() -> CommandExchange.Handle? {
+        canSendRun ? runs.popFirst() : nil
+    }
+
+    // MARK: Responses
+
+    package mutating func spend(answerBytes: Int) { self.answerBytes += answerBytes }
+
+    /// Deferred responses go first, even if this turn has budget left.
+    package var canSendLargeAnswer: Bool {
+        answers.isEmpty && answerBytes < Limits.answerBytesPerTurn
+    }
+
+    /// - Parameter byteCount: the bytes that the response does not share with others.
+    package func canDeferAnswer(byteCount: Int) -> Bool {
+        queuedBytes + byteCount <= Limits.unansweredBytes
+    }
+
+    package mutating func deferAnswer(
+        of exchange: CommandExchange.Handle, byteCount: Int, at now: Instant
+    ) {
+        answers.append((exchange, byteCount))
+        queuedBytes += byteCount
+        deferredAt = now
+    }
+
+    /// The request whose response has waited longest; nil if there is none, or no budget.
+    package mutating func nextAnswer(at now: Instant) -> CommandExchange.Handle? {
+        guard answerBytes < Limits.answerBytesPerTurn, let next = answers.popFirst() else {
+            if !answers.isEmpty { deferredAt = now }
+            return nil
+        }
+        queuedBytes -= next.byteCount
+        return next.exchange
+    }
+}

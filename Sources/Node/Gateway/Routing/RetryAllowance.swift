@@ -1,0 +1,43 @@
+/// How long one request may still wait for a leader, and how often it may still be redirected.
+///
+/// A run waits for at most `Limits.leaderWait`, which hides an election from the client but not an
+/// outage. The time counts from the first refusal, and anew after any sign of a leader. A read
+/// follows at most `Limits.readDetours` redirections, because stores that disagree on the leader
+/// could otherwise pass it around until its deadline.
+package import Base
+
+package struct RetryAllowance: Sendable {
+    /// When the current run began.
+    private var askedAt: Instant
+    /// When the run began to wait for a leader; nil if it has not.
+    private var leaderlessSince: Instant?
+    private var detours = 0
+
+    package init(at now: Instant) { askedAt = now }
+
+    /// The previous run has its outcomes, and the next one may wait for the whole time.
+    package mutating func beginRun(at now: Instant) {
+        askedAt = now
+        leaderlessSince = nil
+    }
+
+    /// Whether a run that no leader has taken may be sent again.
+    /// - Parameter hasWaitedAtReplica: a follower read has already waited for a leader at the
+    ///   replica, so its wait is counted from the start of the run.
+    package mutating func waitForLeader(at now: Instant, hasWaitedAtReplica: Bool) -> Bool {
+        let since = leaderlessSince ?? (hasWaitedAtReplica ? askedAt : now)
+        guard now < since + Limits.leaderWait else { return false }
+        leaderlessSince = since
+        return true
+    }
+
+    /// A leader has taken a part of the run, and the rest begins to wait for the next leader.
+    package mutating func waitAnew(at now: Instant) { leaderlessSince = now }
+
+    /// Whether a read may be redirected once more.
+    package mutating func takeDetour() -> Bool {
+        guard detours < Limits.readDetours else { return false }
+        detours += 1
+        return true
+    }
+}

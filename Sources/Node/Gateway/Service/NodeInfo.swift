@@ -1,0 +1,30 @@
+/// Information about a node that is constant while it runs.
+package import Base
+package import Replication
+
+package struct NodeInfo: Sendable {
+    package var version: String
+    package var revision: String
+    package var nodeID: String
+    package var store: StoreID
+    package var engine: String
+    /// Memory that the engine stays below; nil if nothing bounds it.
+    package var memoryBoundBytes: UInt64?
+    package var startedAt: Now
+    /// Whether `/v1/debug/failpoints` is served.
+    package var hasFailpoints: Bool
+
+    package init(
+        version: String, revision: String, nodeID: String, store: StoreID, engine: String,
+        memoryBoundBytes: UInt64?, startedAt: Now, hasFailpoints: Bool = false
+    ) {
+        self.version = version
+        self.revision = revision
+        self.nodeID = nodeID
+        self.store = store
+        self.engine = engine
+        self.memoryBoundBytes = memoryBoundBytes
+        self.startedAt = startedAt
+        self.hasFailpoints = hasFailpoints
+    }
+}

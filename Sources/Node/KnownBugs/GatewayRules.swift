@@ -1,0 +1,52 @@
+/// The rules of a gateway that a known bug can break, each as a function that is named after the
+/// correct rule.
+///
+/// A test build can switch on one known bug (`Mutation`). Of the gateway's files only this one asks
+/// for these switches, so that the algorithms contain only the correct steps.
+internal import Base
+internal import Commands
+internal import Coordination
+internal import Storage
+internal import Transactions
+
+struct GatewayRules: Sendable {
+    let mutations: Mutations
+
+    /// Only a write can have an unknown outcome.
+    func canHaveUnknownOutcome(_ command: Command) -> Bool {
+        command.isWrite || mutations.has(.readsHaveUnknownOutcome)
+    }
+
+    /// A step whose reply was lost may have taken effect (docs/bugs.md row 95).
+    func outcomeOfLostReply(to command: Command) -> Outcome {
+        switch command {
+        case .commitStep(.finish) where mutations.has(.lostCommitIsRollback),
+            .commitStep(.prewrite) where mutations.has(.lostPrewriteIsRollback):
+            .commitStep(.finished(.rolledBack))
+        default: PendingSteps.unanswered
+        }
+    }
+
+    /// A coordinator keeps its locks while it revises the parts whose values have expired. A new
+    /// attempt would meet the next expiry, and might never commit.
+    func keepRevisions(
+        in effects: inout [TwoPhaseCommit.Effect], of coordinator: inout TwoPhaseCommit,
+        at now: Instant
+    ) {
+        guard mutations.has(.expiriesRestartForever), case .send(let step)? = effects.first,
+            case .prewrite(let prewrite) = step, prewrite.revisedAt != nil
+        else { return }
+        // After a lost prewrite, a coordinator rolls back and begins again.
+        effects = []
+        coordinator.step(.answered(step, PendingSteps.unanswered), at: now, into: &effects)
+    }
+
+    /// The coordinator of a range delete learns of every prepare that has failed.
+    func reportingFailedPrepare(_ event: CrossRegionDeletion.Event) -> CrossRegionDeletion.Event {
+        guard mutations.has(.failedPrepareIsIgnored), case .answered(let step, _) = event,
+            step.action.isPrepare, let id = step.id
+        else { return event }
+        if case .answered(_, .rangeDeletion(.prepared)) = event { return event }
+        return .answered(step, .rangeDeletion(.prepared(id, live: 0, .none)))
+    }
+}

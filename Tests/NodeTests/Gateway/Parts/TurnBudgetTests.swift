@@ -1,0 +1,53 @@
+// The budgets of one turn for runs and for responses, and the queues behind them.
+import Base
+import Node
+import Testing
+
+@Suite struct TurnBudgetTests {
+    private var turn = TurnBudget(weightLimit: 10)
+    private let now = Fixture.start
+    private let first = Fixture.handle(1)
+    private let second = Fixture.handle(2)
+
+    @Test mutating func runsAboveTheLimitWaitForLaterTurnsInTheirOrder() {
+        turn.spend(weight: 9)
+        #expect(turn.canSendRun && turn.nextDeadline == .distantFuture)
+        turn.spend(weight: 1)
+        #expect(!turn.canSendRun)
+        turn.deferRun(of: first, at: now)
+        turn.deferRun(of: second, at: now)
+        var sent = [turn.nextRun()]
+        for _ in 0..<2 {
+            #expect(turn.nextDeadline == now)
+            turn.endTurn()
+            sent.append(turn.nextRun())
+            turn.spend(weight: 10)
+            sent.append(turn.nextRun())
+        }
+        #expect(sent == [nil, first, nil, second, nil])
+        #expect(turn.nextDeadline == .distantFuture)
+    }
+
+    @Test mutating func aLargeAnswerDoesNotOvertakeADeferredOne() {
+        #expect(turn.canSendLargeAnswer)
+        turn.spend(answerBytes: Limits.answerBytesPerTurn)
+        #expect(!turn.canSendLargeAnswer && turn.canSendRun)
+        turn.deferAnswer(of: first, byteCount: 1, at: now)
+        let later = now + .milliseconds(1)
+        let early = turn.nextAnswer(at: later)
+        #expect(early == nil && turn.nextDeadline == later)
+        turn.endTurn()
+        #expect(!turn.canSendLargeAnswer)
+        let next = turn.nextAnswer(at: later)
+        #expect(next == first && turn.canSendLargeAnswer && turn.nextDeadline == .distantFuture)
+    }
+
+    @Test mutating func deferredAnswersHoldABoundedNumberOfBytes() {
+        turn.deferAnswer(of: first, byteCount: 100, at: now)
+        turn.deferAnswer(of: second, byteCount: Limits.unansweredBytes - 100, at: now)
+        turn.endTurn()
+        #expect(turn.canDeferAnswer(byteCount: 0) && !turn.canDeferAnswer(byteCount: 1))
+        _ = turn.nextAnswer(at: now)
+        #expect(turn.canDeferAnswer(byteCount: 100) && !turn.canDeferAnswer(byteCount: 101))
+    }
+}
