@@ -108,7 +108,11 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_keep_log_file_num(made, 4)
         rocksdb_options_set_stats_dump_period_sec(made, 0)
         rocksdb_options_set_stats_persist_period_sec(made, 0)
-        return withTextOptions(made)
+        let complete = withTextOptions(made)
+        guard crocks_tolerate_log_failures(complete) else {
+            fatalError("RocksDB's options are not where this program expects them")
+        }
+        return complete
     }
 
     /// Sets options that the C interface accepts only by name.

@@ -30,7 +30,15 @@ private final class SmallDisk: Sendable {
         var status = statvfs()
         guard statvfs(path, &status) == 0 else { throw CocoaError(.fileReadUnknown) }
         let free = Int(status.f_bavail) * Int(status.f_frsize)
-        try Data(count: max(0, free - bytes)).write(to: URL(fileURLWithPath: path + "/filler"))
+        let filler = URL(fileURLWithPath: path + "/filler")
+        try Data().write(to: filler)
+        let file = try FileHandle(forWritingTo: filler)
+        do {
+            try file.write(contentsOf: Data(count: max(0, free - bytes)))
+        } catch let error as CocoaError where error.code == .fileWriteOutOfSpace && bytes == 0 {
+            // RocksDB's info log has taken the last page since the space was measured.
+        }
+        try file.close()
     }
 
     func empty() throws { try FileManager.default.removeItem(atPath: path + "/filler") }
@@ -178,6 +186,17 @@ private final class SmallDisk: Sendable {
         withExtendedLifetime(folder) {}
     }
 
+    /// History: RocksDB's timer wrote the info log while the disk was full, and the next line of
+    /// the log ended the process.
+    @Test func aStoreOutlivesAFailureOfItsInfoLog() async throws {
+        let folder = TemporaryFolder()
+        let path = folder.path
+        await #expect(processExitsWith: .success) { [path = path as String] in
+            try flushWithoutInfoLog(path: path + "/db")
+        }
+        withExtendedLifetime(folder) {}
+    }
+
     /// RocksDB's threads go on in a store that failed, and may be calling its filter.
     @Test func aStoreThatFailedKeepsItsFilter() async throws {
         let folder = TemporaryFolder()
@@ -188,6 +207,26 @@ private final class SmallDisk: Sendable {
         }
         withExtendedLifetime(folder) {}
     }
+}
+
+/// Flushes while no file may grow beyond the info log, and again afterwards.
+private func flushWithoutInfoLog(path: String) throws {
+    let engine = try RocksEngine(path: path, options: .small, creating: true, lease: 0)
+    func logBytes() throws -> Int { try Data(contentsOf: URL(filePath: path + "/LOG")).count }
+    let before = try logBytes()
+    signal(SIGXFSZ, SIG_IGN)
+    let fileSize = __rlimit_resource_t(RLIMIT_FSIZE.rawValue)
+    var limit = rlimit()
+    precondition(getrlimit(fileSize, &limit) == 0)
+    for byteCount in [rlim_t(before), limit.rlim_max] {
+        limit.rlim_cur = byteCount
+        precondition(setrlimit(fileSize, &limit) == 0)
+        for number in 0..<3 as Range<UInt8> {
+            try engine.write([ModelWrite.put(.raw, [number], [1])].batch, sync: true)
+        }
+    }
+    let after = try logBytes()
+    precondition(after > before, "the log does not continue")
 }
 
 /// Told apart from what was let go of by a weak reference.

@@ -33,6 +33,10 @@ void crocks_flush(rocksdb_t *database, rocksdb_column_family_handle_t *const *fa
 /// false and changes nothing if the C++ object is not at the expected place.
 bool crocks_set_family_options(rocksdb_options_t *options);
 
+/// Lets a database with these options survive failures of its info log (InfoLog.cpp). Returns false
+/// and changes nothing if the C++ object is not at the expected place.
+bool crocks_tolerate_log_failures(rocksdb_options_t *options);
+
 /// Prevents RocksDB from writing a sequence number into the tables that it ingests. Such a write
 /// would also change other hard links to the file, which could then not be ingested again.
 void crocks_leave_tables_unchanged(rocksdb_ingestexternalfileoptions_t *options);
