@@ -160,6 +160,13 @@ bool crocks_set_family_options(rocksdb_options_t *options) {
     // It does so up to twice the limit.
     object->max_compaction_bytes /= 2;
 #endif
+#if ROCKSDB_MAJOR < 8
+    // Before 7.10, RocksDB takes a shortcut for tables of level 0 that overlap no table below, and
+    // then ignores running compactions (facebook/rocksdb#10988). History: (1) `crocks_compact`
+    // merges two tables, (2) a new table lies in the gap between them, (3) RocksDB starts to move
+    // it to the same level, and aborts. A compression per level switches the shortcut off.
+    object->compression_per_level = {object->compression};
+#endif
     object->sst_partitioner_factory = std::make_shared<CutsOfThread>();
     object->table_properties_collector_factories.push_back(martlet::make_sampler_factory());
     return true;
@@ -179,8 +186,16 @@ crocks_outcome crocks_compact(rocksdb_t *database, rocksdb_column_family_handle_
     for (size_t i = 0; i < cut_count; ++i) keys.emplace_back(cuts[i].start, cuts[i].count);
 
     rocksdb::CompactionOptions options;
+#if ROCKSDB_MAJOR < 8
+    // With a compression per level, RocksDB's own choice aborts if `level` is above the base level,
+    // which may have moved down since the step was planned.
+    rocksdb::Options chosen = object_of(database)->GetOptions(object_of(family));
+    bool is_last = level == chosen.num_levels - 1;
+    options.compression = is_last ? chosen.bottommost_compression : chosen.compression;
+#else
     // This selects the compression that the options of the family set for the level.
     options.compression = rocksdb::kDisableCompressionOption;
+#endif
     options.output_file_size_limit = table_bytes;
     // Further subcompactions would run on threads without `cuts_of_thread`.
     options.max_subcompactions = 1;
