@@ -2,6 +2,7 @@
 import Base
 import EngineSuite
 import Foundation
+import ProcessSupport
 import RocksStorage
 import Storage
 
@@ -20,6 +21,21 @@ final class TemporaryFolder: Sendable {
             print("left behind: \(path): \(error)")
         }
     }
+}
+
+/// Copies what a crash would leave, with all links. RocksDB's threads go on writing and deleting
+/// files, even in a store that has failed, so a copy during which a file changed is made again.
+func copyOpenStore(_ source: String, to target: String) throws {
+    let script = """
+        files() { find '\(source)' -ignore_readdir_race -type f -printf '%p %s\\n' | sort; }
+        for _ in $(seq 1000); do
+            before=$(files)
+            if cp -a '\(source)' '\(target)' && [ "$before" = "$(files)" ]; then exit 0; fi
+            rm -rf '\(target)'
+        done
+        exit 1
+        """
+    try Tool.shell(script, in: URL(filePath: "/"))
 }
 
 extension RocksOptions {

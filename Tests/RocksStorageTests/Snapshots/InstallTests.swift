@@ -4,7 +4,6 @@ import Base
 import Failpoints
 import Foundation
 import Injection
-import ProcessSupport
 import Replication
 import RocksStorage
 import Storage
@@ -70,7 +69,7 @@ import Testing
             try engine.write(batch(0..<1, old), sync: false)
         }
         #expect(later == error)
-        try Tool.shell("cp -a first second", in: URL(filePath: folder.path))
+        try copyOpenStore(folder.path + "/first", to: folder.path + "/second")
         return try directory("second")
     }
 

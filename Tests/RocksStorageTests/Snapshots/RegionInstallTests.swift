@@ -4,7 +4,6 @@ import Base
 import Failpoints
 import Foundation
 import Injection
-import ProcessSupport
 import Raft
 import Replication
 import RocksStorage
@@ -105,7 +104,7 @@ import Testing
         }
         #expect(throws: StorageError.self) { try engine.install(files) }
         // The copy contains what a crash leaves: the files without the memtables.
-        try Tool.shell("cp -a first second", in: URL(filePath: folder.path))
+        try copyOpenStore(folder.path + "/first", to: folder.path + "/second")
         let second = try directory("second")
         let restarted = try second.openStore(.small).engine
         try second.finishInstall(restarted)
