@@ -4,7 +4,6 @@ import Foundation
 import Glibc
 import HTTP
 import ProcessSupport
-import Synchronization
 import Testing
 
 /// - Parameter failpoints: set on every node at every start.
@@ -59,7 +58,7 @@ final class ThreeNodes {
         self.network = network
         let planned = 1...max(count, Self.all.count)
         for node in planned { try authority?.sign("n\(node)") }
-        for node in planned { ports[node] = try Self.freePort() }
+        for node in planned { ports[node] = try Int(freePort()) }
         for node in planned.prefix(count) {
             try start(node, joining: node == 1 ? nil : node - 1)
             try await votes(node, asking: node == 1 ? 1 : node - 1)
@@ -80,7 +79,7 @@ final class ThreeNodes {
     }
 
     /// Chooses another port for the node's next start.
-    func move(_ node: Int) throws { ports[node] = try Self.freePort() }
+    func move(_ node: Int) throws { ports[node] = try Int(freePort()) }
 
     private func host(_ node: Int) -> String { network?.host(node) ?? "127.0.0.1" }
 
@@ -245,34 +244,4 @@ final class ThreeNodes {
     }
 
     struct GaveUp: Error {}
-
-    /// Each port is used once and is below the kernel's ephemeral ports (ip(7), 32768 and up), so
-    /// that a restarted node finds its port free.
-    private static let next = Mutex(Int.random(in: 0..<12_000))
-
-    private static func freePort() throws -> Int {
-        for _ in 0..<12_000 {
-            let port = next.withLock { next in
-                next = (next + 1) % 12_000
-                return 20_000 + next
-            }
-            if try isFree(port) { return port }
-        }
-        throw GaveUp()
-    }
-
-    private static func isFree(_ port: Int) throws -> Bool {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        try #require(descriptor >= 0)
-        defer { close(descriptor) }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
-        address.sin_port = UInt16(port).bigEndian
-        return withUnsafePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-            }
-        }
-    }
 }

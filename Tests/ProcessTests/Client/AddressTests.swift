@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct AddressTests {
     private static func down() throws -> String {
-        try "http://127.0.0.1:\(LocalSocket.freePort())"
+        try "http://127.0.0.1:\(freePort())"
     }
 
     /// By option, variable and file, of which the first that is given counts.

@@ -11,7 +11,7 @@ import Testing
 
     @Test(arguments: commands)
     func aRefusedConnectionNamesTheAddress(command: [String]) throws {
-        let port = try LocalSocket.freePort()
+        let port = try freePort()
         let outcome = try Program(arguments: command + ["--url", "http://127.0.0.1:\(port)"]).run()
         #expect(outcome.status == 69)
         #expect(
@@ -23,7 +23,7 @@ import Testing
 
     @Test(arguments: commands + [["status"], ["healthcheck"]])
     func aRefusedConnectionIsAnObjectWithJSON(command: [String]) throws {
-        let url = "http://127.0.0.1:\(try LocalSocket.freePort())"
+        let url = "http://127.0.0.1:\(try freePort())"
         let program = Program(arguments: command + ["--json"]).with("MARTLET_URL", url)
         let outcome = try program.run()
         #expect(outcome.status == (command == ["healthcheck"] ? 1 : 69))
@@ -37,7 +37,7 @@ import Testing
 
     // If one of many concurrent connection attempts fails, none is left behind.
     @Test func aLoadOnAClosedPortReportsOneError() throws {
-        let url = "http://127.0.0.1:\(try LocalSocket.freePort())"
+        let url = "http://127.0.0.1:\(try freePort())"
         let outcome = try Program("bench", url, "--connections", "200").run()
         #expect(outcome.status == 69)
         let lines = outcome.messages.split(separator: "\n")
@@ -131,7 +131,7 @@ import Testing
     }
 
     @Test func aHealthCheckKnowsOnlyYesAndNo() throws {
-        let port = try LocalSocket.freePort()
+        let port = try freePort()
         #expect(try Program("healthcheck", "http://127.0.0.1:\(port)").run().status == 1)
         let socket = try LocalSocket()
         socket.answer(with: "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")

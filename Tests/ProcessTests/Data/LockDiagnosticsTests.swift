@@ -11,7 +11,7 @@ import Testing
     private func withFollower(of leader: FaultyNode, _ body: (FaultyNode) throws -> Void) throws {
         try withFolder { folder in
             let follower = try FaultyNode(
-                in: folder, port: LocalSocket.freePort(), "--join", leader.url)
+                in: folder, port: freePort(), "--join", leader.url)
             defer { follower.program.kill() }
             let isServing = try poll(.seconds(30)) {
                 try follower.ask("GET", "/v1/locks")?.status == 200

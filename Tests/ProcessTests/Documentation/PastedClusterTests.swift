@@ -12,7 +12,7 @@ import Testing
         var block = try #require(blocks.first { $0.contains("--join") }, "no block in \(page)")
         var urls: [String] = []
         for match in block.matches(of: /--listen (127\.0\.0\.1:\d+)/) {
-            let address = "127.0.0.1:\(try LocalSocket.freePort())"
+            let address = "127.0.0.1:\(try freePort())"
             block = block.replacing(match.1, with: address)
             urls.append("http://\(address)")
         }

@@ -66,7 +66,7 @@ import Testing
 
                 """.utf8
             ).write(to: folder.appending(path: "prometheus.yml"))
-            let port = try LocalSocket.freePort()
+            let port = try freePort()
             let prometheus = try bash(
                 """
                 exec prometheus --config.file=prometheus.yml --storage.tsdb.path=tsdb \

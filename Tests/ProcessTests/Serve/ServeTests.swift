@@ -145,7 +145,7 @@ import Testing
 
     @Test func whoWaitsToJoinSaysForWhom() throws {
         try withFolder { folder in
-            let url = "http://127.0.0.1:\(try LocalSocket.freePort())"
+            let url = "http://127.0.0.1:\(try freePort())"
             let node = try Program(
                 "serve", "--listen", "127.0.0.1:0", "--advertise", "http://127.0.0.1:9",
                 "--join", url

@@ -41,9 +41,6 @@ final class LocalSocket: Sendable {
             close(connection)
         }
     }
-
-    /// Returns a port that is free at the moment.
-    static func freePort() throws -> UInt16 { try LocalSocket(listening: false).port }
 }
 
 /// A connection of the test's own to 127.0.0.1.
