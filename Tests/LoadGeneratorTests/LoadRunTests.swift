@@ -80,10 +80,21 @@ struct LoadRunTests {
         return plan
     }
 
+    /// Repeats a run with twice the duration while a busy machine has answered too few requests.
+    private func run(_ plan: LoadPlan, completing count: Int) async throws -> LoadReport {
+        var plan = plan
+        var report = try await LoadRun.run(plan) { _ in }
+        for _ in 0..<7 where report.record.completed < count {
+            plan.duration *= 2
+            report = try await LoadRun.run(plan) { _ in }
+        }
+        #expect(report.record.completed >= count)
+        return report
+    }
+
     @Test func aClosedLoopCountsWhatWasAnswered() async throws {
         let server = try await CountingServer()
-        let report = try await LoadRun.run(plan(server)) { _ in }
-        #expect(report.record.completed > 0)
+        let report = try await run(plan(server), completing: 1)
         #expect(report.record.completed <= server.asked.count)
         #expect(report.record.failed == 0)
         #expect(report.record.latency(.read).totalCount == report.record.completed)
@@ -125,9 +136,8 @@ struct LoadRunTests {
         let server = try await CountingServer { number, _ in
             number % 2 == 0 ? CountingServer.ok : "HTTP/1.1 429 Slow\r\ncontent-length: 0\r\n\r\n"
         }
-        let record = try await LoadRun.run(plan(server, .put)) { _ in }.record
+        let record = try await run(plan(server, .put), completing: 20).record
         #expect(record.statuses.keys.sorted() == [429])
-        #expect(record.completed > 0)
         #expect(record.failed == record.statuses[429])
         try await server.stop()
     }
@@ -136,11 +146,9 @@ struct LoadRunTests {
         let server = try await CountingServer { number, _ in
             number % 10 == 0 ? nil : CountingServer.ok
         }
-        var plan = plan(server)
-        plan.duration = .milliseconds(500)
-        let record = try await LoadRun.run(plan) { _ in }.record
+        // Without new connections, the four would be lost after 40 requests.
+        let record = try await run(plan(server), completing: 41).record
         #expect((record.failures["closed"] ?? 0) > 0)
-        #expect(record.completed > 40)
         try await server.stop()
     }
 
@@ -190,6 +198,8 @@ struct LoadRunTests {
         let server = try await CountingServer()
         var plan = plan(server)
         plan.rate = 100
+        // Time for one answer on the slowest machine; the limit below holds for any duration.
+        plan.duration = .seconds(2)
         let report = try await LoadRun.run(plan) { _ in }
         // 20 ms of warm-up, then the measurement; three for a timer that came late.
         let measured = report.measured.components
