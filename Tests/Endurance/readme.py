@@ -1,6 +1,7 @@
 """Runs the README's examples on three nodes whose regions separate the keys of these examples.
 
-Each command goes to the next node. Tests/ProcessTests/Documentation/ReadmeTests.swift does the same on one node.
+Each command goes to the next node. Tests/ProcessTests/Documentation/ReadmeTests.swift does the same
+on one node.
 """
 
 import itertools
