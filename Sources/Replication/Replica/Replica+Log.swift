@@ -27,8 +27,7 @@ extension Replica {
             index += 1
             guard index > handedOver, raft.trail.term(at: index) == entry.term else { continue }
             let place = Int(index - firstItem)
-            let isOld = raft.settings.mutations.has(.keepsOldRecords)
-            if place < items.count, items[place].term == entry.term || isOld { continue }
+            if place < items.count, isRecord(items[place], of: entry) { continue }
             put(Item(term: entry.term, record: record), at: index)
         }
     }

@@ -54,9 +54,7 @@ extension Replica {
         into effects: inout [ReplicaEffect]
     ) {
         let logged = snapshot.summary.splits.last { raft.trail.term(at: $0.index) == $0.term }
-        guard let logged, logged.index > raft.commit,
-            !raft.settings.mutations.has(.snapshotDiscardsSplit)
-        else { return }
+        guard let logged, logged.index > raft.commit, appliesSplitsBeforeSnapshot else { return }
         var message = snapshot.message
         message.body = .append(
             Append(previous: logged, entries: [], commit: logged.index, beat: beat))

@@ -177,11 +177,6 @@ package struct Replica: Sendable {
     /// to another replica.
     package var leaseEnd: Instant? { isServing ? raft.leaseEnd : nil }
 
-    /// Whether the data can be read. It cannot while a snapshot is being installed.
-    package var isReadable: Bool { snapshotsUnderWay.isEmpty || readsOldData }
-
-    private var readsOldData: Bool { raft.settings.mutations.has(.readsDuringSnapshot) }
-
     /// Whether everything that is known to be committed is applied.
     package var isCurrent: Bool { applied >= raft.commit }
 
@@ -289,7 +284,7 @@ package struct Replica: Sendable {
                 effects.append(.discardSnapshot(position))
             }
         case .readReady(let id, let index):
-            if index <= applied || readsOldData && !snapshotsUnderWay.isEmpty {
+            if mayAnswerRead(at: index) {
                 effects.append(.readReady(id))
             } else {
                 reads.append((id, index))
