@@ -11,7 +11,7 @@ enum PeerOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, written, deleted, conditionFailed, swapped, notSwapped, page, counted
         case measured, rangeDeleted, refused, touched, incremented, notIncremented
-        case transacted, stepped, deletion
+        case transaction, commitStep, rangeDeletion
     }
 
     static func append(_ outcome: Outcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -20,13 +20,13 @@ enum PeerOutcomeRecord {
             case .expiryUnrecorded, .ruled: break
             case .raw(let outcome): append(outcome, to: &bytes)
             case .transaction(let outcome):
-                bytes.appendField(1, varint: Kind.transacted.rawValue)
+                bytes.appendField(1, varint: Kind.transaction.rawValue)
                 TransactionOutcomeRecord.append(outcome, 21, to: &bytes)
             case .commitStep(let outcome):
-                bytes.appendField(1, varint: Kind.stepped.rawValue)
+                bytes.appendField(1, varint: Kind.commitStep.rawValue)
                 StepOutcomeRecord.append(outcome, 23, to: &bytes)
             case .rangeDeletion(let outcome):
-                bytes.appendField(1, varint: Kind.deletion.rawValue)
+                bytes.appendField(1, varint: Kind.rangeDeletion.rawValue)
                 DeletionOutcomeRecord.append(outcome, 24, to: &bytes)
             case .refused(let refusal): append(refusal, to: &bytes)
             }
@@ -234,13 +234,13 @@ enum PeerOutcomeRecord {
             return .raw(.touched(tag, expiresAt: fields.expiresAt))
         case .incremented: return .raw(.incremented(fields.number, expiresAt: fields.expiresAt))
         case .notIncremented: return .raw(.notIncremented(fields.number == 0 ? nil : fields.number))
-        case .transacted:
+        case .transaction:
             guard let outcome = fields.transaction else {
                 throw DecodeError(expected: "the outcome of a transaction", offset: offset)
             }
             return .transaction(outcome)
-        case .stepped: return .commitStep(fields.step)
-        case .deletion:
+        case .commitStep: return .commitStep(fields.step)
+        case .rangeDeletion:
             guard let outcome = fields.deletion else {
                 throw DecodeError(expected: "the outcome of a deletion", offset: offset)
             }

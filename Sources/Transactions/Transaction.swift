@@ -49,7 +49,7 @@ package struct Transaction: Hashable, Sendable {
         package init(range: KeyRange) { self.range = range }
     }
 
-    /// Restores the state of the transaction's `snapshot`. It is the only operation of its
+    /// Restores the state of the transaction's `asOf`. It is the only operation of its
     /// transaction.
     package struct Undo: Hashable, Sendable {
         package var range: KeyRange
@@ -108,7 +108,7 @@ package struct Transaction: Hashable, Sendable {
 
         /// The version that this names; nil if it lies in the future.
         /// - Parameters:
-        ///   - newest: A snapshot that was issued for this request.
+        ///   - newest: A version that was issued for this request.
         ///   - now: The region's time.
         package func version(upTo newest: Timestamp, now: WallTime) -> Timestamp? {
             switch self {
@@ -212,7 +212,7 @@ package struct Transaction: Hashable, Sendable {
         return key
     }
 
-    /// Makes a read of the newest version of one key a read of a snapshot, whose answer names the
+    /// Makes a read of the newest version of one key a read at a timestamp, whose answer names the
     /// version at which it is valid, even if the key has no value. History: (1) a client reads one
     /// key in a transaction, and it is missing; (2) the answer names version 0; (3) the client
     /// reads another key at this version, and is told that it has expired.

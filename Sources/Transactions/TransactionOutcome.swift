@@ -196,7 +196,7 @@ package struct TransactionOutcome: Hashable, Sendable {
 
     package var byteCount: Int { results.reduce(0) { $0 + $1.byteCount } }
 
-    /// Whether the client may ask for more of the same snapshot.
+    /// Whether the client may ask for more at the same version.
     package var hasNextPage: Bool {
         results.contains { if case .page(let page) = $0 { page.rest != nil } else { false } }
     }

@@ -1,7 +1,7 @@
 /// The position of a scan. For clients it is an opaque string; here it is a record with a format
 /// version and a checksum.
 ///
-/// A raw cursor does not keep a snapshot: each page shows the newest values. It contains the
+/// A raw cursor does not keep a version: each page shows the newest values. It contains the
 /// parameters of the scan, so that repeated parameters can be compared, and the position. The limit
 /// is not included, because it may change from page to page. A cursor is neither secret nor a
 /// permission: a client could request the same range with bounds.
@@ -19,7 +19,7 @@ package struct ScanCursor: Hashable, Sendable {
     package var delimiter: Bytes?
     /// The remaining range.
     package var rest: KeyRange
-    /// The snapshot that all pages show; nil in the raw space.
+    /// The version that all pages show; nil in the raw space.
     package var version: Timestamp?
 
     // Frozen, because clients keep cursors across upgrades. Byte 0 is the format version. Then
@@ -155,7 +155,7 @@ extension Fields {
     /// Reads the first page of a scan from its bounds, or the next page from a cursor. Other
     /// parameters have to match the cursor.
     /// - Parameter ofVersions: whether the scan belongs to the versioned space, whose cursors keep
-    ///   a snapshot.
+    ///   a version.
     func scan(ofVersions: Bool = false) throws(Problem) -> (RawScan, ScanCursor) {
         let limit = try integer(.limit, in: 1...UInt64(Limits.entriesPerPage))
         let bounds = try bounds()

@@ -89,8 +89,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .hostForbidden: 421
         case .keyNotFound, .routeNotFound, .storeNotFound, .regionNotFound: 404
         case .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .changeInProgress,
-            .notLeader, .notANumber, .numberOverflow, .transactionConflict,
-            .transactionAborted:
+            .notLeader, .notANumber, .numberOverflow, .transactionConflict, .transactionAborted:
             409
         case .methodNotAllowed: 405
         case .versionExpired, .outcomeExpired: 410
@@ -118,19 +117,16 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated:
             "same_request"
         case .transactionConflict, .transactionAborted: "new_transaction"
-        case .invalidArgument, .unknownParameter, .unknownField, .malformedJSON,
-            .malformedRequest, .invalidBase64, .keyEmpty, .keyTooLarge, .bodyRequired,
-            .invalidRange, .cursorInvalid, .cursorMismatch, .idempotencyUnsupported,
-            .originForbidden, .hostForbidden, .keyNotFound, .routeNotFound, .methodNotAllowed,
-            .unsupportedMediaType, .peerUnauthenticated, .wrongCluster, .wrongStore,
-            .storeConflict, .storeRemoved, .storeLeftBehind, .peerVersion, .clocksDiffer,
-            .storeNotFound, .regionNotFound, .wrongRegion, .membershipConflict, .storeLeads,
-            .storesJoining,
-            .notLeader, .notANumber, .numberOverflow, .versionExpired, .preconditionFailed,
-            .valueTooLarge,
-            .requestTooLarge, .answerTooLarge, .targetTooLong, .expectationFailed,
-            .headersTooLarge, .internal, .outcomeUnknown, .versionNotSupported,
-            .idempotencyKeyReused, .outcomeExpired:
+        case .invalidArgument, .unknownParameter, .unknownField, .malformedJSON, .malformedRequest,
+            .invalidBase64, .keyEmpty, .keyTooLarge, .bodyRequired, .invalidRange, .cursorInvalid,
+            .cursorMismatch, .idempotencyUnsupported, .originForbidden, .hostForbidden,
+            .keyNotFound, .routeNotFound, .methodNotAllowed, .unsupportedMediaType,
+            .peerUnauthenticated, .wrongCluster, .wrongStore, .storeConflict, .storeRemoved,
+            .storeLeftBehind, .peerVersion, .clocksDiffer, .storeNotFound, .regionNotFound,
+            .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .notLeader, .notANumber,
+            .numberOverflow, .versionExpired, .preconditionFailed, .valueTooLarge, .requestTooLarge,
+            .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
+            .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
         }
     }

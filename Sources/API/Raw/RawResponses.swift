@@ -182,12 +182,7 @@ private struct BatchWriter {
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .raw(.missing), .raw(.written), .raw(.deleted), .raw(.conditionFailed), .raw(.swapped),
-            .raw(.notSwapped), .raw(.counted),
-            .raw(.measured), .raw(.rangeDeleted), .raw(.touched), .raw(.incremented),
-            .raw(.notIncremented), .expiryUnrecorded,
-            .transaction, .ruled, .commitStep, .rangeDeletion,
-            .refused:
+        case .raw, .transaction, .commitStep, .rangeDeletion, .refused, .expiryUnrecorded, .ruled:
             json.member("ok", true)
             writeResult(
                 of: outcome.withoutPrevious, item, forcesBase64: answer.forcesBase64, to: &json)
@@ -215,8 +210,7 @@ extension Outcome {
                 .rangeDeleted, .touched, .incremented, .notIncremented:
                 self
             }
-        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused:
-            self
+        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused: self
         }
     }
 }
@@ -237,8 +231,7 @@ private func problem(
         }
     case .expiryUnrecorded: .valueMissing
     case .refused(let refusal): Problem(refusal)
-    case .transaction, .ruled, .commitStep, .rangeDeletion:
-        nil
+    case .transaction, .ruled, .commitStep, .rangeDeletion: nil
     }
 }
 
@@ -256,8 +249,7 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
             .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
             128
         }
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused:
-        128
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused: 128
     }
 }
 

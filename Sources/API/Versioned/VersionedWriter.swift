@@ -39,7 +39,7 @@ struct VersionedWriter {
             let operation = transaction?.then.first
         {
             writeMembers(of: result, operation, to: &json)
-            // An entry has the version at which it was written. The other two are no snapshots.
+            // An entry has the version at which it was written. The other two have none.
             if kind == .entry || kind == .settings || kind == .inspection { return }
         }
         json.member("version", String(version.rawValue))

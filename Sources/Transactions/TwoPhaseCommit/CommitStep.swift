@@ -9,7 +9,7 @@ package import Base
 package enum CommitStep: Hashable, Sendable {
     /// Issues a unique timestamp, later than all earlier ones.
     case timestamp
-    /// The same for the commits and snapshots of another region.
+    /// The same for the commits and reads of another region.
     case grant(TimestampRequest)
     case prewrite(Prewrite)
     /// Extends the life of the primary lock.

@@ -16,7 +16,7 @@ package struct Timestamp: Hashable, Comparable, Sendable {
         rawValue = min(wall.milliseconds, UInt64.max >> Self.counterBits) << Self.counterBits
     }
 
-    /// The last timestamp of a millisecond: a snapshot that contains every commit in it.
+    /// The last timestamp of a millisecond: a version that contains every commit in it.
     package static func last(of wall: WallTime) -> Timestamp {
         Timestamp(rawValue: Timestamp(wall).rawValue + ((1 << counterBits) - 1))
     }

@@ -1,9 +1,9 @@
-/// Issues the timestamps of a region's commits and snapshots.
+/// Issues the timestamps of a region's commits and reads.
 ///
 /// Region 1's leader has one, and asks it under the same conditions under which it answers a
 /// linearizable read. History that this prevents: (1) a leader is paused; (2) the next one commits
 /// a transaction at 5002 and acknowledges it; (3) the first one resumes and issues 3101 to a client
-/// whose snapshot then lacks that transaction.
+/// whose read then lacks that transaction.
 ///
 /// The time that it is given never goes back, and a new leader's time begins above everything that
 /// was issued before (`TimeRecord.bound`).
@@ -24,7 +24,7 @@ package struct TimestampOracle: Hashable, Sendable {
         return oracle
     }
 
-    /// Takes a timestamp that region 1 has granted, for one commit or snapshot.
+    /// Takes a timestamp that region 1 has granted, for one commit or read.
     package mutating func adopt(_ granted: Timestamp) { last = granted }
 
     /// For a commit: above everything that was issued before.
@@ -33,7 +33,7 @@ package struct TimestampOracle: Hashable, Sendable {
         return last
     }
 
-    /// For a snapshot: it contains every commit so far, and no later one.
+    /// For a read: its version contains every commit so far, and no later one.
     package mutating func readVersion(at wall: WallTime) -> Timestamp {
         if !isBorrowed { last = max(Timestamp(wall), last) }
         return last
