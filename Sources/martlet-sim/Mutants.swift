@@ -20,6 +20,10 @@ struct Mutants: ParsableCommand {
 
     func validate() throws {
         guard jobs ?? 1 > 0 else { throw ValidationError("--jobs is at least 1") }
+        guard access(search.scenarios, R_OK) == 0 else {
+            throw ValidationError(
+                "\(search.scenarios) cannot be read; run in the repository, or set --scenarios")
+        }
         let known = KnownBug.all.map(\.description)
         guard let name = names.first(where: { !known.contains($0) }) else { return }
         let hint = known.contains("cluster.\(name)") ? "use cluster.\(name)" : "see docs/bugs.md"
