@@ -1,6 +1,6 @@
-internal import Commands
 /// The reader threads of one node in one incarnation. As in `ReaderPool`, long reads get only half
 /// of them, and a read is known to be long only after it has begun.
+internal import Commands
 internal import DequeModule
 
 struct SimReaders {

@@ -43,8 +43,8 @@ private func view(stores: [UInt32], voters: [UInt32]) -> SimOperator.View {
         var repairs: [Int] = []
         _ = operation.begin(.yield, of: 0, at: healed)
         operation.noteCrash(of: 1)
-        for now in [at(7_000), at(7_001)] {
-            repairs.append(operation.drawRepairs(in: cluster, at: now).count)
+        for instant in [at(7_000), at(7_001)] {
+            repairs.append(operation.drawRepairs(in: cluster, at: instant).count)
         }
         _ = operation.begin(.yield, of: 0, at: at(8_000))
         operation.noteCrash(of: 0)
