@@ -34,7 +34,7 @@ package struct Slab<Item: Sendable>: Sendable {
 
     var isEmpty: Bool { count == 0 }
 
-    mutating func insert(_ item: consuming Item) -> Handle {
+    package mutating func insert(_ item: consuming Item) -> Handle {
         count += 1
         if let index = free.popLast() {
             items[Int(index)] = item

@@ -1,151 +1,253 @@
-/// The rules on which snapshots and transactions rest: each has a function of its own, because a
-/// known bug can switch it off (`Mutation`), and the simulator has to notice.
+/// The values of a region that a known bug falsifies. Each function is named after the correct
+/// value, and returns that in the released program.
 internal import Base
 internal import Commands
+internal import Raft
+internal import Raw
 internal import Replication
 internal import Storage
 internal import Transactions
 
-extension Region {
-    // MARK: Transactions
+// MARK: Raw keys and leadership
 
+extension RegionRules {
+    var refusalOfWriteAtDisk: Refusal {
+        mutations.has(.timeoutMeansNotDone) ? .deadlineExceeded : .stillAtDisk
+    }
+
+    func deleted(_ range: KeyRange) -> KeyRange {
+        if mutations.has(.rangeTakesItsEnd) {
+            return KeyRange(start: range.start, end: range.end?.successor)
+        }
+        guard mutations.has(.rangeSparesItsStart), range.end != range.start.successor else {
+            return range
+        }
+        return KeyRange(start: range.start.successor, end: range.end)
+    }
+
+    /// The outcome of a read, with the place of the next page.
+    @inline(__always)
+    func page(_ outcome: Outcome) -> Outcome {
+        guard
+            mutations.has(.cursorRepeats) || mutations.has(.cursorSkips)
+                || mutations.has(.reverseCursorRepeats),
+            case .raw(.page(var page)) = outcome, var rest = page.rest, let last = page.entries.last
+        else { return outcome }
+        let key = Key(Bytes(page.arena[last.key]))
+        // Forwards the start of the range moves, backwards its end.
+        let isForwards = rest.start == key.successor
+        if isForwards, mutations.has(.cursorRepeats) { rest.start = key }
+        if isForwards, mutations.has(.cursorSkips) {
+            rest.start = key.prefixSuccessor ?? rest.start
+        }
+        if rest.end == key, mutations.has(.reverseCursorRepeats) { rest.end = key.successor }
+        page.rest = rest
+        return .raw(.page(page))
+    }
+
+    /// The status by which a replica serves.
+    func trusted(_ status: Replica.CachedStatus) -> Replica.CachedStatus {
+        guard mutations.has(.servesTooEarly), status.isLeader else { return status }
+        var status = status
+        (status.isServing, status.leaseEnd) = (true, .distantFuture)
+        return status
+    }
+
+    func appliesBeforeDeciding(_ status: Replica.CachedStatus) -> Bool {
+        !mutations.has(.decidesBeforeServing)
+            && !(mutations.has(.servesTooEarly) && status.isLeader)
+    }
+
+    func servesBeforeChanging(_ raft: borrowing RaftGroup) -> Bool {
+        !raft.settings.mutations.has(.changesEarly) || raft.role != .leader
+    }
+}
+
+// MARK: Time
+
+extension RegionRules {
+    var clockOfLeader: GroupClock.Part {
+        mutations.has(.leaderGoesByItsClock) ? .wallClock : .leader
+    }
+
+    var expiryRule: ReadTime.Rule { mutations.has(.expiryIsNotRecorded) ? .clock : .record }
+
+    func timeOfCondition(_ time: ReadTime) -> ReadTime {
+        mutations.has(.expiredIsPresent) ? .never : time
+    }
+
+    func timeOfCachedRead(_ time: ReadTime) -> ReadTime {
+        mutations.has(.expiredIsShown) ? .never : time
+    }
+
+    func timeOfDiskRead(_ time: ReadTime) -> ReadTime {
+        mutations.has(.expiredIsShownFromDisk) ? .never : time
+    }
+
+    func timeOfChild(_ parent: TimeRecord?) -> TimeRecord {
+        mutations.has(.childForgetsTime) ? TimeRecord() : parent ?? TimeRecord()
+    }
+
+    func startOfLeader(after record: TimeRecord) -> WallTime {
+        mutations.has(.boundIsForgotten) ? WallTime(milliseconds: 0) : record.start
+    }
+
+    /// Every later commit is above the version of a read.
+    func issueRead(at wall: WallTime, from timestamps: inout TimestampOracle) -> Timestamp {
+        let before = timestamps
+        defer { if mutations.has(.readVersionsAreForgotten) { timestamps = before } }
+        return timestamps.readVersion(at: wall)
+    }
+
+    func needsLease(_ request: RegionRequest) -> Bool {
+        !mutations.has(.timestampsWithoutLead) || !request.needsTimestamp
+    }
+
+    /// Takes the waiters for which a grant was requested.
+    func waitersOfGrant(
+        asked: inout [OracleClient.Waiter], later: inout [OracleClient.Waiter]
+    ) -> [OracleClient.Waiter] {
+        if mutations.has(.lateWaitersShareGrant) { (asked, later) = (asked + later, []) }
+        defer { asked = [] }
+        return asked
+    }
+}
+
+// MARK: Transactions
+
+extension RegionRules {
     /// Everything that a transaction reads or writes is reserved until its entry is applied.
     func reserved(by transaction: Transaction) -> Transaction.Footprint {
         var footprint = transaction.footprint
-        if settings.mutations.has(.readKeysAreNotReserved) {
-            footprint.keys = transaction.writtenKeys
-        }
-        if settings.mutations.has(.rangesAreNotReserved) { footprint.ranges = [] }
+        if mutations.has(.readKeysAreNotReserved) { footprint.keys = transaction.writtenKeys }
+        if mutations.has(.rangesAreNotReserved) { footprint.ranges = [] }
         return footprint
     }
 
-    /// A transaction decides again if a value that it has read expires before its own version.
-    func isOutdated(_ decision: TransactionDecision, at version: Timestamp) -> Bool {
-        guard let end = decision.validUntil else { return false }
-        return end <= version.wall && !settings.mutations.has(.expiryIsNoConflict)
-    }
-
-    // MARK: Timestamps
-
-    /// Timestamps are issued, and reads are answered, while this replica certainly leads.
-    func certainlyLeads(for request: RegionRequest, at now: Now) -> Bool {
-        now.instant < leaseEnd && isCurrent
-            || settings.mutations.has(.timestampsWithoutLead) && request.needsTimestamp && knowsTime
-    }
-
-    /// A timestamp is returned once the data contains a bound that is not lower, and all holds.
-    func isRecorded(_ version: Timestamp) -> Bool {
-        guard areHoldsRecorded else { return false }
-        return !isOracle || time.covers(version.wall) || settings.mutations.has(.boundIsNotRecorded)
-    }
-
-    /// The timestamps and the clock of a new leader begin at the recorded time.
-    var timeOfNewLeader: WallTime {
-        settings.mutations.has(.boundIsForgotten) ? WallTime(milliseconds: 0) : time.record.start
-    }
-
-    // MARK: Snapshots
-
-    /// A snapshot is later than every commit so far, and every later commit is later than it.
-    mutating func issueReadVersion(at wall: WallTime) -> Timestamp {
-        let before = timestamps
-        let version = timestamps.readVersion(at: wall)
-        if settings.mutations.has(.readVersionsAreForgotten) { timestamps = before }
-        return version
-    }
-
-    /// Only a version that was issued can be read.
-    func isIssued(_ version: Timestamp) -> Bool {
-        version <= timestamps.last || settings.mutations.has(.futureIsRead)
-    }
-
-    /// A snapshot is read when everything up to its version is applied.
-    func isReadable(_ read: VersionRead) -> Bool {
-        guard areHoldsRecorded, !read.locks.contains(where: locks.contains) else { return false }
-        return isApplied(read.entry) || settings.mutations.has(.versionReadsDoNotWait)
-    }
-
-    // MARK: Optimistic transactions and repeated requests
-
     /// All reads of an optimistic transaction are checked, back to its read version.
-    func checkedReads(of transaction: Transaction) -> Transaction.ReadSet? {
-        guard var reads = transaction.readSet, !settings.mutations.has(.conflictsAreIgnored) else {
+    func checkedReads(
+        of transaction: Transaction, above safePoint: @autoclosure () -> Timestamp
+    ) -> Transaction.ReadSet? {
+        guard var reads = transaction.readSet, !mutations.has(.conflictsAreIgnored) else {
             return nil
         }
-        if settings.mutations.has(.phantomsAreIgnored) { reads.ranges = [] }
-        if settings.mutations.has(.commitPassesSafePoint) {
-            reads.version = max(reads.version, garbage.safePoint)
-        }
+        if mutations.has(.phantomsAreIgnored) { reads.ranges = [] }
+        if mutations.has(.commitPassesSafePoint) { reads.version = max(reads.version, safePoint()) }
         return reads
     }
 
     /// The check of the reads can tell an expiry record from a client's delete.
     func view(of transaction: Transaction, _ engine: any KeyValueEngine) -> any EngineView {
         let view = transaction.view(of: engine)
-        return settings.mutations.has(.expiryRecordIsConflict) ? ExpiriesAsDeletions(view) : view
+        return mutations.has(.expiryRecordIsConflict) ? ExpiriesAsDeletions(view) : view
     }
 
     /// The outcome of a named request is recorded, and so is the answer that it has not committed.
     func recordsOutcome(of identity: TransactionIdentity) -> Bool {
-        !settings.mutations.has(
-            identity.fingerprint == nil ? .questionIsNotRecorded : .outcomeIsNotRecorded)
+        !mutations.has(identity.fingerprint == nil ? .questionIsNotRecorded : .outcomeIsNotRecorded)
+    }
+}
+
+// MARK: Two-phase commit
+
+extension RegionRules {
+    /// A prewrite locks everything that it reads or writes, and the name of its request.
+    func claim(of prewrite: Prewrite) -> PartLock {
+        var claim = prewrite.claim
+        if mutations.has(.readKeysAreNotLocked) { claim.footprint.keys = prewrite.work.writtenKeys }
+        if mutations.has(.rangesAreNotLocked) { claim.footprint.ranges = [] }
+        if mutations.has(.nameIsNotLocked) { claim.name = nil }
+        return claim
     }
 
-    // MARK: Cleanup
-
-    /// Versions that clients read are kept.
-    func oldestHeld(at now: Now) -> Timestamp {
-        let held = garbage.holds.oldest(at: now.instant) ?? .newest
-        return settings.mutations.has(.holdsAreForgotten) ? .newest : held
+    /// Every read at a version waits for locks, and a scan in both directions.
+    func waitsForLocks(_ read: Transaction) -> Bool {
+        guard mutations.has(.reverseScansSkipLocks), case .scan(let scan)? = read.then.first else {
+            return !mutations.has(.readsSkipLocks)
+        }
+        return !scan.reverse
     }
 
+    /// A latest read that has found an intent is `blocked`.
+    func outcome(
+        ofBlocked command: Command, last: Timestamp, in engine: any KeyValueEngine
+    ) throws(StorageError) -> Outcome? {
+        guard mutations.has(.latestReadSkipsIntent), case .transaction(let read) = command else {
+            return .commitStep(.blocked)
+        }
+        return try EngineRead.atVersion(read, last).run(on: engine, at: .never, tier: .cached)
+    }
+
+    /// Only the primary part knows the verdict.
+    func decidingPart(of lock: PartLock) -> LockID {
+        mutations.has(.resolverAsksWrongPart) ? lock.id : lock.primary
+    }
+
+    /// An overdue primary of an async commit is not simply rolled back.
+    func carriedOut(_ step: CommitStep) -> CommitStep {
+        guard mutations.has(.asyncLockExpires), case .status(let id) = step else { return step }
+        return .finish(id, .rolledBack, outcome: [])
+    }
+
+    func logsDecision(of step: CommitStep) -> Bool {
+        if case .status = step { return !mutations.has(.statusWritesNoRollback) }
+        if case .check = step { return !mutations.has(.checkWritesNoRollback) }
+        return true
+    }
+
+    /// A coordinator learns the recorded verdict, whichever it has asked for, and when the values
+    /// expire that a prewrite has read. A resolver learns the `minCommit` that a lock has.
+    func reportedOutcome(of step: CommitStep, _ decision: StepDecision) -> StepOutcome {
+        if case .check(let id) = step, case .locked(let minCommit, _) = decision.outcome,
+            mutations.has(minCommit == nil ? .fallbackIsForgotten : .minCommitIsForgotten)
+        {
+            return .locked(minCommit: id.start, secondaries: [])
+        }
+        if mutations.has(.lockedValuesDoNotExpire), case .prepared(var part) = decision.outcome {
+            part.validUntil = nil
+            return .prepared(part)
+        }
+        guard mutations.has(.commitIgnoresRollback), case .finish(_, let wanted, _) = step else {
+            return decision.outcome
+        }
+        return .finished(wanted)
+    }
+}
+
+// MARK: Cleanup
+
+extension RegionRules {
     /// A read prolongs no hold of an older version.
-    func versionHeld(byUseOf version: Timestamp, at now: Now) -> Timestamp {
-        settings.mutations.has(.holdsAreExtended) ? min(version, oldestHeld(at: now)) : version
+    func versionHeld(byUseOf version: Timestamp, among holds: RecordedHolds, at now: Instant)
+        -> Timestamp
+    {
+        mutations.has(.holdsAreExtended) ? min(version, holds.oldest(at: now) ?? version) : version
     }
 
-    /// A new leader keeps the versions that its predecessors may have promised to keep.
-    var inheritsHolds: Bool { !settings.mutations.has(.cleanupStartsAtOnce) }
-
-    /// The first round is early, so that a leader with a short term also advances the cleanup, and
-    /// a new cluster refuses versions from before its history.
-    func firstRound(at now: Now) -> Instant {
-        if settings.mutations.has(.cleanupStartsAtOnce) { return now.instant }
-        let isLate = settings.mutations.has(.firstCleanupIsLate) && !mayHaveVersions
-        return now.instant + (isLate ? Limits.historyKept : settings.cleanup.firstPause)
+    func pauseBeforeFirstRound(_ settings: CleanupSettings, hasVersions: Bool) -> Duration {
+        if mutations.has(.cleanupStartsAtOnce) { return .zero }
+        let isLate = mutations.has(.firstCleanupIsLate) && !hasVersions
+        return isLate ? Limits.historyKept : settings.firstPause
     }
 
     /// The pause between two passes over outcomes does not begin again with each leader.
-    func mayPassOverOutcomes(at now: Now) -> Bool {
-        !settings.mutations.has(.outcomeRoundsStartAnew)
-            || now.instant.since(garbage.rounds.ledAt) >= settings.cleanup.outcomePause
+    func mayPassOverOutcomes(ledFor time: Duration, _ settings: CleanupSettings) -> Bool {
+        !mutations.has(.outcomeRoundsStartAnew) || time >= settings.outcomePause
     }
 
     /// A version is compared only with a time of region 1.
     func timeOfRound(_ grant: TimestampGrant, at now: Now) -> WallTime {
-        settings.mutations.has(.outcomesAgeByOwnClock) ? now.wall : grant.first.wall
+        mutations.has(.outcomesAgeByOwnClock) ? now.wall : grant.first.wall
     }
 
-    /// The log contains the safe point before anything below it is removed.
-    mutating func recordSafePoint() {
-        guard !settings.mutations.has(.safePointIsNotRecorded) else { return time.recordExpired() }
-        let start = sharesVersionedKeys ? (keysAfterSplit ?? keys).versioned.start : nil
-        let record = SafePoint.encode(garbage.safePoint, ofKeysFrom: start)
-        nextBatch.put(.raw, group.records.safePoint, record)
+    /// Only versions that no read at the recorded safe point or above can see are removed.
+    func removedBelow(_ safePoint: Timestamp, last: Timestamp) -> Timestamp {
+        mutations.has(.cleanupPassesSafePoint) ? last : safePoint
     }
-
-    /// Only versions that no read at the safe point or above can see are removed.
-    var removedBelow: Timestamp {
-        settings.mutations.has(.cleanupPassesSafePoint)
-            ? timestamps.last : garbage.rounds.recordedSafePoint
-    }
-
-    /// The cleanup frees space, so that a full disk does not stop it.
-    var cleanupStoresNothing: Bool { !settings.mutations.has(.cleanupNeedsSpace) }
 }
 
 extension Transaction {
-    var writtenKeys: [Key] {
+    fileprivate var writtenKeys: [Key] {
         (then + otherwise).compactMap { operation in
             switch operation {
             case .put(let key, _, _, _), .delete(let key, _), .increment(let key, _, _),

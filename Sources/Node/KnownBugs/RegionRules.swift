@@ -1,7 +1,8 @@
-/// The safety rules of raw reads and writes, by name.
+/// The safety rules of a region that a known bug leaves out, by name.
 ///
 /// Every rule is the constant `true` in the released program. The simulator switches one off at a
-/// time (`Mutation`, which describes the resulting bug) to show that its checks notice.
+/// time (`Mutation`, which describes the resulting bug) to show that its checks notice. Wrong
+/// values are in RegionRules+Values, and wrong steps in Region+WrongSteps.
 struct RegionRules {
     let mutations: Mutations
 
@@ -9,24 +10,18 @@ struct RegionRules {
 
     var dropsExpiredWrites: Bool { !mutations.has(.expiredIsCarriedOut) }
     var dropsRefusedWrites: Bool { !mutations.has(.refusedIsWritten) }
-    var answersAfterApply: Bool { !mutations.has(.answeredBeforeDurable) }
-    var settlesEachProposal: Bool { !mutations.has(.firstCompletionForAll) }
-    var reportsUnknownOutcomes: Bool { !mutations.has(.timeoutMeansNotDone) }
-    var reportsStorageFailures: Bool { !mutations.has(.failureIsSuccess) }
     var boundsUnsyncedBytes: Bool { !mutations.has(.unsyncedIsUnbounded) }
-    var keepsVerdicts: Bool { !mutations.has(.verdictIsNotKept) }
-    var completesCommandsOnce: Bool { dropsRefusedWrites && settlesEachProposal }
+    var completesCommandsOnce: Bool {
+        dropsRefusedWrites && !mutations.has(.firstCompletionForAll)
+            && !mutations.has(.answeredBeforeDurable)
+    }
 
     // MARK: Latches and ranges
 
     var conditionsLatchExclusively: Bool { !mutations.has(.conditionalIsShared) }
-    var holdsLatchUntilApplied: Bool { !mutations.has(.latchReleasedEarly) }
-    var failedConditionReleasesLatch: Bool { !mutations.has(.failedConditionKeepsLatch) }
-    var withdrawalReleasesLatch: Bool { !mutations.has(.withdrawnKeepsLatch) }
-    var withdrawalOpensRange: Bool { !mutations.has(.withdrawnDeleteKeepsRange) }
     var rangeWaitsForOlderWrites: Bool { !mutations.has(.rangeDoesNotWait) }
     var writesWaitForRange: Bool { !mutations.has(.writesPassRange) }
-    var rechecksRangeAfterLatch: Bool { !mutations.has(.latchedPassesRange) }
+    var rechecksRangeAfterLatch: Bool { writesWaitForRange && !mutations.has(.latchedPassesRange) }
 
     // MARK: Bounds and progress
 
@@ -39,11 +34,8 @@ struct RegionRules {
 
     // MARK: Leadership
 
-    var appliesBeforeServing: Bool { !mutations.has(.servesTooEarly) }
-    var appliesBeforeDeciding: Bool { !mutations.has(.decidesBeforeServing) }
     var dropsBatchWithLeadership: Bool { !mutations.has(.decidedOutlivesTerm) }
     var confirmsFailedConditions: Bool { !mutations.has(.failedConditionIsNotAsked) }
-    var endsRefusedChanges: Bool { !mutations.has(.refusedChangeStays) }
     var revokesDirectReads: Bool { !mutations.has(.readersKeepTheirLease) }
 
     // MARK: Reads
@@ -60,8 +52,9 @@ struct RegionRules {
     var rechecksKeysAfterReading: Bool { !mutations.has(.readsIgnoreSplit) }
     var rechecksKeysBeforeWriting: Bool { !mutations.has(.writesPassSplit) }
     var refusesOverlappingSnapshots: Bool { !mutations.has(.overlappingSnapshotIsInstalled) }
-    var childInheritsTime: Bool { !mutations.has(.childForgetsTime) }
     var leavesOtherRegionsFirst: Bool { !mutations.has(.storeLeavesFirstRegionFirst) }
+    var splitsWaitForLocks: Bool { !mutations.has(.splitsDivideLocks) }
+    var childInheritsSafePoint: Bool { !mutations.has(.childForgetsSafePoint) }
 
     // MARK: Range deletes across regions
 
@@ -75,13 +68,29 @@ struct RegionRules {
 
     // MARK: Time
 
-    var continuesGroupTime: Bool { !mutations.has(.leaderGoesByItsClock) }
     var adoptsLeaderTime: Bool { !mutations.has(.timeIsNotHeard) }
     var startsAtRecordedTime: Bool { !mutations.has(.timeStartsAnew) }
-    var recordsExpiries: Bool { !mutations.has(.expiryIsNotRecorded) }
-    var cachedReadsHideExpired: Bool { !mutations.has(.expiredIsShown) }
-    var diskReadsHideExpired: Bool { !mutations.has(.expiredIsShownFromDisk) }
-    var conditionsIgnoreExpired: Bool { !mutations.has(.expiredIsPresent) }
+    var recordsBound: Bool { !mutations.has(.boundIsNotRecorded) }
+    var refusesFutureVersions: Bool { !mutations.has(.futureIsRead) }
+
+    // MARK: Transactions and locks
+
+    var expiriesAreConflicts: Bool { !mutations.has(.expiryIsNoConflict) }
+    var readsWaitForEntries: Bool { !mutations.has(.versionReadsDoNotWait) }
+    var loadsLocks: Bool { !mutations.has(.locksAreForgotten) }
+    var writesWaitForLocks: Bool { !mutations.has(.writesPassLocks) }
+    var readsWaitForClaims: Bool { !mutations.has(.readsSkipLocksInMemory) }
+    var latestReadsWaitForWrites: Bool { !mutations.has(.latestReadPassesWrite) }
+    var latestReadsWaitForClaims: Bool { !mutations.has(.latestReadPassesPrewrite) }
+    var resolvesLocks: Bool { !mutations.has(.locksNeverExpire) }
+    var finishesOnFullDisk: Bool { !mutations.has(.finishNeedsSpace) }
+
+    // MARK: Cleanup
+
+    var keepsHeldVersions: Bool { !mutations.has(.holdsAreForgotten) }
+    var inheritsHolds: Bool { !mutations.has(.cleanupStartsAtOnce) }
+    var safePointWaitsForLocks: Bool { !mutations.has(.safePointPassesLocks) }
+    var cleansUpOnFullDisk: Bool { !mutations.has(.cleanupNeedsSpace) }
 }
 
 extension Region {

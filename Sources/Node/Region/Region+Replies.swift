@@ -4,6 +4,7 @@ internal import Base
 internal import Commands
 internal import Raft
 internal import Replication
+internal import Storage
 
 extension Region {
     func reply(
@@ -40,13 +41,13 @@ extension Region {
         shard.requests[place.request]?.commands[place.index] = .done(outcome)
         shard.requests[place.request]?.missing -= 1
         guard let request = shard.requests[place.request], request.missing == 0 else { return }
-        if let refused = outcomesAfterSplit(of: request) {
+        if let refused = range.outcomes(ofReads: request.reads?.commands) {
             shard.remove(place.request, request)
             return reply(request.number, refused, to: request.requester, on: &shard)
         }
         guard !request.hasUnrecordedExpiry else {
             shard.requests[place.request]?.beginAgain()
-            shard.runnable.append(.recordTime(place.request))
+            shard.work.runnable.append(.recordTime(place.request))
             return
         }
         shard.remove(place.request, request)
@@ -54,7 +55,7 @@ extension Region {
         let outcomes = request.commands.map { command -> Outcome in
             guard case .done(let outcome) = command else {
                 invariant(false, "a request is answered when each command has its outcome")
-                return .refused(.outcomeUnknown(Self.stillAtDisk))
+                return .refused(.stillAtDisk)
             }
             // The command had no effect and the requester's store is healthy, so it can retry at
             // the next leader.
@@ -68,6 +69,32 @@ extension Region {
         reply(
             request.number, outcomes, to: request.requester, version: request.version,
             ageMilliseconds: request.ageMilliseconds, role: request.role, on: &shard)
+    }
+
+    /// Refuses a request that has not begun.
+    func refuse(
+        _ request: RegionRequest, from requester: UnitAddress, _ refusal: Refusal,
+        on shard: inout ShardState
+    ) {
+        let refused = request.commands.map { shard.refuse($0, refusal) }
+        reply(request.number, refused, to: requester, on: &shard)
+    }
+
+    /// Refuses all commands of a request in progress.
+    mutating func refuse(
+        _ commands: [Command], of request: PendingRequest.Handle, _ refusal: Refusal,
+        on shard: inout ShardState
+    ) {
+        for (index, command) in commands.enumerated() {
+            let place = CommandPlace(request: request, index: index)
+            complete(place, shard.refuse(command, refusal), on: &shard)
+        }
+    }
+
+    mutating func refuseReads(
+        _ handle: PendingRequest.Handle, _ refusal: Refusal, on shard: inout ShardState
+    ) {
+        refuse(shard.requests[handle]?.reads?.commands ?? [], of: handle, refusal, on: &shard)
     }
 
     /// Replies at once with what is known of a request whose deadline has passed.
@@ -90,28 +117,23 @@ extension Region {
             case .begun: outcomes.append(.refused(reasonToWait(request)))
             }
         }
-        reply(number, outcomesAfterSplit(of: request) ?? outcomes, to: requester, on: &shard)
+        let refused = range.outcomes(ofReads: request.reads?.commands)
+        reply(number, refused ?? outcomes, to: requester, on: &shard)
+    }
+}
+
+extension Refusal {
+    static var stillAtDisk: Refusal {
+        .outcomeUnknown("the deadline passed while the write was being replicated")
     }
 
-    /// The client has gone: its writes that are not in a batch yet are withdrawn.
-    private mutating func giveUp(
-        _ write: WriteTask.Handle, on shard: inout ShardState
-    ) -> Outcome {
-        guard let task = shard.writes[write] else { return .refused(.deadlineExceeded) }
-        guard !task.isAtDisk else {
-            guard rules.reportsUnknownOutcomes else { return .refused(.deadlineExceeded) }
-            return .refused(.outcomeUnknown(Self.stillAtDisk))
-        }
-        if task.isEndingLock, rules.completesBegunSteps {
-            return .refused(.outcomeUnknown("the deadline passed while the step was being decided"))
-        }
-        if task.state == .reading, let read = task.read {
-            shard.effects.append(.stopRead(read.number))
-        }
-        withdraw(write, on: &shard)
-        return .refused(.deadlineExceeded)
-    }
+    init(_ error: StorageError) { self = .storageFailed(error.reason) }
 
-    private static let stillAtDisk =
-        "the deadline passed while the write was being replicated"
+    init(_ refusal: RaftRefusal) {
+        switch refusal {
+        case .tooMuchUncommitted: self = .overloaded(resource: .unsyncedWrites)
+        case .tooManyReads: self = .overloaded(resource: .readerQueue)
+        default: self = .noLeader
+        }
+    }
 }

@@ -27,15 +27,17 @@ extension Shard {
         if campaigns.waiting.isEmpty, hasRoomForCampaign(at: now) {
             return campaigns.running.append((slot, now + Limits.campaignTurn))
         }
-        if table.regions[slot].heldDeadline == nil { campaigns.waiting.append(slot) }
-        table.regions[slot].heldDeadline = table.regions[slot].replica?.status.nextDeadline
+        let deadline = table.regions[slot].replica?.status.nextDeadline
+        if table.regions[slot].standing.holdCampaign(at: deadline) {
+            campaigns.waiting.append(slot)
+        }
     }
 
     mutating func startWaitingCampaigns(at now: Now) {
         while !campaigns.waiting.isEmpty, hasRoomForCampaign(at: now.instant) {
             let slot = campaigns.waiting.removeFirst()
             let isHeld = table.regions[slot].isCampaignHeld
-            table.regions[slot].heldDeadline = nil
+            table.regions[slot].standing.holdCampaign(at: nil)
             guard isHeld else { continue }
             campaigns.running.append((slot, now.instant + Limits.campaignTurn))
             withRegion(slot, at: now) { $0.handleDeadline(at: $1, on: &$2) }
@@ -46,7 +48,7 @@ extension Shard {
         let limit = state.settings.campaignsAtOnce
         guard campaigns.running.count >= limit else { return true }
         campaigns.running = campaigns.running.filter {
-            now < $0.until && table.regions[$0.slot].leaderPlace == .unknown
+            now < $0.until && table.regions[$0.slot].standing.place == .unknown
         }
         return campaigns.running.count < limit
     }

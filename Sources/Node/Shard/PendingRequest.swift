@@ -5,8 +5,8 @@ internal import Raft
 internal import Transactions
 
 /// A request with at least one unfinished command.
-struct PendingRequest: Sendable {
-    typealias Handle = Slab<PendingRequest>.Handle
+package struct PendingRequest: Sendable {
+    package typealias Handle = Slab<PendingRequest>.Handle
 
     var region: RegionSlot
     var requester: UnitAddress
@@ -19,7 +19,7 @@ struct PendingRequest: Sendable {
     /// The time by which repeated reads decide expiry; nil on the first attempt.
     var time: ReadTime?
     /// The timestamp that region 1 has granted for reads in another region.
-    var readVersion: Timestamp?
+    var granted: Timestamp?
     /// The log index that the outcomes so far reflect.
     var version: LogIndex = 0
     var ageMilliseconds: UInt32?
@@ -71,7 +71,12 @@ struct RequestName: Hashable, Sendable {
 }
 
 /// Identifies a command by its request and its index.
-struct CommandPlace: Hashable, Sendable {
-    var request: PendingRequest.Handle
-    var index: Int
+package struct CommandPlace: Hashable, Sendable {
+    let request: PendingRequest.Handle
+    let index: Int
+
+    package init(request: PendingRequest.Handle, index: Int) {
+        self.request = request
+        self.index = index
+    }
 }

@@ -20,27 +20,25 @@ extension Shard {
         for region in table.regions {
             if let held = heldResource(of: region) { return held }
         }
-        return state.latches.areFree ? nil : "a latch"
+        return state.work.latches.areFree ? nil : "a latch"
     }
 
     private func heldResource(of region: Region) -> String? {
-        if region.splitRequest != nil { return "a split" }
-        if !region.proposals.isEmpty || region.hasNext { return "writes that are not applied" }
-        if !region.indexReads.isEmpty {
-            return "\(region.indexReads.count) reads that wait for an index"
+        if region.leadership?.split != nil { return "a split" }
+        if region.proposals.countInFlight > 0 || region.hasNext {
+            return "writes that are not applied"
         }
-        if region.waitingForData.contains(where: { state.requests.contains($0.handle) }) {
+        if region.reads.countForIndex > 0 {
+            return "\(region.reads.countForIndex) reads that wait for an index"
+        }
+        if region.reads.awaitsData(for: state.requests.contains) {
             return "reads that wait for the data"
         }
-        if region.changeUnderWay != nil { return "a change of the group" }
-        if !region.ranges.isIdle { return "a closed range" }
-        if !region.gate.isEmpty { return "a place in the gate of transactions" }
-        if !region.locks.isEmpty { return "\(region.locks.count) locks" }
-        return nil
+        return region.changes.isIdle ? region.admission.heldResource : "a change of the group"
     }
 
     /// Whether a region changes its members or its leader, perhaps by its own decision.
-    package var isChanging: Bool { table.regions.contains { $0.changeUnderWay != nil } }
+    package var isChanging: Bool { table.regions.contains { !$0.changes.isIdle } }
 
     /// Whether writes are decided and in no entry yet.
     package var hasUnproposed: Bool { table.regions.contains(where: \.hasNext) }

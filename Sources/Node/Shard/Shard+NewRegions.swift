@@ -20,8 +20,8 @@ extension Shard {
     private mutating func addEmptyRegion(_ group: GroupID, at now: Now) -> RegionSlot? {
         guard let replica = emptyReplica?.makeEmpty(of: group, at: now.instant) else { return nil }
         var region = Region(replica, own: state.address.core, settings: state.settings)
-        if state.store.hasCaughtUp { region.catchUp = .done }
-        region.lossesSeen = state.lossCount
+        if state.store.hasCaughtUp { region.standing.noteCaughtUp() }
+        region.placement.takeLosses(state.losses, count: state.lossCount)
         state.isSplit = true
         return table.add(region)
     }
@@ -33,10 +33,10 @@ extension Shard {
             return invariant(false, "only a store with replicas applies a split")
         }
         state.counters.splits += 1
-        if !table.regions[slot].clock.isKnown { table.regions[slot].clock = new.clock }
+        table.regions[slot].time.inherit(new.clock)
         withRegion(slot, at: now) { region, now, state in
             region.stepReplica(.adoptSplit(new.descriptor, new.start), at: now, on: &state)
-            if let append = region.earlyAppend.take() {
+            if let append = region.range.takeEarlyAppend() {
                 region.stepReplica(.received(append), at: now, on: &state)
             }
             if new.campaigns { region.stepReplica(.campaign, at: now, on: &state) }
@@ -49,7 +49,7 @@ extension Shard {
             case .append(let append) = message.message.body,
             append.entries.allSatisfy({ $0.byteCount == 0 })
         else { return }
-        table.regions[slot].earlyAppend = message
+        table.regions[slot].range.keep(earlyAppend: message)
     }
 
     mutating func offerFirstSnapshot(_ message: PeerMessage, at now: Now) {

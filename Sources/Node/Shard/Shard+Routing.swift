@@ -31,7 +31,8 @@ extension Shard {
         -> RegionSlot?
     {
         if let slot = table.slot(of: request.route.region),
-            request.commands.allSatisfy({ table.regions[slot].accepts($0, by: request.route) })
+            request.commands.allSatisfy({ table.regions[slot].range.accepts($0, by: request.route) }
+            )
         {
             return slot
         }

@@ -69,7 +69,8 @@ package struct Shard {
 
     /// Whether no request is in progress.
     package var isIdle: Bool {
-        state.requests.isEmpty && table.regions.allSatisfy { $0.proposals.isEmpty && !$0.hasNext }
+        state.requests.isEmpty
+            && table.regions.allSatisfy { $0.proposals.countInFlight == 0 && !$0.hasNext }
     }
 
     /// Whether reads and, where the replica is, writes are taken.
@@ -94,7 +95,7 @@ package struct Shard {
         _ command: Command, in route: RegionRoute, at now: Now
     ) -> ShardRead? {
         guard let slot = table.slot(of: route.region),
-            table.regions[slot].accepts(command, by: route)
+            table.regions[slot].range.accepts(command, by: route)
         else { return nil }
         if state.isSplit { table.visits[slot] = nil }
         return table.regions[slot].readAtOnce(command, at: now, on: &state)
@@ -137,7 +138,7 @@ package struct Shard {
             .stores:
             invariant(false, "a shard receives no gateway events")
         }
-        while let next = state.runnable.popFirst() { run(next, at: now) }
+        while let next = state.work.runnable.popFirst() { run(next, at: now) }
         if state.isSplit, isCoordinator { noteStoreState(at: now) }
     }
 
@@ -164,7 +165,7 @@ package struct Shard {
     }
 
     private mutating func prepareStep(of slot: RegionSlot, at now: Now) {
-        table.regions[slot].usageOfOthers = table.usage(besides: slot) + state.usage.others
+        state.usageOfOthers = table.usage(besides: slot) + state.usage.others
         table.regions[slot].replica?.regionCount = state.store.regionCount
         guard slot != RegionTable.firstSlot else { return }
         table.regions[slot].followStore(at: now, on: &state)
@@ -188,14 +189,18 @@ package struct Shard {
     private mutating func run(_ next: Runnable, at now: Now) {
         switch next {
         case .latched(let write):
-            withRegion(state.region(of: write), at: now) { $0.latched(write, at: $1, on: &$2) }
+            withRegion(state.region(of: write), at: now) {
+                $0.resume(write, isLatched: true, at: $1, on: &$2)
+            }
         case .admit(let write):
-            withRegion(state.region(of: write), at: now) { $0.admit(write, at: $1, on: &$2) }
+            withRegion(state.region(of: write), at: now) {
+                $0.resume(write, isLatched: false, at: $1, on: &$2)
+            }
         case .recordTime(let request):
             withRegion(state.region(of: request), at: now) {
                 $0.recordTime(for: request, at: $1, on: &$2)
             }
-        case .message(let content): receive(content, at: now)
+        case .message(let message): receive(message.content, at: now)
         }
     }
 
@@ -230,7 +235,8 @@ package struct Shard {
             region.updatePreference(at: now, on: &state)
         }
         // The sum visits every lock, so it is computed only when space is short.
-        let reserved = disk.hasPlenty ? 0 : table.regions.reduce(0) { $0 + $1.locks.reservedBytes }
+        let reserved =
+            disk.hasPlenty ? 0 : table.regions.reduce(0) { $0 + $1.admission.locks.reservedBytes }
         state.disk?.charge(reserved + state.usage.others.reservedBytes)
         state.usage.diskWasMeasured(reservedBytes: reserved)
     }

@@ -113,8 +113,9 @@ extension Shard {
 extension ShardState {
     /// Sends a message to the shard of that core. This shard takes its own at the end of the step.
     mutating func tell(core: Int, _ content: ShardMessage.Content) {
-        guard core != address.core else { return runnable.append(.message(content)) }
-        send(.shard(ShardMessage(content: content)), to: UnitAddress(core: core, unit: .shard))
+        let message = ShardMessage(content: content)
+        guard core != address.core else { return work.runnable.append(.message(message)) }
+        send(.shard(message), to: UnitAddress(core: core, unit: .shard))
     }
 
     mutating func tell(_ group: GroupID, _ content: ShardMessage.Content) {

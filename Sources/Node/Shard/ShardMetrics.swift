@@ -26,13 +26,13 @@ extension Shard {
         scrape.add(.readsWaiting, UInt64(state.reads.count))
         scrape.add(.latchWaits, state.counters.latchWaits)
         scrape.add(.lockWaits, state.counters.lockWaits)
-        scrape.add(.locks, UInt64(table.regions.reduce(0) { $0 + $1.locks.count }))
+        scrape.add(.locks, UInt64(table.regions.reduce(0) { $0 + $1.admission.locks.count }))
         scrape.add(.versionsCollected, state.counters.versionsCollected)
         scrape.add(.cleanupLag, UInt64(cleanupLag.components.seconds), ["\(state.address.core)"])
         scrape.add(.versionsExpired, state.counters.versionsExpired)
         scrape.add(.transactionConflicts, state.counters.conflicts)
         scrape.add(.transactionReplays, state.counters.replays)
-        scrape.add(.writesWaiting, UInt64(state.latches.queuedCount))
+        scrape.add(.writesWaiting, UInt64(state.work.latches.queuedCount))
         scrape.add(.readErrors, state.counters.readErrors)
         for resource in Refusal.Resource.allCases {
             scrape.add(.overloaded, state.counters.overloads[resource] ?? 0, [resource.label])
@@ -71,8 +71,8 @@ extension Shard {
             term = max(term, raft.term)
             entries += last - raft.trail.base.index
             unapplied += last - replica.applied
-            unsyncedBytes += region.unappliedBytes + region.nextBatch.byteCount
-            waiting += region.ranges.queuedCount
+            unsyncedBytes += region.proposals.bytesInFlight + region.proposals.nextByteCount
+            waiting += region.admission.queuedCount
             guard raft.role == .leader else { continue }
             lags[raft.id.store, default: 0] += last - min(raft.durable, last)
             for follower in raft.followers {

@@ -17,12 +17,8 @@ struct ShardState {
     var requests = Slab<PendingRequest>()
     /// Finds a request by its requester's number, for `expire`.
     var names: [RequestName: PendingRequest.Handle] = [:]
-    var writes = Slab<WriteTask>()
+    var work = CoreWork()
     var reads = Slab<PendingRead>()
-    var latches = Latches()
-    /// Work that may continue, taken in a loop at the end of each step: ten thousand waiters of one
-    /// key must not become ten thousand nested calls.
-    var runnable: Deque<Runnable> = []
     /// The effects of the current step; empty between steps.
     var effects: Effects = []
 
@@ -60,6 +56,8 @@ struct ShardState {
     /// The whole store; on other cores than core 0, as of the last portion of a sweep.
     var store = StoreView()
     var usage = SharedUsage()
+    /// What all regions but the current one use, on all cores, because they share the limits.
+    var usageOfOthers = WriteUsage()
     /// Requests to yield all regions: at most one of a client and one of the node's stop.
     var drains: [(id: GroupChangeID, isFirstDone: Bool)] = []
 
@@ -67,6 +65,11 @@ struct ShardState {
         self.address = address
         self.engine = engine
         self.settings = settings
+    }
+
+    var writes: Slab<WriteTask> {
+        _read { yield work.writes }
+        _modify { yield &work.writes }
     }
 
     /// Since when the log's syncs are slow. All cores share the log.
@@ -117,7 +120,7 @@ struct ShardState {
         switch reads[PendingRead.Handle(number: token)] {
         case .answer(let place, _): region(of: place.request)
         case .decide(let write), .countRange(let write): region(of: write)
-        case .collect(let slot), .expire(let slot), .locks(let slot, _): slot
+        case .collect(let slot), .expire(let slot), .locks(let slot): slot
         case nil: RegionTable.firstSlot
         }
     }
@@ -149,23 +152,6 @@ struct ShardState {
         }
     }
 
-    // MARK: Latches
-
-    mutating func releaseLatch(of task: WriteTask) {
-        guard let slot = task.slot else { return }
-        var admitted: [WriteTask.Handle] = []
-        latches.release(slot, task.mode, admitted: &admitted)
-        goOn(admitted)
-    }
-
-    /// These writes hold the latch that they waited for.
-    mutating func goOn(_ admitted: [WriteTask.Handle]) {
-        for next in admitted {
-            writes[next]?.holdsLatch = true
-            runnable.append(.latched(next))
-        }
-    }
-
     // MARK: Other units
 
     /// Reports the result of a change. A drain that region 1 has completed waits for the others.
@@ -180,6 +166,12 @@ struct ShardState {
             drains.remove(at: index)
         }
         effects.append(.changed(id, result))
+    }
+
+    /// Lets the engine reclaim space, once per disk check.
+    mutating func reportShortage() {
+        if !hasReportedShortage { effects.append(.refusedForSpace) }
+        hasReportedShortage = true
     }
 
     mutating func reportCaughtUp() {
@@ -197,6 +189,10 @@ struct ShardState {
         effects.append(.send(Envelope(from: address, to: unit, body: body)))
     }
 
+    mutating func tellOwnGateway(_ body: Envelope.Body) {
+        send(body, to: UnitAddress(core: address.core, unit: .gateway))
+    }
+
     mutating func tellGateways(_ body: Envelope.Body) {
         for core in 0..<settings.cores { send(body, to: UnitAddress(core: core, unit: .gateway)) }
     }
@@ -206,16 +202,4 @@ struct ShardState {
         let owner = UnitAddress(core: core, unit: .shard)
         effects.append(.send(Envelope(from: requester, to: owner, body: body)))
     }
-}
-
-/// Work that continues at the end of a step.
-enum Runnable: Sendable {
-    /// The write holds its latch now.
-    case latched(WriteTask.Handle)
-    /// The write waited for a range, a lock or another write, and asks again.
-    case admit(WriteTask.Handle)
-    /// The request needs the record of the group's time.
-    case recordTime(PendingRequest.Handle)
-    /// A message of this shard to itself.
-    indirect case message(ShardMessage.Content)
 }

@@ -6,10 +6,11 @@
 /// The time to live is only kept here, on the monotonic clock: a heartbeat costs no log entry, and
 /// a new leader gives every coordinator the full time to find it.
 internal import Base
-internal import Transactions
+internal import Replication
+package import Transactions
 
-struct LockTable: Sendable {
-    struct Entry: Sendable {
+package struct LockTable: Sendable {
+    package struct Entry: Sendable {
         var lock: PartLock
         let keys: KeySet
         /// The prewrite that has claimed the lock; nil once the lock is stored.
@@ -25,9 +26,9 @@ struct LockTable: Sendable {
         var isEnding = false
     }
 
-    typealias Handle = Slab<Entry>.Handle
+    package typealias Handle = Slab<Entry>.Handle
 
-    var timeToLive = Limits.lockTimeToLive
+    private let timeToLive: Duration
     private var entries = Slab<Entry>()
     private var byID: [LockID: Handle] = [:]
     private var byKey: [Key: Handle] = [:]
@@ -39,6 +40,8 @@ struct LockTable: Sendable {
     private(set) var generation: UInt64 = 0
     /// No lock has to be checked before this time.
     private(set) var nextCheck = Instant.distantFuture
+
+    init(timeToLive: Duration) { self.timeToLive = timeToLive }
 
     var isEmpty: Bool { entries.isEmpty }
     var count: Int { entries.count }
@@ -66,7 +69,7 @@ struct LockTable: Sendable {
 
     // MARK: Conflicts
 
-    func id(of handle: Handle) -> LockID? { entries[handle]?.lock.id }
+    package func id(of handle: Handle) -> LockID? { entries[handle]?.lock.id }
     func holder(ofName name: Key) -> Handle? { byName[name] }
 
     /// Whether the transaction has locked a key or a range here.
@@ -82,7 +85,7 @@ struct LockTable: Sendable {
     }
 
     /// The locks on any of these keys or ranges.
-    func holders(of keys: KeySet) -> [Handle] {
+    package func holders(of keys: KeySet) -> [Handle] {
         var found = Set(keys.keys.compactMap { byKey[$0] })
         found.formUnion(candidates(for: keys).filter { entries[$0]?.keys.overlaps(keys) == true })
         return found.sorted { $0.index < $1.index }
@@ -100,6 +103,11 @@ struct LockTable: Sendable {
         if let minCommit = entry.lock.minCommit { return minCommit <= version }
         return isStored(handle) && entry.lock.id.start < version
     }
+
+    /// A lock belongs to the region of its anchor, so a split waits for locks across its border.
+    /// History: (1) one lock covers `a` and `z`, (2) the child takes it along with `a`, (3) the
+    /// parent lets another transaction write `z`.
+    func hasLock(across border: Key) -> Bool { all.contains { $0.spans(border: border) } }
 
     func isClaimed(_ id: LockID, by write: WriteTask.Handle) -> Bool {
         byID[id].flatMap { entries[$0]?.claimant } == write
@@ -215,5 +223,13 @@ struct LockTable: Sendable {
         rangeCount -= entry.keys.ranges.count
         if entries.isEmpty { (byKey, nextCheck) = ([:], .distantFuture) }
         return entry.waiting
+    }
+}
+
+extension PartLock {
+    /// - Parameter border: a stored key of either space.
+    func spans(border: Key) -> Bool {
+        guard case (.versioned, let key) = KeySpace.position(of: border) else { return false }
+        return spans(key)
     }
 }

@@ -7,7 +7,7 @@
 internal import Base
 
 struct RangeGate: Sendable {
-    struct Closed: Sendable {
+    private struct Closed: Sendable {
         var range: KeyRange
         var delete: WriteTask.Handle
         /// Writes of this epoch and older ones come before it.
@@ -20,7 +20,7 @@ struct RangeGate: Sendable {
     /// Stands for an intent, which outlives the write that stored it.
     private static let intent = WriteTask.Handle(number: .max)
 
-    private(set) var closed: [Closed] = []
+    private var closed: [Closed] = []
     private var epoch: UInt64 = 0
     /// An upper bound on the withdrawn writes that are still queued.
     private var withdrawnCount = 0
@@ -74,13 +74,13 @@ struct RangeGate: Sendable {
     }
 
     /// Returns, once each, the closed ranges whose older writes have all finished.
-    mutating func takeReady(despiteOlder: Bool) -> [Closed] {
+    mutating func takeReady(despiteOlder: Bool) -> [(write: WriteTask.Handle, range: KeyRange)] {
         guard !closed.isEmpty else { return [] }
         let oldest = despiteOlder ? .max : underWay.keys.min() ?? .max
-        var ready: [Closed] = []
+        var ready: [(write: WriteTask.Handle, range: KeyRange)] = []
         for index in closed.indices where !closed[index].hasBegun && closed[index].epoch < oldest {
             closed[index].hasBegun = true
-            ready.append(closed[index])
+            ready.append((closed[index].delete, closed[index].range))
         }
         return ready
     }

@@ -38,15 +38,18 @@ package struct GarbagePasses: Sendable {
     private var latest = WallTime(milliseconds: 0)
     private var mayHaveOutcomes = true
 
-    /// - Parameter earlier: the passes of this replica's last leadership.
-    package init(
-        _ progress: CleanupProgress, settings: CleanupSettings, after earlier: GarbagePasses? = nil
-    ) {
+    /// - Parameter awaitsSearch: whether a search of an earlier leadership has not returned yet.
+    package init(_ progress: CleanupProgress, settings: CleanupSettings, awaitsSearch: Bool = false)
+    {
         self.progress = progress
         self.settings = settings
-        switch earlier?.phase {
-        case .searching, .abandoned: phase = .abandoned
-        case .idle, .writing, nil: break
+        if awaitsSearch { phase = .abandoned }
+    }
+
+    package var isSearchInFlight: Bool {
+        switch phase {
+        case .searching, .abandoned: true
+        case .idle, .writing: false
         }
     }
 

@@ -18,7 +18,7 @@ struct RecordedHolds: Sendable {
     /// The entry that lowers the floor, until it is applied, and the floor without this entry.
     private var lowering: (entry: UInt64, before: Timestamp)?
 
-    init(_ record: HoldRecord = HoldRecord(floor: .zero), settings: CleanupSettings) {
+    init(_ record: HoldRecord, settings: CleanupSettings) {
         holdTime = settings.holdTime
         held = VersionHolds(countMax: settings.holdsMax)
         self.record = record
@@ -58,44 +58,4 @@ struct RecordedHolds: Sendable {
 
     /// The awaited entry was refused.
     mutating func refused() { record.floor = lowering?.before ?? record.floor }
-}
-
-extension Region {
-    /// Whether the next leader would keep every version that this one holds.
-    var areHoldsRecorded: Bool { garbage.holds.awaitedEntry.map { isApplied($0) } ?? true }
-
-    mutating func hold(_ version: Timestamp, at now: Now) {
-        guard isOracle else { return holdAtOracle(version) }
-        guard knowsTime, version >= garbage.safePoint,
-            now.wall.elapsed(since: version.wall) < settings.cleanup.holdAgeMax
-        else { return }
-        let held = versionHeld(byUseOf: version, at: now)
-        propose(garbage.holds.use(held, entry: entriesProposed + 1, at: now.instant))
-    }
-
-    /// Called in each round, so that the next leader waits only for the rest of each hold.
-    mutating func raiseHoldFloor(to limit: Timestamp, at now: Now) {
-        propose(garbage.holds.raiseFloor(to: limit, at: now.instant))
-    }
-
-    private mutating func propose(_ record: HoldRecord?) {
-        if let record { nextBatch.put(.raw, HoldRecord.key, record.encoded) }
-    }
-
-    mutating func loadHolds(at now: Now, on shard: inout ShardState) throws(StorageError) {
-        garbage.holds = RecordedHolds(settings: settings.cleanup)
-        guard isOracle, mayHaveVersions else { return }
-        guard let record = try HoldRecord(shard.readRecord(.raw, HoldRecord.key)) else {
-            throw .failed("the record of held versions was not read from the disk")
-        }
-        garbage.holds = RecordedHolds(record, settings: settings.cleanup)
-        if inheritsHolds { garbage.holds.inherit(at: now.instant) }
-    }
-
-    /// The log has refused that entry. If it had a hold, the reads that wait for it are refused.
-    mutating func forgetHolds(of entry: UInt64, on shard: inout ShardState) {
-        guard garbage.holds.awaitedEntry == entry else { return }
-        garbage.holds.refused()
-        refuseVersionReads(.noLeader, on: &shard)
-    }
 }

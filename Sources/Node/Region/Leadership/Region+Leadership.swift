@@ -1,37 +1,134 @@
-/// A region as a member of its Raft group: leadership, peer messages and the group's time.
-///
-/// Requests from other stores are never forwarded again, so a request makes at most one hop even if
-/// stores disagree about the leader.
+/// Begins and ends the `Leadership` of a region, and tells the other units where the leader is.
 internal import Base
 internal import Commands
 internal import Raft
 internal import Replication
+internal import Storage
+internal import Transactions
 
 extension Region {
-    // MARK: Leadership
+    /// Called after each step of the replica.
+    mutating func updateLeadership(at now: Now, on shard: inout ShardState) {
+        switch (replica?.status.isServing == true, hasLeadership) {
+        case (true, false): beginLeadership(at: now, on: &shard)
+        case (false, true): endLeadership(at: now, on: &shard)
+        case (true, true), (false, false): break
+        }
+        noteLeader(at: now, on: &shard)
+    }
+
+    // MARK: The beginning
+
+    /// The records are nearly always cached. A few small blocking reads per term are cheaper than
+    /// delaying the new leader.
+    @inline(never)
+    private mutating func beginLeadership(at now: Now, on shard: inout ShardState) {
+        do throws(StorageError) {
+            let found = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
+            let record = found ?? TimeRecord()
+            let hasVersions = range.mayHaveVersions(by: record)
+            guard let locks = try storedLocks(hasVersions: hasVersions, at: now, on: &shard) else {
+                return
+            }
+            admission.setLocks(locks, at: now.instant, on: &shard.work)
+            shard.disk?.charge(admission.locks.reservedBytes)
+            let cleanup = Cleanup(
+                try storedCleanup(hasVersions: hasVersions, on: shard), hasVersions: hasVersions,
+                awaitsSearch: succession.awaitsSearch, settings: settings, at: now.instant)
+            let intent = RangeIntent(
+                try storedDeletions(in: shard.engine), at: now.instant,
+                mutations: settings.mutations)
+            if let keys = intent.keys { admission.setIntent(keys, on: &shard.work) }
+            leadership = Leadership(
+                time: RecordedTime(record, writtenAt: succession.timeWrittenAt),
+                oracle: OracleClient(
+                    number: succession.oracleNumber, mutations: settings.mutations),
+                versionReads: VersionReads(mutations: settings.mutations), cleanup: cleanup,
+                expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent)
+            time.beginLeading(after: record)
+        } catch {
+            shard.effects.append(.damaged(error))
+        }
+    }
+
+    /// Returns nil while a reader thread looks for them.
+    private mutating func storedLocks(
+        hasVersions: Bool, at now: Now, on shard: inout ShardState
+    ) throws(StorageError) -> [PartLock]? {
+        switch succession.takeLocks(of: term) {
+        case .reading: return nil
+        case .read(let locks): return locks
+        case .unread: break
+        }
+        guard hasVersions, rules.loadsLocks else { return [] }
+        let keys = range.keys.versioned
+        if let locks = try PartLock.all(of: keys, in: shard.engine.latest, tier: .cached) {
+            return locks
+        }
+        succession.beginReadingLocks(in: term)
+        // Each region has one such read at most, so it needs no room in the queue.
+        let read = shard.reads.insert(.locks(slot))
+        shard.effects.append(.read(read.number, .locks(keys), nil, firstTime(at: now)))
+        return nil
+    }
+
+    mutating func locksWereRead(
+        _ result: Result<Outcome, Refusal>, at now: Now, on shard: inout ShardState
+    ) {
+        guard case .success(.ruled(.locks(let stored))) = result else {
+            return shard.effects.append(.damaged(.unreadable("the locks of region \(group)")))
+        }
+        succession.locksWereRead(stored)
+        if shard.failure == nil { updateLeadership(at: now, on: &shard) }
+    }
+
+    private func storedDeletions(
+        in engine: any KeyValueEngine
+    ) throws(StorageError) -> DeletionRecord {
+        guard isSplit, rules.loadsIntents else { return DeletionRecord() }
+        if let record = try DeletionRecord(of: group, in: engine.latest, tier: .cached) {
+            return record
+        }
+        return try DeletionRecord(of: group, in: engine.latest, tier: .disk) ?? DeletionRecord()
+    }
+
+    // MARK: The end
+
+    /// The replica has reported another role. Its `Leadership` ends after the effects of that step.
+    mutating func stepDown(at now: Now, on shard: inout ShardState) {
+        // History: (1) a write is decided and waits for more, (2) another store leads and
+        // acknowledges a write of that key, (3) this one leads again and proposes its own.
+        if rules.dropsBatchWithLeadership { refuseNext(.noLeader, at: now, on: &shard) }
+        refuseSplit(leader: standing.leader, on: &shard)
+        if changes.stopSnapshots() { shard.effects.append(.stopSnapshots(group)) }
+        if let result = changes.resultOfStepDown { finishChange(result, at: now, on: &shard) }
+        refuseTimeWaiters(.noLeader, on: &shard)
+        refuseVersionReads(.noLeader, on: &shard)
+    }
+
+    /// Refuses all that waits in it, also if a nested step comes here before `stepDown`.
+    @inline(never)
+    private mutating func endLeadership(at now: Now, on shard: inout ShardState) {
+        refuseSplit(leader: replica?.raft.leader, on: &shard)
+        refuseTimeWaiters(.noLeader, on: &shard)
+        refuseVersionReads(.noLeader, on: &shard)
+        let waiters = leadership?.oracle.cancel() ?? []
+        if let ended = leadership.take() { succession.inherit(from: ended) }
+        refuse(waiters, .noLeader, at: now, on: &shard)
+        admission.setLocks([], at: now.instant, on: &shard.work)
+        if admission.hasIntent { admission.setIntent(nil, on: &shard.work) }
+    }
+
+    // MARK: Other units
 
     /// Reports a change of the leader to the gateways and to the shards of other cores.
-    ///
-    /// Those shards read directly only while the group has one replica, so they need no lease. With
-    /// more replicas they forward every read.
     mutating func noteLeader(at now: Now, on shard: inout ShardState) {
-        let status = replica?.status ?? .none
-        isServing = servesBeforeApplying || status.isServing && knowsTime
-        hasFollowers = status.hasFollowers
-        leaseEnd = servesBeforeApplying ? .distantFuture : status.leaseEnd ?? .origin
+        var status = replica?.status ?? .none
+        status.isServing = status.isServing && hasLeadership
+        let hasMoved = standing.update(rules.trusted(status))
         if isServing { caughtUp(on: &shard) }
-        let place: LeaderPlace =
-            if isServing {
-                .here
-            } else if let leader, leader != replica?.raft.id, !isCampaignHeld {
-                .store(leader.store)
-            } else {
-                .unknown
-            }
-        let hasMoved = place != leaderPlace
-        leaderPlace = place
-        if isSplit, hasMoved || noticedEpoch != descriptor.route.epoch {
-            noticedEpoch = descriptor.route.epoch
+        let place = standing.place
+        if isSplit, standing.notice(epoch: range.descriptor.route.epoch) || hasMoved {
             let notice = Envelope.Body.region(RegionNotice(descriptor: descriptor, leader: place))
             shard.tellGateways(notice)
             if group == .first { shard.tellOtherShards(notice) }
@@ -43,103 +140,18 @@ extension Region {
         }
         guard settings.cores > 1, takesRequests else { return }
         // Other cores do not know the intents of range deletes across regions.
-        let mayRead = leaseEnd == .distantFuture && changeUnderWay == nil && !isSplit
-        guard let number = readers.tell(mayRead) else { return }
-        let wall = max(now.wall, time.record.start)
+        let mayRead = standing.leaseEnd == .distantFuture && changes.isIdle && !isSplit
+        guard let number = standing.tellReaders(mayRead) else { return }
+        let wall = max(now.wall, recordedStart)
         shard.tellOtherShards(.serving(mayRead, number: number, time: wall))
     }
 
-    var servesBeforeApplying: Bool {
-        !rules.appliesBeforeServing && replica?.raft.role == .leader
+    mutating func askWhetherCaughtUp(at now: Now, on shard: inout ShardState) {
+        guard shard.failure == nil, hasReplica, standing.beginCatchUp() else { return }
+        stepReplica(.read(.catchUp), at: now, on: &shard)
     }
 
-    // MARK: Other stores
-
-    func send(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
-        var message = message
-        if message.message.body.tellsTime, clock.isKnown { message.time = now.wall }
-        if case .readIndex = message.message.body, indexReads.needsTime { message.time = now.wall }
-        if case .heartbeatReply = message.message.body { message.load = shard.store.loads.own }
-        let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
-        shard.send(.raft(message), to: peer)
-    }
-
-    /// Returns whether a remote request fits into the queue, and refuses it otherwise.
-    mutating func admits(
-        _ request: RegionRequest, from requester: UnitAddress, on shard: inout ShardState
-    ) -> Bool {
-        guard shard.peerRequestCount >= Limits.requestsFromPeers else { return true }
-        var outcomes: [Outcome] = []
-        for command in request.commands {
-            outcomes.append(shard.refuse(command, .overloaded(resource: .peerRequests)))
-        }
-        reply(request.number, outcomes, to: requester, on: &shard)
-        return false
-    }
-
-    /// Tells Raft that messages to that store may have been lost.
-    mutating func unreachable(_ store: StoreID, at now: Now, on shard: inout ShardState) {
-        let members = replica?.raft.membership.everyone ?? []
-        for member in members where member.store == store && member != replica?.raft.id {
-            stepReplica(.unreachable(member), at: now, on: &shard)
-        }
-    }
-
-    // MARK: The group's time
-
-    /// `now`, with the group's time in the place of the node's wall clock.
-    mutating func groupTime(_ now: Now) -> Now { clock.read(now, as: clockPart) }
-
-    /// Reads the group's time without changing the clock; nil while it is unknown.
-    func shownTime(at now: Now) -> WallTime? {
-        var clock = clock
-        let now = clock.read(now, as: clockPart)
-        return clock.isKnown || isServing ? now.wall : nil
-    }
-
-    private var clockPart: GroupClock.Part {
-        guard hasFollowers || isServing || !hasReplica else { return .follower }
-        return rules.continuesGroupTime ? .leader : .wallClock
-    }
-
-    /// Adopts the time in a message, unless the message is from an earlier term.
-    mutating func hearTime(of message: PeerMessage, at now: Instant) {
-        if case .readIndex = message.message.body { return }
-        guard let time = message.time, message.message.term >= replica?.raft.term ?? .max,
-            rules.adoptsLeaderTime
-        else { return }
-        let leading = message.message.body.isOfLeader ? message.message.term : nil
-        clock.hear(time, leading: leading, at: now)
-    }
-}
-
-/// Tracks whether the shards of other cores may read directly, and their acknowledgements.
-struct ReaderShards: Sendable {
-    /// On a core without the replica: whether a `serving` message has arrived.
-    var isTold = false
-    private let own: Int
-    private var mayRead: Bool?
-    private var number: UInt64 = 0
-    /// The last sequence number that each core has acknowledged.
-    private var seen: [UInt64]
-
-    init(cores: Int, own: Int) {
-        self.own = own
-        seen = Array(repeating: 0, count: cores)
-    }
-
-    /// Returns the sequence number for a new `serving` message; nil if nothing has changed.
-    mutating func tell(_ mayRead: Bool) -> UInt64? {
-        guard mayRead != self.mayRead else { return nil }
-        self.mayRead = mayRead
-        number += 1
-        return number
-    }
-
-    mutating func saw(_ number: UInt64, core: Int) { seen[core] = max(seen[core], number) }
-
-    /// Whether every core has acknowledged the last message.
-    var haveSeen: Bool {
-        seen.indices.allSatisfy { $0 == own || seen[$0] == number }
+    mutating func caughtUp(on shard: inout ShardState) {
+        if standing.noteCaughtUp(), !shard.isSplit { shard.reportCaughtUp() }
     }
 }

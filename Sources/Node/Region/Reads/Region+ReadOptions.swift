@@ -20,16 +20,13 @@ extension Region {
             return
         }
         if let refusal = refusal(of: rule, at: now, on: &shard) {
-            let refused = request.commands.map { shard.refuse($0, refusal) }
-            reply(request.number, refused, to: requester, on: &shard)
-            return
+            return refuse(request, from: requester, refusal, on: &shard)
         }
-        let waiting = IndexedRead(
-            handle: shard.insert(request, from: requester), request: request, cameAt: now.instant)
+        let waiting = IndexedRead(shard.insert(request, from: requester), request, at: now.instant)
         if isFresh(rule, at: now), has(rule) {
             readWhenThere(waiting, at: now, on: &shard)
         } else {
-            indexReads.add(.request(waiting))
+            reads.awaitIndex(.request(waiting))
         }
     }
 
@@ -37,7 +34,7 @@ extension Region {
         of rule: ReadRule, at now: Now, on shard: inout ShardState
     ) -> Refusal? {
         if shard.failure != nil { return .noLeader }
-        guard indexReads.count + waitingForData.count < Limits.readsForIndex else {
+        guard reads.hasRoomForBoth else {
             return .overloaded(resource: .readerQueue)
         }
         return roleRefusal(rule, at: now)
@@ -48,26 +45,17 @@ extension Region {
         switch rule.replica {
         case .any: return nil
         case .leader: return leads ? nil : .noLeader
-        case .follower: return leads ? .notFollower(elsewhere: nextFollower(at: now)) : nil
+        case .follower:
+            guard leads else { return nil }
+            let active = replica?.raft.activeFollowers(at: now.instant) ?? []
+            return .notFollower(elsewhere: reads.nextFollower(of: active))
         }
-    }
-
-    /// Picks a recently active follower, round-robin. In a sleeping group all followers count,
-    /// because all were active when it fell asleep.
-    private mutating func nextFollower(at now: Now) -> StoreID? {
-        guard let raft = replica?.raft else { return nil }
-        let live = raft.followers.filter {
-            raft.isAsleep || now.instant < $0.heardAt + raft.settings.electionTimeout
-        }
-        guard !live.isEmpty else { return nil }
-        lastFollower = (lastFollower + 1) % live.count
-        return live[lastFollower].id.store
     }
 
     func isFresh(_ rule: ReadRule, at now: Now) -> Bool {
-        if now.instant < leaseEnd, isCurrent { return true }
+        if hasLease(at: now.instant) { return true }
         guard let bound = rule.ageMillisecondsMax else { return false }
-        if !rules.boundsStaleness { return true }
+        guard rules.boundsStaleness else { return true }
         guard let age = replica?.freshness.age(at: now.instant) else { return false }
         return age <= .milliseconds(Int64(bound))
     }
@@ -90,7 +78,7 @@ extension Region {
         if rule.ageMillisecondsMax != nil, !isFresh(rule, at: now) {
             var again = waiting
             again.cameAt = now.instant
-            return indexReads.add(.request(again))
+            return reads.awaitIndex(.request(again))
         }
         readWhenThere(waiting, at: now, on: &shard)
     }
@@ -101,7 +89,7 @@ extension Region {
     ) {
         guard let rule = waiting.request.rule, let status = replica?.status else { return }
         guard status.isReadable else {
-            waitingForData.append(waiting)
+            reads.awaitData(waiting)
             return
         }
         if let refusal = roleRefusal(rule, at: now) {
@@ -109,7 +97,7 @@ extension Region {
             return
         }
         if rule.ageMillisecondsMax == nil {
-            if now.instant < leaseEnd {
+            if now.instant < standing.leaseEnd {
                 shard.counters.leaseReads += 1
             } else {
                 shard.counters.indexReads += 1
@@ -127,7 +115,7 @@ extension Region {
         if status.isSettled, waiting.request.commands.count == 1,
             let outcome = readInline(
                 waiting.request.commands[0], looksAgain: true,
-                by: readTime(of: waiting.handle, at: now, on: &shard), on: &shard)
+                by: readTime(of: waiting.handle, at: now, on: shard), on: &shard)
         {
             shard.requests[waiting.handle]?.version = status.applied
             complete(CommandPlace(request: waiting.handle, index: 0), outcome, on: &shard)
@@ -142,7 +130,7 @@ extension Region {
 
     /// The age of the local data, rounded up.
     private func ageMilliseconds(at now: Now) -> UInt32? {
-        if now.instant < leaseEnd, isCurrent { return 0 }
+        if hasLease(at: now.instant) { return 0 }
         guard let age = replica?.freshness.age(at: now.instant) else { return nil }
         return UInt32(clamping: (age.wholeNanoseconds + 999_999) / 1_000_000)
     }
@@ -167,10 +155,8 @@ extension Region {
 
     /// Retries the reads that waited for a snapshot to be installed.
     mutating func goOnWithData(at now: Now, on shard: inout ShardState) {
-        var waiting: [IndexedRead] = []
-        swap(&waiting, &waitingForData)
         // The others have been answered, because their deadline passed.
-        for read in waiting where shard.requests.contains(read.handle) {
+        for read in reads.takeAllForData() where shard.requests.contains(read.handle) {
             readWhenThere(read, at: now, on: &shard)
         }
     }

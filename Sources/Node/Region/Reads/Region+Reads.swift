@@ -31,8 +31,8 @@ enum PendingRead: Sendable {
     case collect(RegionSlot)
     /// Expired values, which are then replaced by expiry records.
     case expire(RegionSlot)
-    /// The stored locks, for the leader of that term.
-    case locks(RegionSlot, Term)
+    /// The stored locks, for a new leader.
+    case locks(RegionSlot)
 }
 
 /// The outcome of an inline read, and the role of the replica that served it.
@@ -46,13 +46,13 @@ extension Region {
     mutating func readAtOnce(
         _ command: Command, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
-        guard now.instant < leaseEnd, isCurrent, !isBeingWritten(command, on: &shard),
+        guard hasLease(at: now.instant), !isBeingWritten(command, on: shard),
             let outcome = readInline(
                 command, looksAgain: true, by: firstTime(at: groupTime(now)), on: &shard),
             !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
         else { return nil }
         shard.counters.leaseReads += 1
-        if isSplit { load.record(command) }
+        if isSplit { placement.record(command) }
         return ShardRead(outcome: outcome, role: servingRole)
     }
 
@@ -67,9 +67,9 @@ extension Region {
         }
         if request.needsTimestamp {
             guard isOracle else {
-                return awaitReadVersion(for: request, from: requester, at: now, on: &shard)
+                return awaitVersion(for: request, from: requester, at: now, on: &shard)
             }
-        } else if isBeingWritten(request.commands[0], on: &shard) {
+        } else if isBeingWritten(request.commands[0], on: shard) {
             return reply(request.number, [.commitStep(.blocked)], to: requester, on: &shard)
         }
         guard certainlyLeads(for: request, at: now) else {
@@ -94,13 +94,31 @@ extension Region {
             request, shard.insert(request, from: requester), isCold: isCold, at: now, on: &shard)
     }
 
-    /// Whether the local data has every entry that a follower may have applied. The lease alone
-    /// does not guarantee that. History: (1) a follower hears that an entry is committed, applies
-    /// it and shows it to a client, (2) the leader, whose disk was slower, has not applied it and
-    /// shows what was there before.
-    var isCurrent: Bool {
-        !hasFollowers || replica?.status.isCurrent != false
-            || !rules.leaseReadsWaitForApply
+    /// Whether a read needs no other replica: the lease holds, and the local data has every entry
+    /// that a follower may have applied. History: (1) a follower hears that an entry is committed,
+    /// applies it and shows it to a client, (2) the leader, whose disk was slower, has not applied
+    /// it and shows what was there before.
+    func hasLease(at now: Instant) -> Bool {
+        now < standing.leaseEnd
+            && (!standing.hasFollowers || replica?.status.isCurrent != false
+                || !rules.leaseReadsWaitForApply)
+    }
+
+    /// Timestamps are issued, and reads are answered, while this replica certainly leads.
+    func certainlyLeads(for request: RegionRequest, at now: Now) -> Bool {
+        hasLease(at: now.instant) || !rules.needsLease(request) && hasLeadership
+    }
+
+    /// Whether a latest read has to become a read at a version, because a write of its key may have
+    /// a timestamp already. History that this prevents: (1) a put of `a` gets 10 and is not
+    /// applied, (2) another region acknowledges `b` at 12, (3) that client reads the old `a`,
+    /// although the state at 11 has the new `a` with the old `b`.
+    // Hot path: every read of one key, as far as the first condition.
+    private func isBeingWritten(_ command: Command, on shard: borrowing ShardState) -> Bool {
+        guard case .transaction(let read) = command, range.sharesVersionedKeys,
+            let key = read.pointRead, rules.latestReadsWaitForWrites
+        else { return false }
+        return admission.isBeingWritten(key, on: shard.work)
     }
 
     /// Runs the reads of a request. The caller has checked that the local data is fresh enough.
@@ -118,7 +136,7 @@ extension Region {
         var view = given
         // Border marks describe the state that the other reads of the request see.
         if view == nil, case .rangeDeletion? = request.commands.last { view = shard.engine.view() }
-        let time = readTime(of: handle, at: now, on: &shard)
+        let time = readTime(of: handle, at: now, on: shard)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
             if !isCold, let outcome = readInline(command, of: view, by: time, on: &shard) {
@@ -145,15 +163,12 @@ extension Region {
         case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
         case .raw(.count), .raw(.deleteRange), .commitStep: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
-        case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
-            .raw(.touch), .raw(.increment), .transaction,
-            .rangeDeletion:
-            break
+        case .raw, .transaction, .rangeDeletion: break
         }
         // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
         do {
-            let time = rules.cachedReadsHideExpired ? time : .never
+            let time = rules.timeOfCachedRead(time)
             let outcome = try command.read.run(
                 on: shard.engine, view, at: time, tier: .cached, limits: settings.rules)
             guard let outcome else {
@@ -161,13 +176,16 @@ extension Region {
                 return nil
             }
             if outcome.isUnrecorded { return outcome }
-            if outcome.isBlocked { return try outcomeOfBlocked(command, in: shard.engine) }
+            // A latest read never skips an intent. Its gateway repeats it at a version.
+            if outcome.isBlocked {
+                return try rules.outcome(ofBlocked: command, last: self.time.last, in: shard.engine)
+            }
             shard.readBytes += outcome.byteCount
             shard.counters.count(command, outcome)
-            return settings.mutations.page(outcome)
+            return rules.page(outcome)
         } catch {
             shard.counters.readErrors += 1
-            return shard.refuse(command, Self.refusal(of: error))
+            return shard.refuse(command, Refusal(error))
         }
     }
 
@@ -184,16 +202,15 @@ extension Region {
         switch pending {
         case .collect, .expire, .locks: break
         case .answer(let place, _):
-            time = readTime(of: place.request, at: now, on: &shard)
+            time = readTime(of: place.request, at: now, on: shard)
             shard.requests[place.request]?.commands[place.index] = .reading(handle)
         case .decide(let write), .countRange(let write):
             time.mayBeClosed = false
             if case .countRange = pending { time.rule = .clock }
             shard.writes[write]?.read = handle
-            shard.writes[write]?.term = replica?.raft.term ?? 0
+            shard.writes[write]?.term = term
         }
-        if !rules.diskReadsHideExpired { time = .never }
-        shard.effects.append(.read(handle.number, read, view, time))
+        shard.effects.append(.read(handle.number, read, view, rules.timeOfDiskRead(time)))
     }
 
     mutating func finishRead(
@@ -205,7 +222,7 @@ extension Region {
             return
         }
         if case .failure = result { shard.counters.readErrors += 1 }
-        conclude(pending, result.mapError(Self.refusal), at: now, on: &shard)
+        conclude(pending, result.mapError { Refusal($0) }, at: now, on: &shard)
     }
 
     private mutating func conclude(
@@ -213,8 +230,8 @@ extension Region {
         on shard: inout ShardState
     ) {
         switch (pending, result) {
-        case (.collect, _): collect(result, at: now, on: &shard)
-        case (.locks(_, let term), _): locksWereRead(result, in: term, at: now, on: &shard)
+        case (.collect, _): removeVersions(result, at: now, on: &shard)
+        case (.locks, _): locksWereRead(result, at: now, on: &shard)
         case (.expire, _): recordExpiries(result, at: now, on: &shard)
         case (.answer(let place, _), .success(.expiryUnrecorded)):
             complete(place, .expiryUnrecorded, on: &shard)
@@ -224,13 +241,15 @@ extension Region {
             }
             let answer = command.answer(toRead: outcome)
             shard.counters.count(command, answer)
-            complete(place, settings.mutations.page(answer), on: &shard)
+            complete(place, rules.page(answer), on: &shard)
         case (.answer(let place, let command), .failure(let refusal)):
             complete(place, shard.refuse(command, refusal), on: &shard)
         case (.decide(let write), .success(.expiryUnrecorded)):
             decide(write, current: nil, recordsTime: true, at: now, on: &shard)
         case (.decide(let write), .success(.ruled(let ruling))):
             settle(write, ruling, at: now, on: &shard)
+        case (.decide(let write), .success(.refused(let refusal))):
+            abandon(write, refusal, at: now, on: &shard)
         case (.decide(let write), .success(let outcome)):
             decide(write, current: outcome.value, at: now, on: &shard)
         case (.countRange(let write), .success(let outcome)):
@@ -240,8 +259,6 @@ extension Region {
             abandon(write, refusal, at: now, on: &shard)
         }
     }
-
-    static func refusal(of error: StorageError) -> Refusal { .storageFailed(error.reason) }
 }
 
 extension Command {

@@ -1,115 +1,76 @@
-/// Splits, as the parent's leader runs them, and the checks that keep a region within its keys.
+/// Splits, as the parent's leader runs them, and the ids that region 1 grants for their children.
 ///
-/// A split goes: request → id from region 1 → one log entry → applied → the child campaigns. Writes
-/// that were decided earlier precede the entry in the log. Later writes of the child's keys are
-/// refused without effect, and the gateway sends them to the child. Other keys are not affected.
+///     requestSplit ─▶ id from region 1 ─▶ one log entry ─▶ applied ─▶ the child campaigns
+///
+/// Writes that were decided earlier precede the entry in the log. `RegionRange` refuses later
+/// writes of the child's keys.
 internal import Base
-internal import Commands
-internal import DequeModule
 internal import Raft
 internal import Replication
 internal import Storage
-
-/// A split that waits for the id of its child.
-struct SplitRequest: Sendable {
-    var id: GroupChangeID?
-    /// The border, a stored key.
-    var key: Key
-    /// When the id is requested next.
-    var askAt: Instant
-    var deadline: Instant
-    /// The core for the child; nil for any.
-    var place: RegionAllocation.Place?
-}
+internal import Transactions
 
 extension Region {
-    // MARK: The region's keys
-
-    /// Whether this region serves a command that names this route. An older epoch is accepted for
-    /// keys that the region still has, because ranges only shrink.
-    // Hot path: every command.
-    func accepts(_ command: Command, by route: RegionRoute) -> Bool {
-        guard route.epoch <= descriptor.route.epoch, descriptor.isInitialized else { return false }
-        return owns(command)
-    }
-
-    private func owns(_ command: Command) -> Bool {
-        !isSplit || keys.contain(command) || !rules.checksKeysOfRequests
-    }
-
-    /// Refuses the reads of a request if a split has taken one of their keys. This is checked
-    /// after the data was read, so it covers every wait: for a read index, a snapshot, the record
-    /// of the time, or a reader thread. History: (1) a read of `a` waits at the parent's leader,
-    /// which is slow to apply a split, (2) the child has a leader elsewhere and has acknowledged a
-    /// write of `a`, (3) the parent returns the old value.
-    func outcomesAfterSplit(of request: PendingRequest) -> [Outcome]? {
-        guard isSplit, rules.rechecksKeysAfterReading, let commands = request.reads?.commands,
-            !commands.allSatisfy({ owns($0) })
-        else { return nil }
-        return commands.map { _ in .refused(.staleRoute([descriptor])) }
-    }
-
-    /// Refuses a write whose entry would follow the split that takes its keys. Checked when the
-    /// write is decided, after all its waits.
-    func refusalAfterSplit(of command: Command) -> Refusal? {
-        guard rules.rechecksKeysBeforeWriting else { return nil }
-        guard owns(command) else { return .staleRoute([descriptor]) }
-        guard let kept = keysAfterSplit, !kept.contain(command) else { return nil }
-        return .noLeader
-    }
-
     mutating func adopt(_ new: RegionDescriptor) {
-        descriptor = new
-        keys = RegionKeys(of: new)
-        load = RegionLoad()
+        range.adopt(new)
+        placement.forgetLoad()
     }
 
     // MARK: The leader
 
+    /// Every split begins here: that of an operator, that of a large region, and that of a busy
+    /// one.
     mutating func requestSplit(
         _ id: GroupChangeID?, at key: Key, place: RegionAllocation.Place? = nil, at now: Now,
         on shard: inout ShardState
     ) {
         // The split has happened, for example by an earlier attempt of the same request.
         if key == descriptor.range.start { return shard.report(id, .done) }
-        guard splitRequest == nil else { return shard.report(id, .underWay) }
+        guard leadership?.split == nil else { return shard.report(id, .underWay) }
         if let obstacle = splitObstacle(at: key, on: shard) { return shard.report(id, obstacle) }
-        splitRequest = SplitRequest(
-            id: id, key: key, askAt: now.instant, deadline: now.instant + Limits.leaderWait,
-            place: place)
+        leadership?.split = SplitRequest(id, border: key, place: place, at: now.instant)
         requestIDWhenDue(at: now, on: &shard)
     }
 
     mutating func requestIDWhenDue(at now: Now, on shard: inout ShardState) {
-        guard let request = splitRequest, request.askAt <= now.instant else { return }
-        guard now.instant < request.deadline else {
-            splitRequest = nil
-            return shard.report(request.id, .timedOut)
+        guard let request = leadership?.split, request.deadline <= now.instant else { return }
+        let isHeldBack = holdsBackSplit(at: request.border)
+        switch leadership?.split?.step(isHeldBack: isHeldBack, at: now.instant) {
+        case .ask?:
+            let allocation = RegionAllocation(parent: descriptor.route, place: request.place)
+            shard.tellDirectory(.allocation(allocation))
+        case .giveUp?:
+            leadership?.split = nil
+            shard.report(request.id, .timedOut)
+        case .wait?, nil: break
         }
-        guard !waitsForDeletion, !isLocked(across: request.key) else {
-            splitRequest?.askAt = now.instant + Limits.closedRangeRetry
-            return
-        }
-        splitRequest?.askAt = now.instant + Limits.regionIDRetry
-        let allocation = RegionAllocation(parent: descriptor.route, place: request.place)
-        shard.tellDirectory(.allocation(allocation))
     }
 
     /// Continues a requested split with the id that region 1 has granted for that route.
     mutating func split(
         _ route: RegionRoute, into child: GroupID, at now: Now, on shard: inout ShardState
     ) {
-        guard route == descriptor.route, let request = splitRequest.take() else { return }
-        guard changeUnderWay == nil else { return shard.report(request.id, .underWay) }
-        begin(request.id, .split(at: request.key, child: child), at: now, on: &shard)
+        guard route == descriptor.route, let request = leadership?.split.take() else { return }
+        guard changes.isIdle else { return shard.report(request.id, .underWay) }
+        begin(request.id, .split(at: request.border, child: child), at: now, on: &shard)
     }
 
-    /// The child would not inherit the intent of a range delete, and would serve its keys.
-    private var waitsForDeletion: Bool { !deletions.isIdle && rules.splitsWaitForIntent }
+    mutating func refuseSplit(leader: ReplicaID?, on shard: inout ShardState) {
+        guard let request = leadership?.split.take() else { return }
+        shard.report(request.id, .notLeader(leader?.store))
+    }
+
+    /// The child would inherit neither the intent of a range delete nor a part of a lock.
+    private func holdsBackSplit(at border: Key) -> Bool {
+        admission.isDeleting && rules.splitsWaitForIntent
+            || admission.locks.hasLock(across: border) && rules.splitsWaitForLocks
+    }
 
     /// Why the region cannot split there now; nil if it can.
-    func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
-        guard isServing, let raft = replica?.raft else { return .notLeader(leader?.store) }
+    private func splitObstacle(at key: Key, on shard: borrowing ShardState) -> GroupChangeResult? {
+        guard isServing, hasLeadership, let raft = replica?.raft else {
+            return .notLeader(standing.leader?.store)
+        }
         guard descriptor.canSplit(border: key) else {
             return .impossible("the key is not inside region \(group); see GET /v1/regions")
         }
@@ -134,18 +95,23 @@ extension Region {
         if let obstacle = splitObstacle(at: key, on: shard) {
             return finishChange(obstacle, at: now, on: &shard)
         }
-        guard !waitsForDeletion, !isLocked(across: key) else {
-            return finishChange(.underWay, at: now, on: &shard)
-        }
+        guard !holdsBackSplit(at: key) else { return finishChange(.underWay, at: now, on: &shard) }
         let split = RegionSplit(of: descriptor, border: key, child: child)
-        keysAfterSplit = RegionKeys(of: split.parent)
+        range.beginSplit(split)
         // The writes that are already decided go first, with the time that the child inherits.
-        time.recordExpired()
+        leadership?.time.recordExpired()
         proposeNext(at: now, on: &shard)
-        var command = split.command(inheriting: rules.childInheritsTime ? time.next : TimeRecord())
-        addMarks(of: child, to: &command)
-        addVersionRecords(of: split.child, to: &command)
-        stepReplica(.propose(Self.proposal, command), at: now, on: &shard)
+        var command = split.command(inheriting: rules.timeOfChild(leadership?.time.next))
+        if let marks = leadership?.intent.recordOfChild {
+            command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
+        }
+        if !split.child.versionedRange.isEmpty {
+            ExpiryIndex.addBacklog(split.child.versionedRange, of: child.records, to: &command)
+            if rules.childInheritsSafePoint {
+                command.put(.raw, child.records.safePoint, SafePoint.encode(safePoint))
+            }
+        }
+        stepReplica(.propose(GroupChanges.proposal, command), at: now, on: &shard)
     }
 
     // MARK: Region 1
@@ -159,16 +125,19 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard isServing else {
-            guard sender == nil, let leader, leader != replica?.raft.id else { return }
+            guard sender == nil, let leader = standing.leader, leader != replica?.raft.id else {
+                return
+            }
             stepReplica(.wake, at: now, on: &shard)
             return send(request, to: leader, at: now, on: &shard)
         }
-        guard proposals.count < Limits.regionIDsWaiting else { return }
+        guard proposals.countInFlight < Limits.regionIDsWaiting else { return }
         let proposal = changeRegistry(at: now, on: &shard) {
             $0.lastRegion = max($0.lastRegion, highest).next(on: request.place)
         }
-        guard let proposal, let id = proposedRegistry?.lastRegion else { return }
-        proposals[proposal]?.grant = (RegionAllocation(parent: request.parent, granted: id), sender)
+        guard let proposal, let id = leadership?.registry?.lastRegion else { return }
+        let allocation = RegionAllocation(parent: request.parent, granted: id)
+        proposals.grant(allocation, to: sender, by: proposal)
     }
 
     /// - Parameter receiver: nil for this store.
@@ -188,13 +157,12 @@ extension Region {
     /// Proposes a change of the registry; nil if the log has refused it.
     mutating func changeRegistry(
         at now: Now, on shard: inout ShardState, _ change: (inout RegionRegistry) -> Void
-    ) -> Slab<EntryProposal>.Handle? {
-        guard var registry = proposedRegistry ?? shard.storedRegistry() else { return nil }
+    ) -> ProposalID? {
+        guard var registry = leadership?.registry ?? shard.storedRegistry() else { return nil }
         change(&registry)
-        nextBatch.put(.raw, RegionRegistry.key, registry.encoded)
-        guard let proposal = proposeNext(at: now, on: &shard), proposals.contains(proposal)
-        else { return nil }
-        proposedRegistry = registry
+        proposals.put(RegionRegistry.key, registry.encoded)
+        guard let proposal = proposeNext(at: now, on: &shard) else { return nil }
+        leadership?.registry = registry
         return proposal
     }
 }

@@ -17,11 +17,14 @@ package struct RecordedTime: Hashable, Sendable {
     private(set) var next: TimeRecord
     /// Whether the next entry has to have the record.
     package private(set) var isDue = false
+    /// When the record was last put into an entry.
+    private(set) var writtenAt: Instant
 
     /// - Parameter record: what a new leader has found in its data.
-    package init(_ record: TimeRecord = TimeRecord()) {
+    package init(_ record: TimeRecord = TimeRecord(), writtenAt: Instant = .origin) {
         self.record = record
         next = record
+        self.writtenAt = writtenAt
     }
 
     /// Whether a timestamp of that time may be issued.
@@ -46,13 +49,33 @@ package struct RecordedTime: Hashable, Sendable {
     /// Whether some value expires after the recorded time.
     package var isBehind: Bool { next.expired < next.lastExpiry }
 
+    /// When the record must be written: periodically, or now if a request needs it and no entry in
+    /// flight will cause another turn.
+    package func deadline(every pause: Duration, hasEntriesInFlight: Bool) -> Instant {
+        if isDue { return hasEntriesInFlight ? .distantFuture : .origin }
+        return isBehind ? writtenAt + pause : .distantFuture
+    }
+
+    package mutating func recordWhenDue(every pause: Duration, at now: Instant) {
+        guard !isDue, isBehind, writtenAt + pause <= now else { return }
+        writtenAt = now
+        isDue = true
+    }
+
+    /// Compactions use the earliest time of all regions, so an idle region records its time now and
+    /// then if values of other regions have expired since.
+    mutating func record(ifBefore needed: WallTime, every pause: Duration, at now: Instant) {
+        if record.expired < needed, writtenAt + pause <= now { isDue = true }
+    }
+
     /// The record for the next entry; nil if it needs none.
-    /// - Parameter time: what the leader's clock shows.
-    package mutating func take(at time: WallTime, in term: Term) -> TimeRecord? {
+    /// - Parameter now: with the time of the leader's clock.
+    package mutating func take(at now: Now, in term: Term) -> TimeRecord? {
         guard isDue else { return nil }
         isDue = false
+        writtenAt = now.instant
         next.term = term
-        next.expired = max(next.expired, time)
+        next.expired = max(next.expired, now.wall)
         // Snapshots are taken at the recorded time. If the bound were lower, each would need an
         // entry.
         if next.bound.milliseconds > 0 { next.bound = next.start }

@@ -17,111 +17,81 @@ internal import Replication
 internal import Storage
 internal import Transactions
 
-/// Work that continues when a record of this time or later is applied.
-struct TimeWaiter: Sendable {
-    enum Work: Sendable {
-        /// A request whose reads are carried out again.
-        case request(PendingRequest.Handle)
-        /// A follower's request for a read index: the answer covers the record.
-        case readIndex(PeerMessage)
-    }
-
-    var time: WallTime
-    var work: Work
-}
-
 extension Region {
-    /// Whether there is something for the next entry.
-    var hasNext: Bool { !nextBatch.isEmpty || time.isDue }
+    // MARK: The clock
 
-    // MARK: The leader
+    /// `now`, with the group's time in the place of the node's wall clock.
+    mutating func groupTime(_ now: Now) -> Now { time.read(now, isLeader: setsTime) }
 
-    /// Loads the recorded time when this replica begins to serve, before it accepts a command.
-    mutating func learnTime(at now: Now, on shard: inout ShardState) {
-        guard replica?.status.isServing == true else {
-            if knowsTime {
-                knowsTime = false
-                refuseOracleWaiters(at: now, on: &shard)
-                forgetLocks(at: now, on: &shard)
-                adopt(DeletionRecord(), at: now, on: &shard)
-            }
-            return
-        }
-        guard !knowsTime else { return }
-        do throws(StorageError) {
-            // The record is nearly always cached. One small blocking read per term is cheaper than
-            // delaying the new leader.
-            let record = try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
-            proposedRegistry = nil
-            time = RecordedTime(record ?? TimeRecord())
-            guard try loadLocks(at: now, on: &shard) else { return }
-            try loadCleanup(at: now, on: &shard)
-            try loadDeletions(at: now, on: &shard)
-            knowsTime = true
-            let start = timeOfNewLeader
-            if isOracle { timestamps = TimestampOracle(after: start) }
-            // Timestamps begin in the next millisecond, and what has expired for a snapshot must
-            // have expired for every reader.
-            let next = WallTime(milliseconds: start.milliseconds + 1)
-            if rules.startsAtRecordedTime { clock.raise(to: next) }
-        } catch {
-            shard.effects.append(.damaged(error))
-        }
+    /// Reads the group's time without changing the clock; nil while it is unknown.
+    func shownTime(at now: Now) -> WallTime? {
+        var time = time
+        let now = time.read(now, isLeader: setsTime)
+        return time.clock.isKnown || isServing ? now.wall : nil
     }
 
-    /// When the record must be written: periodically, or now if a request needs it and no entry in
-    /// flight will cause another turn.
-    var timeDeadline: Instant {
-        guard isServing else { return .distantFuture }
-        if time.isDue { return proposals.isEmpty ? .origin : .distantFuture }
-        return time.isBehind ? timeWrittenAt + settings.timeRecordedEvery : .distantFuture
+    private var setsTime: Bool { standing.hasFollowers || isServing || !hasReplica }
+
+    // MARK: The record
+
+    /// The time up to which this leader's applied record covers expiries and timestamps.
+    var recordedStart: WallTime { leadership?.time.record.start ?? WallTime(milliseconds: 0) }
+
+    func decisionTime(at now: Now) -> WallTime { time.ofDecision(recorded: recordedStart, at: now) }
+
+    mutating func namedVersion(
+        of transaction: Transaction, at now: Now
+    ) -> Result<Timestamp, Refusal> {
+        time.version(namedBy: transaction, recorded: recordedStart, at: now)
     }
 
-    mutating func recordTimeWhenDue(at now: Now) {
-        guard timeDeadline <= now.instant, !time.isDue else { return }
-        timeWrittenAt = now.instant
-        time.recordExpired()
+    /// A timestamp is returned once the data contains a bound that is not lower, and all holds.
+    func isRecorded(_ version: Timestamp) -> Bool {
+        guard areHoldsRecorded else { return false }
+        return !isOracle || leadership?.time.covers(version.wall) != false || !rules.recordsBound
+    }
+
+    /// Returns whether the timestamp has to wait for the next entry, which then has the record.
+    @discardableResult
+    mutating func recordBound(for version: Timestamp) -> Bool {
+        guard !isRecorded(version) else { return false }
+        leadership?.time.raiseBound(to: version.wall)
+        // The record of an entry that is in flight may cover the version already; the answer waits
+        // for the next entry anyway.
+        leadership?.time.recordExpired()
+        return true
     }
 
     /// Adds the record to the next batch, if that needs it.
-    mutating func takeTime(into batch: inout WriteBatch, at now: Now) -> TimeRecord? {
-        guard let record = time.take(at: now.wall, in: replica?.raft.term ?? 0) else { return nil }
-        timeWrittenAt = now.instant
-        batch.put(.raw, TimeRecord.key(of: group), record.encoded)
+    mutating func takeTime(at now: Now) -> TimeRecord? {
+        guard leadership?.time.isDue == true else { return nil }
+        let term = term
+        guard let record = leadership?.time.take(at: now, in: term) else { return nil }
+        proposals.put(TimeRecord.key(of: group), record.encoded)
         return record
     }
 
     /// Continues the work that waited for this applied record.
-    mutating func timeRecorded(
-        _ record: TimeRecord, at now: Now, on shard: inout ShardState
-    ) {
-        time.applied(record)
-        guard !timeWaiters.isEmpty else { return }
-        let ready = timeWaiters.filter { $0.time <= record.expired }
-        timeWaiters.removeAll { $0.time <= record.expired }
-        for waiter in ready {
-            switch waiter.work {
+    mutating func timeRecorded(_ record: TimeRecord, at now: Now, on shard: inout ShardState) {
+        leadership?.time.applied(record)
+        for work in leadership?.timeWaiters.take(through: record.expired) ?? [] {
+            switch work {
             case .request(let handle): readAgain(handle, at: now, on: &shard)
-            case .readIndex(let message):
-                stepReplica(.received(message), at: now, on: &shard)
+            case .readIndex(let message): stepReplica(.received(message), at: now, on: &shard)
             }
         }
     }
 
     /// Ends the waits for a record that was not written. Followers retry by themselves.
-    mutating func refuseTimeWaiters(
-        _ refusal: Refusal, at now: Now, on shard: inout ShardState
-    ) {
-        let waiters = timeWaiters
-        timeWaiters = []
+    mutating func refuseTimeWaiters(_ refusal: Refusal, on shard: inout ShardState) {
         let isServing = replica?.status.isServing == true
-        for case .request(let handle) in waiters.map(\.work) {
+        for case .request(let handle) in leadership?.timeWaiters.takeAll() ?? [] {
             guard let request = shard.requests[handle], let reads = request.reads else { continue }
             if reads.rule == nil || isServing || shard.failure != nil {
                 refuseReads(handle, refusal, on: &shard)
             } else {
                 shard.requests[handle]?.time = nil
-                shard.runnable.append(.recordTime(handle))
+                shard.work.runnable.append(.recordTime(handle))
             }
         }
     }
@@ -130,10 +100,10 @@ extension Region {
     /// index. The released program ignores that.
     mutating func holdsForTime(_ message: PeerMessage, at now: Now) -> Bool {
         guard case .readIndex = message.message.body, let asked = message.time, isServing,
-            asked > time.record.expired, timeWaiters.count < Limits.readsForIndex
+            let recorded = leadership?.time.record.expired, asked > recorded,
+            leadership?.timeWaiters.add(.readIndex(message), for: now.wall) == true
         else { return false }
-        time.recordExpired()
-        timeWaiters.append(TimeWaiter(time: now.wall, work: .readIndex(message)))
+        leadership?.time.recordExpired()
         return true
     }
 
@@ -141,14 +111,14 @@ extension Region {
 
     /// The time by which the first attempt of a read decides expiry.
     func firstTime(at now: Now) -> ReadTime {
-        var time = ReadTime(now.wall, rules.recordsExpiries ? .record : .clock, of: group)
+        var time = ReadTime(now.wall, rules.expiryRule, of: group)
         time.mayBeClosed = mayBeClosed
         return time
     }
 
     /// The time by which the reads of a request decide expiry.
     func readTime(
-        of request: PendingRequest.Handle, at now: Now, on shard: inout ShardState
+        of request: PendingRequest.Handle, at now: Now, on shard: borrowing ShardState
     ) -> ReadTime {
         var time = shard.requests[request]?.time ?? firstTime(at: now)
         time.mayBeClosed = mayBeClosed
@@ -160,43 +130,35 @@ extension Region {
         for handle: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) {
         guard let request = shard.requests[handle], let reads = request.reads else { return }
-        guard let replica else {
+        guard hasReplica else {
             shard.remove(handle, request)
-            shard.passOn(.request(reads), from: request.requester)
-            return
+            return shard.passOn(.request(reads), from: request.requester)
         }
         guard request.time == nil else {
             let reason = "values have expired since it heard of a leader"
-            refuseReads(handle, .replicaTooStale(reason), on: &shard)
-            return
+            return refuseReads(handle, .replicaTooStale(reason), on: &shard)
         }
-        shard.requests[handle]?.time = ReadTime(now.wall, .asked(replica.raft.term), of: group)
+        shard.requests[handle]?.time = ReadTime(now.wall, .asked(term), of: group)
         if isServing {
             waitForRecord(handle, at: now, on: &shard)
         } else if reads.rule == nil {
             refuseReads(handle, .noLeader, on: &shard)
         } else {
-            var waiting = IndexedRead(handle: handle, request: reads, cameAt: now.instant)
+            var waiting = IndexedRead(handle, reads, at: now.instant)
             waiting.needsTime = true
-            indexReads.add(.request(waiting))
+            self.reads.awaitIndex(.request(waiting))
         }
     }
 
     mutating func waitForRecord(
         _ handle: PendingRequest.Handle, at now: Now, on shard: inout ShardState
     ) {
-        if timeWaiters.count >= Limits.readsForIndex {
-            // Expired requests leave stale handles here while the log is stalled.
-            let requests = shard.requests
-            timeWaiters.removeAll {
-                if case .request(let handle) = $0.work { !requests.contains(handle) } else { false }
-            }
-        }
-        guard timeWaiters.count < Limits.readsForIndex else {
+        guard hasLeadership else { return refuseReads(handle, .noLeader, on: &shard) }
+        leadership?.timeWaiters.makeRoom { shard.requests.contains($0) }
+        guard leadership?.timeWaiters.add(.request(handle), for: now.wall) == true else {
             return refuseReads(handle, .overloaded(resource: .readerQueue), on: &shard)
         }
-        time.recordExpired()
-        timeWaiters.append(TimeWaiter(time: now.wall, work: .request(handle)))
+        leadership?.time.recordExpired()
     }
 
     private mutating func readAgain(
@@ -204,19 +166,9 @@ extension Region {
     ) {
         guard let reads = shard.requests[handle]?.reads else { return }
         guard reads.rule == nil else {
-            let waiting = IndexedRead(handle: handle, request: reads, cameAt: now.instant)
-            return readWhenThere(waiting, at: now, on: &shard)
+            return readWhenThere(IndexedRead(handle, reads, at: now.instant), at: now, on: &shard)
         }
         read(reads, handle, isCold: false, at: now, on: &shard)
-    }
-
-    mutating func refuseReads(
-        _ handle: PendingRequest.Handle, _ refusal: Refusal, on shard: inout ShardState
-    ) {
-        for (index, command) in (shard.requests[handle]?.reads?.commands ?? []).enumerated() {
-            let place = CommandPlace(request: handle, index: index)
-            complete(place, shard.refuse(command, refusal), on: &shard)
-        }
     }
 
     /// Serves a stale read when no leader can record the time. The read only needs the expiries up
@@ -251,5 +203,27 @@ extension Region {
             // The reads of clients meet the same error, and report it.
             return nil
         }
+    }
+
+    /// The record in the local data; nil while the replica has no readable data.
+    mutating func storedTime(on shard: inout ShardState) -> TimeRecord? {
+        // During a split the data may be ahead of the child, which the directory does not know yet.
+        guard descriptor.isInitialized, let status = replica?.status, status.isReadable,
+            replica?.isRangeChanging == false
+        else { return nil }
+        let group = group
+        do throws(StorageError) {
+            return try time.storedRecord(at: status.applied) { () throws(StorageError) in
+                try TimeRecord(shard.readRecord(.raw, TimeRecord.key(of: group)))
+            }
+        } catch {
+            shard.effects.append(.damaged(error))
+            return nil
+        }
+    }
+
+    mutating func recordTime(ifBefore needed: WallTime, at now: Now) {
+        let pause = settings.timeRecordedEvery * Limits.idleTimeRecordFactor
+        leadership?.time.record(ifBefore: needed, every: pause, at: now.instant)
     }
 }

@@ -1,140 +1,266 @@
-/// Transactions that may write: what they hold, and how they become part of a log entry.
+/// Decides a versioned write that the `Admission` has let begin, and adds it to the next log entry.
 ///
-/// Nothing that a transaction reads may change until its entry is applied. So it first passes the
-/// `TransactionGate`. A narrow one then takes the latches of its keys, in the order of their slots,
-/// so that no two wait for each other. Then the rule decides over the newest state, and the writes
-/// get the next timestamp.
+/// Nothing that a transaction reads changes until its entry is applied. So the rule decides over
+/// the newest state, and the writes get the next timestamp (`TransactionAttempt`).
 internal import Base
 internal import Commands
+internal import Replication
 internal import Storage
 internal import Transactions
 
-/// The latches that a transaction holds or waits for.
-struct TransactionHold: Sendable {
-    /// Latch slots in ascending order, without duplicates.
-    var slots: [Int]
-    /// Shared if the transaction reads nothing: then every order of such writes is right.
-    var mode: Latches.Mode
-    /// `LockTable.generation` at the admission.
-    var lockGeneration: UInt64
-    /// How many of the slots are held.
-    var heldCount = 0
-    /// Whether the transaction is queued for the next slot.
-    var isQueued = false
-    /// The time by which the rule has decided what has expired.
-    var decidedAt = WallTime(milliseconds: 0)
-    /// The first and the last expiry that a step of two-phase commit writes.
-    var expiries: ClosedRange<WallTime>?
-    /// Outside region 1: whether the transaction has learnt the current time, and whether the last
-    /// granted timestamp is its own.
-    var hasAskedOracle = false
-    var hasTimestamp = false
-    /// How often an expiry has overtaken the decision.
-    var outdatedCount = 0
-}
-
 extension Region {
-    /// Takes a transaction as far as it can go now.
-    mutating func admit(
-        _ transaction: Transaction, _ write: WriteTask.Handle, at now: Now,
-        on shard: inout ShardState
+    /// - Parameter wall: by when values have expired; nil for the usual time.
+    mutating func decideTransaction(
+        _ write: WriteTask.Handle, by wall: WallTime? = nil, at now: Now, on shard: inout ShardState
     ) {
-        guard let ticket = ticket(of: transaction, write, on: &shard),
-            passes(ticket, write, at: now, on: &shard)
-        else { return }
-        gate.start(ticket)
-        // A versioned key uses another slot than the raw key with the same bytes. The outcome
-        // record is latched too, so that a duplicate request waits for the first.
-        let latched = gate.isWide(ticket) ? [] : gate.keys(of: ticket) + transaction.names
-        let slots = Set(latched.map { shard.latches.slot(of: $0) ^ 1 }).sorted()
-        let mode: Latches.Mode = transaction.isBlind ? .shared : .exclusive
-        shard.writes[write]?.hold = TransactionHold(
-            slots: slots, mode: mode, lockGeneration: locks.generation)
-        takeLatches(write, at: now, on: &shard)
-    }
-
-    /// Enters the gate at the first call; nil if the transaction was refused.
-    private mutating func ticket(
-        of transaction: Transaction, _ write: WriteTask.Handle, on shard: inout ShardState
-    ) -> TransactionGate.Ticket? {
-        if let ticket = shard.writes[write]?.ticket { return ticket }
-        let keys = KeySet(reserved(by: transaction))
-        let isWide =
-            !keys.ranges.isEmpty || keys.count > Limits.keysDecidedInline && !transaction.isBlind
-        guard !isWide || !gate.isFullOfWide else {
-            let refusal = Refusal.overloaded(resource: .largeTransactions)
-            answerAtOnce(write, shard.refuse(.transaction(transaction), refusal), on: &shard)
-            return nil
+        guard let task = shard.writes[write] else { return }
+        if let refusal = refusalToDecide(on: shard) {
+            return abandon(write, refusal, at: now, on: &shard)
         }
-        let ticket = gate.enter(write, keys, names: transaction.names, as: isWide ? .wide : .narrow)
-        shard.writes[write]?.ticket = ticket
-        return ticket
+        guard admission.hasSeenAllLocks(task.pass) else {
+            return abandon(write, .noLeader, at: now, on: &shard)
+        }
+        shard.writes[write]?.state = .reading
+        let isUnissued = task.command.readSet.map { $0.version > time.last } ?? false
+        if task.attempt.hasOldTime(isOracle: isOracle), isUnissued || task.command.isUndo {
+            return awaitTimestamp(for: .decide(write), at: now, on: &shard)
+        }
+        if isUnissued {
+            return abandon(write, .versionUnknown(at: time.last.rawValue), at: now, on: &shard)
+        }
+        switch task.command {
+        case .commitStep(let step): decide(step, write, at: now, on: &shard)
+        case .transaction(var transaction):
+            transaction.readSet = rules.checkedReads(of: transaction, above: safePoint)
+            let wall =
+                wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
+            shard.writes[write]?.attempt.noteDecision(by: wall)
+            evaluate(transaction, write, by: wall, at: now, on: &shard)
+        case .raw, .rangeDeletion: invariant(false, "only a versioned write has a timestamp")
+        }
     }
 
-    private mutating func passes(
-        _ ticket: TransactionGate.Ticket, _ write: WriteTask.Handle, at now: Now,
+    private mutating func evaluate(
+        _ transaction: Transaction, _ write: WriteTask.Handle, by wall: WallTime, at now: Now,
         on shard: inout ShardState
-    ) -> Bool {
-        guard let blocker = gate.blocker(of: ticket, among: locksForWrites) else { return true }
-        wait(write, for: blocker, at: now, on: &shard)
-        return false
-    }
-
-    /// Ends a write that holds no latch. Its outcome does no harm if this replica no longer leads.
-    mutating func answerAtOnce(
-        _ write: WriteTask.Handle, _ outcome: Outcome, on shard: inout ShardState
     ) {
-        guard let task = shard.writes.remove(write) else { return }
-        complete(task.place, outcome, on: &shard)
-        release(write, task, on: &shard)
-    }
-
-    /// A latch that the transaction waited for is held now.
-    mutating func latchGranted(
-        _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        shard.writes[write]?.holdsLatch = false
-        shard.writes[write]?.hold?.isQueued = false
-        shard.writes[write]?.hold?.heldCount += 1
-        takeLatches(write, at: now, on: &shard)
-    }
-
-    mutating func takeLatches(
-        _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        while let hold = shard.writes[write]?.hold, hold.heldCount < hold.slots.count {
-            guard shard.latches.acquire(hold.slots[hold.heldCount], hold.mode, write) else {
-                shard.counters.latchWaits += 1
-                shard.writes[write]?.hold?.isQueued = true
+        guard !transaction.isUndo else {
+            return restore(transaction, write, by: wall, at: now, on: &shard)
+        }
+        // The keys of expired values are seldom in memory.
+        guard shard.conditionBytes < Limits.conditionBytesPerTurn, !transaction.isExpiry,
+            transaction.isDecidedInline
+        else {
+            return readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
+        }
+        do throws(StorageError) {
+            let ruling = try decideInline(transaction, by: wall, in: shard.engine)
+            if case .notCached = ruling {
+                shard.counters.readsCold += 1
+                readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
                 return
             }
-            shard.writes[write]?.hold?.heldCount += 1
-        }
-        decideTransaction(write, at: now, on: &shard)
-    }
-
-    /// Gives back everything that a transaction or a step holds, and its places in queues.
-    mutating func release(_ write: WriteTask.Handle, _ task: WriteTask, on shard: inout ShardState)
-    {
-        if let hold = task.hold { releaseLatches(hold, of: write, task, on: &shard) }
-        if let ticket = task.ticket { shard.admitAgain(gate.leave(ticket)) }
-        if case .commitStep(let step) = task.command, let id = step.lock {
-            shard.admitAgain(locks.remove(id, claimant: write))
+            if case .decided(let decision) = ruling {
+                shard.conditionBytes += decision.results.reduce(0) { $0 + $1.byteCount }
+                if !transaction.isBlind { shard.conditionBytes += decision.writes.storedBytes }
+            }
+            settle(write, ruling, at: now, on: &shard)
+        } catch {
+            shard.counters.readErrors += 1
+            abandon(write, Refusal(error), at: now, on: &shard)
         }
     }
 
-    private func releaseLatches(
-        _ hold: TransactionHold, of write: WriteTask.Handle, _ task: WriteTask,
+    /// Returns `notCached` also if the decision needs more work than an event loop may do. History:
+    /// 200 scans with 5,000 folders each, all of them in memory, caused an election.
+    private func decideInline(
+        _ transaction: Transaction, by wall: WallTime, in engine: any KeyValueEngine
+    ) throws(StorageError) -> TransactionRuling {
+        let state = transaction.isBlind ? NothingToRead.view : rules.view(of: transaction, engine)
+        var looksLeft = transaction.isBlind || !rules.boundsInlineWork ? .max : settings.looksInline
+        let ruling = try EngineRead.ruling(
+            of: transaction, state, wall: wall, tier: .cached, records: group.records,
+            limits: settings.rules
+        ) {
+            looksLeft -= 1
+            return looksLeft >= 0
+        }
+        return looksLeft < 0 ? .notCached : ruling
+    }
+
+    /// An undo reads the history of its range, which is always the work of a reader thread.
+    private mutating func restore(
+        _ transaction: Transaction, _ write: WriteTask.Handle, by wall: WallTime, at now: Now,
         on shard: inout ShardState
     ) {
-        var admitted: [WriteTask.Handle] = []
-        let heldCount = hold.heldCount + (task.holdsLatch ? 1 : 0)
-        for slot in hold.slots.prefix(heldCount) {
-            shard.latches.release(slot, hold.mode, admitted: &admitted)
+        switch namedVersion(of: transaction, at: now) {
+        case .success(let version):
+            // Requests for the rest of a large range name the same version.
+            hold(version, at: now)
+            var transaction = transaction
+            transaction.asOf = .version(version)
+            if case .undo(let undo) = transaction.then[0] {
+                let own = undo.range.intersection(range.keys.versioned)
+                transaction.then = [transaction.then[0].restricted(to: own)]
+            }
+            readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
+        case .failure(let refusal): abandon(write, refusal, at: now, on: &shard)
         }
-        if hold.isQueued, !task.holdsLatch {
-            shard.latches.withdraw(hold.slots[hold.heldCount], write, admitted: &admitted)
+    }
+
+    /// Acts on the result of evaluating a transaction or a step.
+    mutating func settle(
+        _ write: WriteTask.Handle, _ ruling: TransactionRuling, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let task = shard.writes[write] else { return }
+        let goesOnAlone = task.isEndingLock && rules.completesBegunSteps
+        if let refusal = refusalAfterWait(of: task, goesOnAlone: goesOnAlone, shard) {
+            return abandon(write, refusal, at: now, on: &shard)
         }
-        shard.goOn(admitted)
+        if case .conflicting = ruling { shard.counters.conflicts += 1 }
+        switch task.attempt.step(after: ruling, isNamed: task.command.isNamed, isOracle: isOracle) {
+        case .askForTime: awaitTimestamp(for: .decide(write), at: now, on: &shard)
+        case .commit(let decision):
+            let decision = range.withRestOfUndo(decision, of: task.command)
+            commit(decision, of: write, task, at: now, on: &shard)
+        case .store(let decision): store(decision, of: write, task, at: now, on: &shard)
+        case .answer(let outcome):
+            if outcome.isReplayed { shard.counters.replays += 1 }
+            answerUnchanged(write, .transaction(outcome), at: now, on: &shard)
+        case .refuse(let refusal): abandon(write, refusal, at: now, on: &shard)
+        }
+    }
+
+    private mutating func commit(
+        _ decision: TransactionDecision, of write: WriteTask.Handle, _ task: WriteTask,
+        at now: Now, on shard: inout ShardState
+    ) {
+        if !decision.writes.isEmpty, isTooMuch(task, on: shard) {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
+        }
+        guard
+            isOracle || task.attempt.hasTimestamp
+                || injectBug(insteadOfAskingOracle: .regionsIssueTimestamps)
+        else {
+            return awaitTimestamp(for: .commit(write, decision), at: now, on: &shard)
+        }
+        let writes = !decision.writes.isEmpty || task.command.isNamed
+        let end = rules.expiriesAreConflicts ? decision.validUntil : nil
+        switch shard.writes[write]?.attempt.stamp(
+            writes: writes, validUntil: end, from: &time, at: now)
+        {
+        case .version(let version)? where writes:
+            store(decision, as: version, of: write, task.command, at: now, on: &shard)
+        case .version(let version)?:
+            let outcome = Outcome.transaction(decision.outcome(at: version))
+            answerWhenRecorded(version, write, outcome, at: now, on: &shard)
+        case .outdated(let wall, let isStarved)?:
+            // `blocked` makes the gateway commit in two phases, where a part can be decided at the
+            // commit timestamp. A write that shares its request with others reads one key, which
+            // expires only once.
+            guard isStarved, rules.outrunsExpiries,
+                shard.requests[task.place.request]?.commands.count == 1
+            else { return decideTransaction(write, by: wall, at: now, on: &shard) }
+            answer(write, .commitStep(.blocked), at: now, on: &shard)
+        case nil: break
+        }
+    }
+
+    private mutating func store(
+        _ decision: TransactionDecision, as version: Timestamp, of write: WriteTask.Handle,
+        _ command: Command, at now: Now, on shard: inout ShardState
+    ) {
+        let (outcome, identity) = (decision.outcome(at: version), command.identity)
+        let record = identity.map { RecordedOutcome.encode(outcome, of: $0) } ?? []
+        guard record.count <= Limits.outcomeBytes else {
+            return abandon(write, .answerTooLarge, at: now, on: &shard)
+        }
+        if let refusal = takeSpace(
+            for: command, decision.writes.storedBytes + record.count,
+            freesSpace: decision.writes.areDeletions, on: &shard)
+        {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        let expiries = decision.writes.expiries(from: version.wall)
+        let (records, entry) = (group.records, proposals.nextEntry)
+        leadership?.cleanup.noteWrite(expiries?.upperBound ?? version.wall)
+        if let first = expiries?.lowerBound { leadership?.expiries.note(first, at: now) }
+        if decision.writes.settings != nil { leadership?.cleanup.noteSettings(in: entry) }
+        proposals.add { decision.writes.store(at: version, in: records, into: &$0) }
+        if let identity, rules.recordsOutcome(of: identity) {
+            proposals.put(OutcomeSpace.key(identity, at: version), record)
+            if case .transaction(let named) = command, let alias = named.alias {
+                proposals.put(OutcomeSpace.key(alias, at: version), RecordedOutcome.taken)
+            }
+            leadership?.cleanup.noteOutcome()
+        }
+        recordBound(for: version)
+        joinNext(write, .transaction(outcome), at: now, on: &shard)
+    }
+
+    /// Answers a write that changes nothing but reports a timestamp.
+    mutating func answerWhenRecorded(
+        _ version: Timestamp, _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now,
+        on shard: inout ShardState
+    ) {
+        if recordBound(for: version) {
+            joinNext(write, outcome, at: now, on: &shard)
+        } else {
+            answerUnchanged(write, outcome, at: now, on: &shard)
+        }
+    }
+}
+
+extension Command {
+    /// The identity of a request with an `Idempotency-Key`.
+    fileprivate var identity: TransactionIdentity? {
+        if case .transaction(let transaction) = self { transaction.identity } else { nil }
+    }
+
+    fileprivate var isNamed: Bool {
+        if case .transaction(let transaction) = self { transaction.identity != nil } else { false }
+    }
+
+    fileprivate var isUndo: Bool {
+        if case .transaction(let transaction) = self { transaction.isUndo } else { false }
+    }
+
+    fileprivate var readSet: Transaction.ReadSet? {
+        if case .commitStep(.prewrite(let prewrite)) = self { return prewrite.work.readSet }
+        if case .transaction(let transaction) = self { return transaction.readSet }
+        return nil
+    }
+}
+
+extension Transaction {
+    /// Whether its decision is short enough for an event loop. The check of a range reads all of
+    /// it.
+    fileprivate var isDecidedInline: Bool {
+        guard !isBlind else { return true }
+        let operationCount = max(then.count, otherwise.count)
+        return (readSet?.ranges.isEmpty ?? true)
+            && comparisons.count + operationCount + (readSet?.keys.count ?? 0)
+                <= Limits.keysDecidedInline
+    }
+}
+
+/// For transactions that read nothing: a view costs the engine's lock.
+private final class NothingToRead: EngineView {
+    static let view: any EngineView = NothingToRead()
+
+    func get(
+        _ family: ColumnFamily, _ key: Key, tier: ReadTier
+    ) throws(StorageError) -> Lookup {
+        invariant(false, "a blind transaction reads nothing")
+        return .missing
+    }
+
+    func scan(
+        _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        invariant(false, "a blind transaction reads nothing")
+        return .complete
     }
 }

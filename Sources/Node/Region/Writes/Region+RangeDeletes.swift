@@ -1,7 +1,8 @@
-/// Deleting a range: wait for older writes, count, then one delete of the range.
+/// Deletes a raw range: waits for older writes, counts, and then makes one delete of the range, or
+/// stores an intent if the range spans regions (`RangeIntent`).
 ///
 /// The count in the answer is exact and the delete is one atomic write: later writes into the range
-/// wait (`RangeGate`), so nothing comes between the count and the delete. The size is bounded,
+/// wait in the `Admission`, so nothing comes between the count and the delete. The size is bounded,
 /// because the engine deletes key by key.
 internal import Base
 internal import Commands
@@ -10,75 +11,88 @@ internal import Replication
 internal import Storage
 
 extension Region {
-    mutating func beginDelete(
-        of range: KeyRange, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        guard !range.isEmpty else {
-            // Nothing is in an empty range; there is nothing to wait for and nothing to write.
-            let nothing = Outcome.raw(.rangeDeleted(count: 0, dryRun: false))
-            guard let task = shard.writes.remove(write) else { return }
-            shard.counters.count(task.command, nothing)
-            complete(task.place, nothing, on: &shard)
-            return
-        }
-        guard ranges.close(range, for: write) else { return }
-        startReadyDeletes(at: now, on: &shard)
-    }
-
-    mutating func startReadyDeletes(at now: Now, on shard: inout ShardState) {
-        for ready in ranges.takeReady(
-            despiteOlder: !rules.rangeWaitsForOlderWrites)
-        {
+    mutating func countReadyRanges(at now: Now, on shard: inout ShardState) {
+        for (write, range) in admission.takeReadyRanges() {
             guard mayDecide else {
-                abandon(ready.delete, .noLeader, at: now, on: &shard)
+                abandon(write, .noLeader, at: now, on: &shard)
                 continue
             }
-            shard.writes[ready.delete]?.state = .reading
-            readElsewhere(
-                .countForDelete(ready.range), .countRange(ready.delete), at: now,
-                on: &shard)
+            shard.writes[write]?.state = .reading
+            readElsewhere(.countForDelete(range), .countRange(write), at: now, on: &shard)
         }
     }
 
     mutating func deleteCounted(
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
-        guard let task = shard.writes[write], let range = task.command.rawRange else {
-            return
-        }
+        guard let task = shard.writes[write], let keys = task.command.rawRange else { return }
         guard shard.requests.contains(task.place.request) else {
-            leave(write, at: now, on: &shard)
-            return
+            return admission.leave(write, on: &shard.work)
         }
         // Another leader may have stored an intent while the delete waited for older writes.
-        guard isOfThisTerm(task), deletions.record.intent?.keys.overlaps(range) != true else {
-            abandon(write, .noLeader, at: now, on: &shard)
-            return
+        guard isOfThisTerm(task), leadership?.intent.keys?.overlaps(keys) != true else {
+            return abandon(write, .noLeader, at: now, on: &shard)
         }
-        if let refusal = refusalAfterSplit(of: task.command) {
+        if let refusal = range.refusal(ofWrite: task.command) {
             return abandon(write, refusal, at: now, on: &shard)
         }
         guard case .raw(.measured(let count, let weight)) = outcome else {
             invariant(outcome == .refused(.rangeTooLarge), "a range is measured, or is too large")
-            abandon(write, .rangeTooLarge, at: now, on: &shard)
-            return
+            return abandon(write, .rangeTooLarge, at: now, on: &shard)
         }
         // The size of the delete is known only now.
-        guard !hasTooMuchUnsynced else {
-            abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
-            return
+        guard !hasTooMuchUnsynced(on: shard) else {
+            return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
         if let refusal = takeSpace(for: task.command, weight.byteCount, on: &shard) {
-            abandon(write, refusal, at: now, on: &shard)
-            return
+            return abandon(write, refusal, at: now, on: &shard)
         }
         if case .rangeDeletion(let step) = task.command {
-            return prepare(step, write, live: count, weight, at: now, on: &shard)
+            let group = group
+            let change = leadership?.intent.prepare(step, in: group, live: count, weight)
+            return propose(change, of: write, at: now, on: &shard)
         }
-        let deleted = RawSpace.range(settings.mutations.deleted(range))
-        nextBatch.deleteRange(.raw, deleted, weight: weight)
-        shard.writes[write]?.outcome = .raw(.rangeDeleted(count: count, dryRun: false))
-        shard.writes[write]?.state = .atDisk
-        joinNext(write, at: now)
+        let deleted = RawSpace.range(rules.deleted(keys))
+        proposals.add { $0.deleteRange(.raw, deleted, weight: weight) }
+        joinNext(write, .raw(.rangeDeleted(count: count, dryRun: false)), at: now, on: &shard)
+    }
+
+    /// Commits or ends an intent. This is never refused for space, which the prepare has taken.
+    mutating func decide(
+        _ step: DeletionStep, _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        let change = leadership?.intent.decide(step)
+        propose(change, of: write, at: now, on: &shard)
+    }
+
+    private mutating func propose(
+        _ change: RangeIntent.Change?, of write: WriteTask.Handle, at now: Now,
+        on shard: inout ShardState
+    ) {
+        guard let change else { return abandon(write, .noLeader, at: now, on: &shard) }
+        if let intent = change.deleted {
+            proposals.add {
+                $0.deleteRange(.raw, RawSpace.range(intent.keys), weight: intent.weight)
+            }
+        }
+        proposals.put(DeletionRecord.key(of: group), change.record.encoded)
+        joinNext(write, .rangeDeletion(change.outcome), at: now, on: &shard)
+    }
+
+    mutating func deletionStepApplied(at now: Now, on shard: inout ShardState) {
+        guard leadership?.intent.applied(at: now.instant) == true else { return }
+        admission.setIntent(leadership?.intent.keys, on: &shard.work)
+    }
+
+    /// The primary may be in another region, so the gateway of this core asks for the decision.
+    mutating func reportOverdueIntent(at now: Now, on shard: inout ShardState) {
+        guard let intent = leadership?.intent.takeOverdue(at: now.instant), rules.resolvesIntents
+        else { return }
+        shard.tellOwnGateway(.overdueIntent(intent))
+    }
+
+    /// Whether a read must look for an intent. A serving leader knows that without a lookup.
+    var mayBeClosed: Bool {
+        isSplit && (isServing ? admission.hasIntent : rules.followersCheckIntents)
     }
 }

@@ -1,4 +1,4 @@
-/// Decides a write: evaluates its condition and adds its changes to the next batch.
+/// Decides the write of a raw key: evaluates its condition and adds its changes to the next batch.
 ///
 /// The commit of a write proves that its replica still led. A write whose condition fails changes
 /// nothing, so it is a read and needs the lease or a read index. History: (1) the leader hands over
@@ -6,12 +6,48 @@
 /// if-present one from what it has: that the key is absent.
 internal import Base
 internal import Commands
-internal import Raft
 internal import Raw
-internal import Replication
 internal import Storage
 
 extension Region {
+    /// Finds the current value, if the rule needs it. The write holds its latch.
+    mutating func decideRaw(
+        _ write: WriteTask.Handle, _ command: RawCommand, at now: Now, on shard: inout ShardState
+    ) {
+        if let refusal = refusalToDecide(on: shard) {
+            return abandon(write, refusal, at: now, on: &shard)
+        }
+        guard command.needsCurrentValue, let key = command.writtenKey else {
+            return decide(write, current: nil, at: now, on: &shard)
+        }
+        shard.writes[write]?.state = .reading
+        let read = EngineRead.get(key)
+        var time = rules.timeOfCondition(firstTime(at: now))
+        // The write has passed the closed ranges.
+        time.mayBeClosed = false
+        // History: a batch of hundreds of conditions that fail, all on one large value, blocked the
+        // loop for seconds: none of them waits for the disk, so each let the next one in.
+        guard shard.conditionBytes < Limits.conditionBytesPerTurn else {
+            return readElsewhere(read, .decide(write), at: now, on: &shard)
+        }
+        do {
+            switch try read.run(on: shard.engine, at: time, tier: .cached) {
+            case .raw(.found(let value)):
+                shard.conditionBytes += value.value.count
+                decide(write, current: value, at: now, on: &shard)
+            case .expiryUnrecorded:
+                decide(write, current: nil, recordsTime: true, at: now, on: &shard)
+            case .some: decide(write, current: nil, at: now, on: &shard)
+            case nil:
+                shard.counters.readsCold += 1
+                readElsewhere(read, .decide(write), at: now, on: &shard)
+            }
+        } catch {
+            shard.counters.readErrors += 1
+            abandon(write, Refusal(error), at: now, on: &shard)
+        }
+    }
+
     /// Evaluates a write and adds its changes to the next batch. The write keeps its latch until
     /// that batch is applied.
     /// - Parameter recordsTime: the current value has expired by the clock alone. The next batch
@@ -21,114 +57,37 @@ extension Region {
         on shard: inout ShardState
     ) {
         guard let task = shard.writes[write] else { return }
-        guard shard.requests.contains(task.place.request) || !rules.dropsExpiredWrites else {
-            // Its requester gave up while the value was being read: nothing may happen any more.
-            abandon(write, .deadlineExceeded, at: now, on: &shard)
-            return
+        guard case .raw(let command) = task.command else {
+            return invariant(false, "the read of a versioned write ends with a ruling or a refusal")
         }
-        guard isOfThisTerm(task) else {
-            abandon(write, .noLeader, at: now, on: &shard)
-            return
-        }
-        if let refusal = refusalAfterSplit(of: task.command) {
+        if let refusal = refusalAfterWait(of: task, goesOnAlone: !rules.dropsExpiredWrites, shard) {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        if case .raw(.touch) = task.command, isTooMuch(task) {
+        if case .touch = command, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
         if let refusal = takeSpace(
-            for: task.command, task.command.storedBytes(over: current), on: &shard)
+            for: task.command, command.storedBytes(over: current), on: &shard)
         {
-            abandon(write, refusal, at: now, on: &shard)
-            return
+            return abandon(write, refusal, at: now, on: &shard)
         }
-        guard case .raw(let command) = task.command else {
-            return invariant(false, "\(task.command) is not a raw write")
-        }
-        let before = nextBatch.count
         // An event during which this replica has begun to lead may show an earlier time.
-        let wall = max(now.wall, time.record.start)
-        var outcome = Outcome.raw(
-            RawRules.decide(command, current: current, at: wall, into: &nextBatch))
+        let wall = max(now.wall, recordedStart)
+        let (decided, hasChanges) = proposals.add { batch in
+            let before = batch.count
+            let outcome = RawRules.decide(command, current: current, at: wall, into: &batch)
+            return (outcome, batch.count > before)
+        }
+        var outcome = Outcome.raw(decided)
         if current != nil { shard.requests[task.place.request]?.count(&outcome) }
-        if recordsTime { time.recordExpired() }
-        guard nextBatch.count > before || recordsTime else {
-            shard.writes[write]?.outcome = outcome
-            answerUnchanged(write, at: now, on: &shard)
-            return
+        if recordsTime { leadership?.time.recordExpired() }
+        guard hasChanges || recordsTime else {
+            return answerUnchanged(write, outcome, at: now, on: &shard)
         }
-        if nextBatch.count > before, let seconds = task.command.timeToLive {
-            time.noteExpiry(wall.adding(seconds: seconds))
+        if hasChanges, let seconds = command.timeToLive {
+            leadership?.time.noteExpiry(wall.adding(seconds: seconds))
         }
-        shard.writes[write]?.outcome = outcome
-        shard.writes[write]?.state = .atDisk
-        joinNext(write, at: now)
-        if !rules.answersAfterApply {
-            complete(task.place, outcome, on: &shard)
-        }
-        if !rules.holdsLatchUntilApplied {
-            shard.releaseLatch(of: task)
-            shard.writes[write]?.slot = nil
-        }
-    }
-
-    /// Whether this replica has led without interruption since the write read its value. A latch
-    /// does not protect against writes under another leader.
-    func isOfThisTerm(_ task: WriteTask) -> Bool {
-        guard task.read != nil, let replica else { return true }
-        return replica.raft.role == .leader && replica.raft.term == task.term
-    }
-
-    /// Answers a write that changes nothing, once it is certain that this replica still leads.
-    mutating func answerUnchanged(
-        _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        if now.instant < leaseEnd || !rules.confirmsFailedConditions {
-            finishUnchanged(write, at: now, on: &shard)
-        } else {
-            askBeforeAnswering(write, at: now, on: &shard)
-        }
-    }
-
-    private mutating func finishUnchanged(
-        _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        guard let task = shard.writes[write], let outcome = task.outcome else { return }
-        shard.counters.count(task.command, outcome)
-        complete(task.place, outcome, on: &shard)
-        if !rules.failedConditionReleasesLatch { shard.writes[write]?.slot = nil }
-        leave(write, at: now, on: &shard)
-    }
-
-    /// Waits for a read index. The write keeps its latch, so that its outcome stays valid.
-    private mutating func askBeforeAnswering(
-        _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        if let failure = shard.failure {
-            abandon(write, Self.refusal(of: failure), at: now, on: &shard)
-            return
-        }
-        guard indexReads.count < Limits.readsForIndex else {
-            abandon(write, .overloaded(resource: .readerQueue), at: now, on: &shard)
-            return
-        }
-        shard.writes[write]?.state = .reading
-        shard.writes[write]?.read = nil
-        shard.writes[write]?.term = replica?.raft.term ?? 0
-        indexReads.add(.failedCondition(write))
-    }
-
-    /// Answers a write that changes nothing, after its read index was confirmed.
-    mutating func confirmed(
-        _ write: WriteTask.Handle, at now: Now, on shard: inout ShardState
-    ) {
-        guard let task = shard.writes[write] else { return }
-        // A follower got the index from another leader, which may have accepted later writes.
-        let leads = replica?.raft.role == .leader && replica?.raft.term == task.term
-        guard leads else {
-            abandon(write, .noLeader, at: now, on: &shard)
-            return
-        }
-        finishUnchanged(write, at: now, on: &shard)
+        joinNext(write, outcome, at: now, on: &shard)
+        injectBug(afterDeciding: write, outcome, on: &shard)
     }
 }

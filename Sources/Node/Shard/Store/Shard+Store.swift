@@ -79,7 +79,7 @@ extension Shard {
         rounds.findings = SweepFindings()
         rounds.coreLoads = Array(repeating: 0, count: state.settings.cores)
         // After a restart the data may be older than a removal that this store has carried out.
-        guard first.catchUp == .done, let replica = first.replica, replica.isReadable,
+        guard first.standing.hasCaughtUp, let replica = first.replica, replica.isReadable,
             let registry = state.storedRegistry()
         else { return }
         state.store.demands.members = replica.appliedMembership.everyone
@@ -154,7 +154,8 @@ extension Shard {
 
     private mutating func beginRemoval(of store: StoreID, _ id: GroupChangeID, at now: Now) {
         guard rounds.removal == nil, first.canChange else { return state.report(id, .underWay) }
-        let leaving = ((first.proposedRegistry ?? state.storedRegistry())?.leaving ?? []) + [store]
+        let leaving =
+            ((first.leadership?.registry ?? state.storedRegistry())?.leaving ?? []) + [store]
         let voters = first.replica?.raft.membership.voters.ids ?? []
         guard voters.contains(where: { !leaving.contains($0.store) }) else {
             return state.report(id, .impossible("no voter would be left"))

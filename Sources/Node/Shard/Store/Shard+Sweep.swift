@@ -38,7 +38,9 @@ extension Shard {
         let (demands, hasNoRoom) = (state.store.demands, state.disk?.isFull == true)
         let mayBalance =
             sweep.nextSlot == RegionTable.firstSlot && state.settings.leaderTenure != nil
-            && demands.members.contains { state.leadsClearlyMore(than: $0.store, as: ownStore) }
+            && demands.members.contains {
+                state.store.leadsClearlyMore(than: $0.store, as: ownStore)
+            }
         guard
             mayBalance || demands != sweep.demands || state.lossCount != sweep.lossCount
                 || hasNoRoom != sweep.hasNoRoom
@@ -55,7 +57,7 @@ extension Shard {
         withRegion(slot, at: now) { region, now, state in
             record = region.storedTime(on: &state)
             region.recordTime(ifBefore: demands.latestExpiry, at: now)
-            region.load.endWindowWhenDue(at: now.instant, busyRate: state.settings.busyStoreLoad)
+            region.placement.endWindowWhenDue(at: now.instant, settings: state.settings)
             region.shedLoad(at: now, on: &state)
             guard slot != RegionTable.firstSlot else { return }
             region.updatePreference(at: now, on: &state)
@@ -78,10 +80,11 @@ extension Shard {
         sweep.findings.latestExpiry = max(
             sweep.findings.latestExpiry, min(record.expired, record.lastExpiry))
         let isServing = table.regions[slot].isServing
-        if isServing { sweep.findings.load += table.regions[slot].load.rate }
+        if isServing { sweep.findings.load += table.regions[slot].placement.load.rate }
         // These wait for a time to pass, which is no step of the region.
         let waits =
-            !table.regions[slot].load.isIdle || isServing && record.expired < demands.latestExpiry
+            !table.regions[slot].placement.load.isIdle
+            || isServing && record.expired < demands.latestExpiry
             || leads && table.regions[slot].preference.priority < 0
         if isOther, !isBusy, !waits, remaining.isEmpty { table.visits[slot] = visit }
     }

@@ -28,6 +28,12 @@ struct StoreView: Sendable {
     /// How many regions each store leads.
     var leaderCounts: [StoreID: Int] = [:]
     var loads = StoreLoads()
+
+    /// A difference of one would only be reversed by a transfer.
+    func leadsClearlyMore(than other: StoreID, as own: StoreID?) -> Bool {
+        let count = own.flatMap { leaderCounts[$0] } ?? 0
+        return leaderCounts[other] ?? 0 <= count - 2 - count / Limits.leaderImbalanceShare
+    }
 }
 
 /// What a visit has found in a region. It remains true until the region takes a step.

@@ -61,7 +61,8 @@ import Transactions
         let progress = try Self.stopInTheMiddle(&first)
         first.applied()
         _ = Self.search(&first)
-        var next = GarbagePasses(progress, settings: Self.settings, after: first)
+        var next = GarbagePasses(
+            progress, settings: Self.settings, awaitsSearch: first.isSearchInFlight)
         #expect(Self.search(&next) == nil)
         #expect(!next.isSearching(.all))
         next.fail(at: .origin)

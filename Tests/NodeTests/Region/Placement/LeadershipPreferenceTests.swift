@@ -1,6 +1,6 @@
-import Commands
 // What a store does whose disk is full, or slower than those of the others: it leaves the lead to
 // them, and takes no more of their entries than it can hold.
+import Commands
 import Node
 import Raw
 import Replication

@@ -1,0 +1,201 @@
+/// Decides when a leader removes old versions, outcomes and verdicts, and which.
+///
+///     round ─▶ entry with the safe point ─▶ search on a reader thread ─▶ entry with deletions ─┐
+///                                              ▲───────────── until the pass has ended ────────┘
+///
+/// The log first gets the safe point, and then the deletions of what no read at the safe point or
+/// above can see. So every replica removes the same, views that exist keep what they show, and
+/// nothing is removed by a compaction.
+///
+/// `GarbageRounds` advances the safe point, `RecordedHolds` keeps it below the versions that
+/// clients read, and `GarbagePasses` walks over the keys. Each waits for a log entry by its number,
+/// and learns of it through `settled` or `refused`.
+package import Base
+package import Commands
+package import Transactions
+
+package struct Cleanup: Sendable {
+    /// What a new leader finds in its data.
+    package struct Stored: Sendable {
+        /// History without it: (1) it is 200, and another replica begins to lead, (2) a client asks
+        /// it for version 100, which holds the next safe point back to 100, (3) reads at 100 pass
+        /// and lack keys.
+        package var safePoint = Timestamp.zero
+        package var progress = CleanupProgress()
+        /// Only region 1 has the last two.
+        package var settings: ClusterSettings?
+        package var holds: HoldRecord?
+
+        package init() {}
+    }
+
+    /// The records that the next entry has to contain for a round.
+    package struct Records: Hashable, Sendable {
+        package var holds: HoldRecord?
+        package var safePoint: Timestamp?
+    }
+
+    /// What a refused entry has cost the readers.
+    package enum Loss: Sendable {
+        case nothing, holds
+    }
+
+    private let rules: RegionRules
+    private let settings: CleanupSettings
+    private var rounds: GarbageRounds
+    private var passes: GarbagePasses
+    private var holds: RecordedHolds
+    private var historyKept: Duration
+    /// The entry that contains a change of the cluster's settings, until it is settled.
+    package private(set) var settingsEntry: UInt64?
+
+    /// - Parameter awaitsSearch: whether a search of an earlier leadership has not returned yet.
+    package init(
+        _ stored: Stored, hasVersions: Bool, awaitsSearch: Bool, settings all: ShardSettings,
+        at now: Instant
+    ) {
+        rules = RegionRules(mutations: all.mutations)
+        settings = all.cleanup
+        // The first round is early, so that a leader with a short term also advances the cleanup,
+        // and a new cluster refuses versions from before its history.
+        let pause = rules.pauseBeforeFirstRound(settings, hasVersions: hasVersions)
+        rounds = GarbageRounds(
+            safePoint: stored.safePoint, firstRound: now + pause, settings: settings, at: now)
+        passes = GarbagePasses(stored.progress, settings: settings, awaitsSearch: awaitsSearch)
+        holds = RecordedHolds(stored.holds ?? HoldRecord(floor: .zero), settings: settings)
+        if stored.holds != nil, rules.inheritsHolds { holds.inherit(at: now) }
+        historyKept = settings.historyKept
+        adopt(stored.settings)
+    }
+
+    /// The last safe point that was proposed.
+    package var safePoint: Timestamp { rounds.safePoint }
+    package var lag: Duration { rounds.lag(of: passes) }
+    package var isSearchInFlight: Bool { passes.isSearchInFlight }
+
+    /// - Parameter isShared: whether other regions have versioned keys.
+    package func deadline(isShared: Bool) -> Instant {
+        min(roundDeadline(isShared: isShared), passes.deadline)
+    }
+
+    // MARK: What the region does
+
+    /// A commit leaves garbage once this time is history.
+    package mutating func noteWrite(_ time: WallTime) { passes.note(time) }
+    package mutating func noteOutcome() { passes.noteOutcome() }
+    package mutating func noteGrant(_ time: WallTime) { rounds.noteGrant(time) }
+    package mutating func noteSettings(in entry: UInt64) { settingsEntry = entry }
+
+    /// Takes the settings that the data contains, after their entry was applied or refused.
+    package mutating func adopt(_ found: ClusterSettings?) {
+        settingsEntry = nil
+        historyKept = found?.historySeconds.map { .seconds($0) } ?? settings.historyKept
+    }
+
+    /// In region 1: a client reads this version.
+    /// - Returns: the record that the entry has to contain, if the last one is not enough.
+    package mutating func hold(_ version: Timestamp, entry: UInt64, at now: Now) -> HoldRecord? {
+        guard version >= safePoint, now.wall.elapsed(since: version.wall) < settings.holdAgeMax
+        else { return nil }
+        let held = rules.versionHeld(byUseOf: version, among: holds, at: now.instant)
+        return holds.use(held, entry: entry, at: now.instant)
+    }
+
+    /// The entry without which the next leader would not keep every held version.
+    package var entryOfHolds: UInt64? { holds.awaitedEntry }
+
+    // MARK: Rounds
+
+    package func roundDeadline(isShared: Bool) -> Instant {
+        rounds.deadline(for: passes, isShared: isShared)
+    }
+
+    package mutating func planNextRound(at now: Instant) {
+        rounds.planNext(at: now, countsHolds: holds.isCountingDown)
+    }
+
+    /// The round of region 1, which follows the length of the history.
+    /// - Parameters:
+    ///   - issued: no later read, of this leader or the next, gets an older version.
+    ///   - oldestLock: a locked transaction commits above its start, and so above the safe point.
+    package mutating func beginRound(
+        issued: Timestamp, oldestLock: Timestamp?, entry: UInt64, at now: Now
+    ) -> Records {
+        let wanted = min(Timestamp(now.wall.subtracting(historyKept)), issued)
+        // In each round, so that the next leader waits only for the rest of each hold.
+        let record = holds.raiseFloor(to: wanted, at: now.instant)
+        let held = rules.keepsHeldVersions ? holds.oldest(at: now.instant) : nil
+        let round = GarbageRounds.Round(
+            time: now.wall, wanted: wanted, allowed: min(wanted, held ?? .newest))
+        return Records(holds: record, safePoint: begin(round, oldestLock, entry, at: now.instant))
+    }
+
+    /// The round of another region follows the time and the safe point of region 1.
+    package mutating func beginRound(
+        with grant: TimestampGrant, oldestLock: Timestamp?, entry: UInt64, at now: Now
+    ) -> Records {
+        let round = GarbageRounds.Round(
+            time: rules.timeOfRound(grant, at: now), wanted: grant.safePoint,
+            allowed: grant.safePoint)
+        return Records(safePoint: begin(round, oldestLock, entry, at: now.instant))
+    }
+
+    private mutating func begin(
+        _ wanted: GarbageRounds.Round, _ oldestLock: Timestamp?, _ entry: UInt64, at now: Instant
+    ) -> Timestamp? {
+        var round = wanted
+        if let oldestLock, rules.safePointWaitsForLocks {
+            round.allowed = min(round.allowed, oldestLock)
+        }
+        return rounds.begin(round, entry: entry, at: now) ? safePoint : nil
+    }
+
+    // MARK: Entries
+
+    package var awaitsEntry: Bool {
+        holds.awaitedEntry != nil || rounds.awaitedEntry != nil || passes.awaitedEntry != nil
+    }
+
+    /// Every entry up to this one is applied, unless `refused` has reported it.
+    package mutating func settled(through entry: UInt64) {
+        if let awaited = holds.awaitedEntry, awaited <= entry { holds.applied() }
+        if let awaited = rounds.awaitedEntry, awaited <= entry { rounds.applied() }
+        if let awaited = passes.awaitedEntry, awaited <= entry { passes.applied() }
+    }
+
+    package mutating func refused(_ entry: UInt64, at now: Instant) -> Loss {
+        if rounds.awaitedEntry == entry { rounds.refused() }
+        if passes.awaitedEntry == entry { passes.fail(at: now) }
+        guard holds.awaitedEntry == entry else { return .nothing }
+        holds.refused()
+        return .holds
+    }
+
+    // MARK: Passes
+
+    /// The next step for a reader thread, if one is due. Its result goes to `take` or `fail`.
+    /// - Parameter last: the last timestamp of the region.
+    package mutating func nextSearch(of keys: KeyRange, last: Timestamp, at now: Instant)
+        -> EngineRead?
+    {
+        guard passes.isBetweenSteps else { return nil }
+        if let time = rounds.takeRecordedRound() {
+            let outcomes = rules.mayPassOverOutcomes(ledFor: now.since(rounds.ledAt), settings)
+            passes.beginDue(at: time, safePoint: safePoint, outcomes: outcomes)
+        }
+        guard let search = passes.nextSearch(of: keys, at: now) else { return nil }
+        let limit = rules.removedBelow(rounds.recordedSafePoint, last: last)
+        return .garbage(limit, from: search.start, search.scope)
+    }
+
+    /// Whether the finding of the search in flight may be deleted from these keys.
+    package func isSearching(_ keys: KeyRange) -> Bool { passes.isSearching(keys) }
+
+    /// Returns the record for the entry with the deletions; nil if the step needs no entry.
+    package mutating func take(_ finding: GarbageSearch.Finding, entry: UInt64) -> CleanupProgress?
+    {
+        passes.take(finding, entry: entry)
+    }
+
+    package mutating func fail(at now: Instant) { passes.fail(at: now) }
+}

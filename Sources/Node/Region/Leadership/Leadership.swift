@@ -1,0 +1,30 @@
+/// Everything that only a leader has.
+///
+/// It is created from the records in the data when a leader has applied the entries of earlier
+/// terms, and dropped when the replica stops leading. So nothing survives a leadership by mistake:
+/// what has to survive is named in `Succession`.
+internal import Base
+internal import Replication
+
+struct Leadership: Sendable {
+    var time: RecordedTime
+    var timeWaiters = TimeWaiters()
+    var oracle: OracleClient
+    var versionReads: VersionReads
+    var cleanup: Cleanup
+    var expiries: ExpiryRounds
+    var intent: RangeIntent
+    var split: SplitRequest?
+    /// In region 1, the last registry that this leader has proposed.
+    var registry: RegionRegistry?
+
+    // Hot path: after every step.
+    func deadline(
+        in range: borrowing RegionRange, recordsEvery pause: Duration, hasEntriesInFlight: Bool
+    ) -> Instant {
+        var next = time.deadline(every: pause, hasEntriesInFlight: hasEntriesInFlight)
+        next = min(next, min(intent.deadline, split?.deadline ?? .distantFuture))
+        guard range.mayHaveVersions(by: time.record) else { return next }
+        return min(next, min(expiries.deadline, cleanup.deadline(isShared: !range.hasAllVersions)))
+    }
+}

@@ -1,0 +1,48 @@
+/// What a replica keeps between two of its leaderships, and how a new one gets the stored locks.
+///
+/// A grant and a search may still arrive after the leadership that asked for them. The next one has
+/// to recognise them. It also keeps the pause between two time records.
+///
+/// The read of the locks steps over the deletions of all earlier locks, so it may need a reader
+/// thread. A leader proposes no step before it serves, so the result is valid for its whole term.
+internal import Base
+package import Raft
+package import Transactions
+
+package struct Succession: Sendable {
+    package enum Locks: Hashable, Sendable {
+        case unread
+        case reading
+        case read([PartLock])
+    }
+
+    private var locks = Locks.unread
+    private var termOfLocks: Term = 0
+    /// Above the numbers of all requests for timestamps so far.
+    private(set) var oracleNumber: UInt64 = 0
+    private(set) var awaitsSearch = false
+    private(set) var timeWrittenAt = Instant.origin
+
+    package init() {}
+
+    /// What a reader thread has found for the leader of that term. It is returned once.
+    package mutating func takeLocks(of term: Term) -> Locks {
+        guard case .read = locks else { return locks }
+        defer { locks = .unread }
+        return term == termOfLocks ? locks : .unread
+    }
+
+    package mutating func beginReadingLocks(in term: Term) {
+        (locks, termOfLocks) = (.reading, term)
+    }
+
+    package mutating func locksWereRead(_ stored: [PartLock]) { locks = .read(stored) }
+
+    mutating func searchEnded() { awaitsSearch = false }
+
+    mutating func inherit(from ended: Leadership) {
+        oracleNumber = ended.oracle.number
+        awaitsSearch = ended.cleanup.isSearchInFlight
+        timeWrittenAt = ended.time.writtenAt
+    }
+}

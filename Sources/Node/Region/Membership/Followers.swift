@@ -1,0 +1,86 @@
+/// What a leader concludes from the progress of its followers: who is alive, who may vote, and who
+/// should lead next.
+internal import Base
+internal import Raft
+internal import Replication
+internal import Storage
+
+extension RaftGroup {
+    /// Chooses the voter that should lead next. Prefers, in this order, voters that responded
+    /// recently, that have every committed entry (writes wait until the target has), that have a
+    /// high priority, and that have a long log.
+    func successor(at now: Instant) -> Progress? {
+        let voters = followers.filter { membership.isVoter($0.id) && $0.state == .replicating }
+        let heard = voters.filter { isHeard($0, at: now) }
+        let candidates = heard.isEmpty ? voters : heard
+        let ready = candidates.filter { $0.match >= commit }
+        return (ready.isEmpty ? candidates : ready).max {
+            ($0.priority, $0.match, $1.id) < ($1.priority, $1.match, $0.id)
+        }
+    }
+
+    /// Prefers targets with every committed entry, because writes wait until the target has them.
+    /// - Parameter counts: how many regions each store leads.
+    func leastLoaded(of targets: [Progress], _ counts: [StoreID: Int]) -> ReplicaID? {
+        func rank(_ target: Progress) -> (Int, Int) {
+            (target.match >= commit ? 0 : 1, counts[target.id.store] ?? 0)
+        }
+        return targets.min { rank($0) < rank($1) }?.id
+    }
+
+    func responsiveVoters(at now: Instant) -> [Progress] {
+        followers.filter {
+            membership.isVoter($0.id) && $0.state == .replicating
+                && (isAsleep || isHeard($0, at: now))
+        }
+    }
+
+    /// The voters that are willing to lead and nearly up to date.
+    func healthyVoters(at now: Instant) -> [Progress] {
+        responsiveVoters(at: now).filter {
+            $0.priority >= 0 && $0.match + Limits.entriesLackingOfVoter >= commit
+        }
+    }
+
+    /// The followers that can serve reads. In a sleeping group all count, because all were active
+    /// when it fell asleep.
+    func activeFollowers(at now: Instant) -> [StoreID] {
+        followers.filter { isAsleep || now < $0.heardAt + settings.electionTimeout }.map(\.id.store)
+    }
+
+    var readyLearners: [ReplicaID] {
+        followers.filter {
+            membership.learners.contains($0.id) && $0.state == .replicating
+                && $0.match + Limits.entriesLackingOfVoter >= trail.lastIndex
+        }.map(\.id)
+    }
+
+    /// Whether the other voters have a responsive majority.
+    func hasMajority(without member: ReplicaID, at now: Instant) -> Bool {
+        let responsive = 1 + responsiveVoters(at: now).count { $0.id != member }
+        return 2 * responsive > membership.voters.ids.count { $0 != member }
+    }
+
+    /// Whether the followers above this priority are a majority without the leader.
+    func hasMajority(above priority: Int, at now: Instant) -> Bool {
+        let well = followers.filter { $0.priority > priority && isHeard($0, at: now) }
+        return membership.tally { voter in well.contains { $0.id == voter } } == .won
+    }
+
+    /// Set while the stores with free space are not a majority, so that a write would block the
+    /// deletes after it. History: (1) two of three disks filled up first, (2) the leader, which had
+    /// room, went on taking writes until neither follower took another entry, (3) all of them were
+    /// answered with 504, and so were the deletes that would have made room.
+    var shortageOfFollowers: SpaceShortage? {
+        let full = followers.filter(\.hasNoRoom).map(\.id)
+        guard membership.tally({ !full.contains($0) }) != .won else { return nil }
+        let voters = membership.voters
+        return SpaceShortage(
+            .stores, free: UInt64(voters.ids.count { !full.contains($0) }),
+            needed: UInt64(voters.majority), refusesDeletes: false)
+    }
+
+    private func isHeard(_ follower: Progress, at now: Instant) -> Bool {
+        now < follower.heardAt + settings.heartbeatInterval * 2
+    }
+}

@@ -1,0 +1,100 @@
+/// Steps the `Replica` of a region, and passes each of its effects to the host or to a part.
+internal import Base
+internal import Commands
+internal import Raft
+internal import Replication
+
+extension Region {
+    mutating func receive(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
+        guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else { return }
+        time.hear(message, in: replica?.raft.term ?? .max, at: now.instant)
+        stepReplica(.received(message), at: groupTime(now), on: &shard)
+    }
+
+    func send(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
+        var message = message
+        if message.message.body.tellsTime, time.clock.isKnown { message.time = now.wall }
+        if case .readIndex = message.message.body, reads.needsTime { message.time = now.wall }
+        if case .heartbeatReply = message.message.body { message.load = shard.store.loads.own }
+        let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
+        shard.send(.raft(message), to: peer)
+    }
+
+    /// Tells Raft that messages to that store may have been lost.
+    mutating func unreachable(_ store: StoreID, at now: Now, on shard: inout ShardState) {
+        let members = replica?.raft.membership.everyone ?? []
+        for member in members where member.store == store && member != replica?.raft.id {
+            stepReplica(.unreachable(member), at: now, on: &shard)
+        }
+    }
+
+    mutating func stepReplica(
+        _ event: consuming ReplicaEvent, at now: Now, on shard: inout ShardState
+    ) {
+        guard shard.failure == nil, hasReplica else { return }
+        replica?.step(event, at: now.instant, into: &shard.replicaEffects)
+        if replica?.status.epoch != range.descriptor.route.epoch, let new = replica?.region {
+            // Before the effects, which may continue reads of keys that the region has lost.
+            adopt(new)
+            admission.keepLocks(inside: range.keys.versioned, on: &shard.work)
+            goOnWithVersionReads(at: now, on: &shard)
+            shard.isSplit = true
+        }
+        var made: [ReplicaEffect] = []
+        swap(&made, &shard.replicaEffects)
+        for effect in made { execute(effect, at: now, on: &shard) }
+        made.removeAll(keepingCapacity: true)
+        swap(&made, &shard.replicaEffects)
+        updateLeadership(at: now, on: &shard)
+        if reads.awaitsData { goOnWithData(at: now, on: &shard) }
+    }
+
+    private mutating func execute(
+        _ effect: ReplicaEffect, at now: Now, on shard: inout ShardState
+    ) {
+        switch effect {
+        case .append(let append):
+            // The writes of a replica that installs a snapshot wait for that, not for the disk.
+            if shard.syncPace.isIdle, replica?.status.isReadable == true {
+                shard.timedGroup = group
+            }
+            if shard.timedGroup == group { shard.syncPace.began(append.write, at: now.instant) }
+            shard.effects.append(.append(append))
+        case .apply(let apply):
+            proposals.noteCommitted(through: apply.through, at: now.instant)
+            shard.effects.append(.apply(apply))
+            // The child needs a majority of the stores to apply the split.
+            if apply.split != nil { stepReplica(.announceCommit, at: now, on: &shard) }
+        case .split(let child, let start):
+            let new = NewRegion(
+                descriptor: child, start: start, parent: group, clock: time.clock,
+                campaigns: replica?.status.isLeader == true)
+            shard.tellDirectory(.split(new))
+        case .compact(let base): shard.effects.append(.compact(group, base))
+        case .settled(GroupChanges.proposal, let fate):
+            finishChange(GroupChangeResult(fate), at: now, on: &shard)
+        case .settled(let id, let fate): settle(id, fate, at: now, on: &shard)
+        case .failed(let error): shard.effects.append(.damaged(error))
+        case .roleChanged(let report):
+            if standing.hear(leader: report.leader) { shard.counters.leaderChanges += 1 }
+            guard report.role == .leader else { return stepDown(at: now, on: &shard) }
+            placement.noteMove(at: now.instant)
+            if group == .first { setDrained(false, at: now, on: &shard) }
+        case .send(let message): send(message, at: now, on: &shard)
+        case .sendFromLog(let message): shard.effects.append(.sendFromLog(group, message))
+        case .sendSnapshot(let id, let term, let beat, let index):
+            changes.noteSnapshot()
+            shard.effects.append(
+                .sendSnapshot(group, to: id, term: term, beat: beat, atLeast: index))
+        case .discardSnapshot(let position):
+            shard.effects.append(.discardSnapshot(group, position))
+        case .readReady(let id): readIndexed(id, at: now, on: &shard)
+        case .readRefused(let id, let refusal):
+            refuseIndexed(id, Refusal(refusal), at: now, on: &shard)
+        case .transferFailed(_, let refusal):
+            finishChange(GroupChangeResult(failedTransfer: refusal), at: now, on: &shard)
+        case .outdone(let follower, let index):
+            shard.effects.append(.outdone(by: follower.store, through: index))
+        }
+    }
+}

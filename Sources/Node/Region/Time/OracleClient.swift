@@ -1,0 +1,124 @@
+/// How the leader of another region gets its timestamps from region 1, the timestamp oracle.
+///
+/// It has one request in flight, for everything that waited when it was sent, and hands out the
+/// granted timestamps in their order. So its commits enter the log in the order of their versions,
+/// as in region 1, and it needs no record of the reads that it has served.
+///
+/// A write asks after it holds its latches. History that this prevents: (1) a put gets 51, (2) a
+/// leader serves a read of the key at 100, (3) this or the next leader commits the put at 51. A
+/// read asks before its leader confirms that it still leads. History: (1) a leader checks its lease
+/// and is paused, (2) the next leader commits at 50, (3) the first one reads at 100 without it.
+internal import Base
+package import Replication
+internal import Storage
+package import Transactions
+
+/// A request for timestamps from a leader to the gateway of its core, and the gateway's reply.
+package struct OracleCall: Hashable, Sendable {
+    package var region: GroupID
+    package var number: UInt64
+    package var request: TimestampRequest
+    /// nil in the request, and if region 1 has not answered.
+    package var grant: TimestampGrant?
+}
+
+package struct OracleClient: Sendable {
+    package enum Waiter: Sendable {
+        case commit(WriteTask.Handle, TransactionDecision)
+        /// The lock of an async commit needs its `minCommit`.
+        case prewrite(WriteTask.Handle, StepDecision)
+        /// The decision needs the current time, or the newest version.
+        case decide(WriteTask.Handle)
+        case read(PendingRequest.Handle)
+        case expiries
+        case cleanup
+        /// The request is sent only for its holds.
+        case hold
+
+        /// What the waiter adds to a log entry; nil if it is no decided write.
+        var byteCount: Int? {
+            switch self {
+            case .commit(_, let decision): decision.writes.storedBytes
+            case .prewrite(_, let decision): decision.batch.byteCount
+            case .decide, .read, .expiries, .cleanup, .hold: nil
+            }
+        }
+    }
+
+    private let rules: RegionRules
+    private var next: [Waiter] = []
+    private var asked: [Waiter] = []
+    /// The writes of the last grant that take the next one, before all later waiters.
+    private var postponed: [Waiter] = []
+    /// The versions whose history region 1 has to keep.
+    private var holds: Set<Timestamp> = []
+    /// The number of the request in flight.
+    package private(set) var number: UInt64
+    /// The size of the decided writes that wait.
+    package private(set) var decidedBytes = 0
+
+    /// - Parameter number: above every request of this replica's earlier leaderships, whose grants
+    ///   must not be used.
+    package init(number: UInt64, mutations: Mutations = Mutations()) {
+        rules = RegionRules(mutations: mutations)
+        self.number = number
+    }
+
+    package var isDue: Bool { !next.isEmpty && asked.isEmpty }
+
+    /// Returns false if too many wait.
+    package mutating func add(_ waiter: Waiter) -> Bool {
+        guard next.count < Limits.timestampsPerGrant else { return false }
+        decidedBytes += waiter.byteCount ?? 0
+        next.append(waiter)
+        return true
+    }
+
+    /// A scan continues in regions that it has not visited yet, so one safe point covers them all.
+    package mutating func hold(_ version: Timestamp) {
+        guard holds.count < Limits.timestampsPerGrant else { return }
+        holds.insert(version)
+        if next.isEmpty { next.append(.hold) }
+    }
+
+    /// The next request, if one is due.
+    package mutating func ask(for region: GroupID) -> OracleCall? {
+        guard isDue else { return nil }
+        swap(&asked, &next)
+        if asked.count > Limits.timestampsPerGrant {
+            next = Array(asked[Limits.timestampsPerGrant...])
+            asked.removeLast(next.count)
+        }
+        number += 1
+        let request = TimestampRequest(count: asked.count, holds: holds.sorted())
+        holds = []
+        return OracleCall(region: region, number: number, request: request)
+    }
+
+    /// The waiters of that request, in the order of their timestamps. One that arrived after the
+    /// request was sent needs the next.
+    package mutating func takeWaiters(of call: OracleCall) -> [Waiter] {
+        guard call.number == number else { return [] }
+        let waiters = rules.waitersOfGrant(asked: &asked, later: &next)
+        for waiter in waiters { decidedBytes -= waiter.byteCount ?? 0 }
+        return waiters
+    }
+
+    /// The next entry has no room for this write.
+    package mutating func postpone(_ waiter: Waiter) {
+        decidedBytes += waiter.byteCount ?? 0
+        postponed.append(waiter)
+    }
+
+    /// All timestamps of the grant are handed out.
+    package mutating func endGrant() {
+        next.insert(contentsOf: postponed, at: 0)
+        postponed = []
+    }
+
+    /// Returns all waiters. The grant of the request in flight will be ignored.
+    package mutating func cancel() -> [Waiter] {
+        defer { self = OracleClient(number: number + 1, mutations: rules.mutations) }
+        return asked + postponed + next
+    }
+}

@@ -1,0 +1,140 @@
+/// What time it is in a region: its clock (`GroupClock`), and its last timestamp.
+///
+/// Region 1 is the oracle: its leader makes timestamps from its clock, within the bound that its
+/// log has recorded (`RecordedTime`). The leader of any other region issues only the timestamp that
+/// region 1 has granted last (`OracleClient`), and takes the time of versions from that too.
+///
+/// Both values outlive a leadership. A follower continues the clock, and a granted timestamp stays
+/// a lower bound of the time.
+package import Base
+package import Commands
+internal import Raft
+package import Replication
+internal import Storage
+package import Transactions
+
+package struct RegionTime: Sendable {
+    private let rules: RegionRules
+    private let isOracle: Bool
+    private(set) var clock: GroupClock
+    private var timestamps: TimestampOracle
+    /// The record in the local data, and the applied index at which it was read.
+    private var stored: (record: TimeRecord, applied: LogIndex)?
+
+    package init(of group: GroupID, settings: ShardSettings) {
+        rules = RegionRules(mutations: settings.mutations)
+        isOracle = group == .first
+        clock = GroupClock(ownFor: settings.ownClockFor)
+        timestamps = isOracle ? TimestampOracle(after: WallTime(milliseconds: 0)) : .borrowed
+    }
+
+    // MARK: The clock
+
+    /// `now`, with the group's time in the place of the node's wall clock.
+    // Hot path: every event and every read.
+    package mutating func read(_ now: Now, isLeader: Bool) -> Now {
+        clock.read(now, as: isLeader ? rules.clockOfLeader : .follower)
+    }
+
+    /// Adopts the time in a message, unless the message is from an earlier term.
+    mutating func hear(_ message: PeerMessage, in term: Term, at now: Instant) {
+        if case .readIndex = message.message.body { return }
+        guard let time = message.time, message.message.term >= term, rules.adoptsLeaderTime else {
+            return
+        }
+        let leading = message.message.body.isOfLeader ? message.message.term : nil
+        clock.hear(time, leading: leading, at: now)
+    }
+
+    mutating func raiseClock(to time: WallTime) { clock.raise(to: time) }
+
+    /// The child of a split continues the clock of its parent.
+    mutating func inherit(_ parent: GroupClock) { if !clock.isKnown { clock = parent } }
+
+    /// The timestamps and the clock of a new leader begin at the recorded time.
+    package mutating func beginLeading(after record: TimeRecord) {
+        let start = rules.startOfLeader(after: record)
+        if isOracle { timestamps = TimestampOracle(after: start) }
+        // Timestamps begin in the next millisecond, and what has expired for a read at a version
+        // must have expired for every reader.
+        let next = WallTime(milliseconds: start.milliseconds + 1)
+        if rules.startsAtRecordedTime { clock.raise(to: next) }
+    }
+
+    /// The record in the local data, which is read again only after an apply.
+    mutating func storedRecord(
+        at applied: LogIndex, _ read: () throws(StorageError) -> TimeRecord?
+    ) throws(StorageError) -> TimeRecord? {
+        if stored?.applied != applied { stored = try read().map { ($0, applied) } }
+        return stored?.record
+    }
+
+    // MARK: Timestamps
+
+    /// Every commit so far has it or an earlier one.
+    package var last: Timestamp { timestamps.last }
+
+    /// The time by which a decision or a read at a version decides expiry: the recorded time,
+    /// unless that lags too far behind.
+    package func ofDecision(recorded: WallTime, at now: Now) -> WallTime {
+        guard isOracle else { return last.wall }
+        let isOld = now.wall.milliseconds > recorded.milliseconds + Limits.recordedTimeLag
+        return max(isOld ? now.wall : min(now.wall, recorded), last.wall)
+    }
+
+    /// The time of a commit: no earlier timestamp is issued any more.
+    package func ofCommit(at now: Now) -> WallTime {
+        isOracle ? max(now.wall, last.wall) : last.wall
+    }
+
+    /// A timestamp above everything that was issued before.
+    package mutating func issueCommit(at wall: WallTime) -> Timestamp { timestamps.next(at: wall) }
+
+    /// A version that contains every commit so far, and no later one.
+    package mutating func issuePresent(at wall: WallTime) -> Timestamp {
+        timestamps.readVersion(at: wall)
+    }
+
+    /// The same for a read request.
+    package mutating func issueRead(recorded: WallTime, at now: Now) -> Timestamp {
+        let wall = ofDecision(recorded: recorded, at: now)
+        return rules.issueRead(at: wall, from: &timestamps)
+    }
+
+    /// Outside region 1: takes a granted timestamp, for one commit or read.
+    package mutating func adopt(_ granted: Timestamp) { timestamps.adopt(granted) }
+
+    /// In region 1: issues timestamps for another region. Those within the recorded time need no
+    /// log entry.
+    /// - Returns: the first one, and whether the record should be renewed now, so that requests
+    ///   under load do not wait for it.
+    package mutating func grant(
+        _ count: Int, recorded: WallTime, at now: Now
+    ) -> (first: Timestamp, isRecordOld: Bool) {
+        let lag = now.wall.milliseconds - min(now.wall.milliseconds, recorded.milliseconds)
+        let wall = lag > Limits.grantedTimeLag ? now.wall : min(now.wall, recorded)
+        let first = timestamps.next(at: wall)
+        for _ in 1..<count { _ = timestamps.next(at: wall) }
+        return (first, lag > Limits.grantedTimeLag / 2)
+    }
+
+    /// The version that a transaction names, by number or by time. A version that was not issued
+    /// yet would hold back the timestamps of all that follows.
+    package mutating func version(
+        namedBy transaction: Transaction, recorded: WallTime, at now: Now
+    ) -> Result<Timestamp, Refusal> {
+        if case .version(let version) = transaction.asOf {
+            guard version <= last || !rules.refusesFutureVersions else {
+                return .failure(.versionUnknown(at: last.rawValue))
+            }
+            return .success(version)
+        }
+        let newest = issueRead(recorded: recorded, at: now)
+        // History: (1) the time of region 1 is ahead of this region's, (2) a client names the time
+        // of a version that it has received, (3) its undo is refused as lying in the future.
+        let present = isOracle ? now.wall : max(now.wall, newest.wall)
+        let version = transaction.asOf.version(upTo: newest, now: present)
+        return version.map { .success($0) }
+            ?? .failure(.versionUnknown(at: Timestamp(present).rawValue))
+    }
+}

@@ -1,0 +1,43 @@
+/// The commands per second in the regions that each store and each local core leads.
+internal import Base
+package import Replication
+
+package struct StoreLoads: Sendable {
+    /// This store's load as of the last sweep.
+    package var own: UInt64 = 0
+    /// What other stores have reported with their last heartbeat reply.
+    package var others: [StoreID: UInt64] = [:]
+    /// The parts of `own` on the cores of this store.
+    package var cores: [UInt64] = []
+    /// No load is moved before this time, so that measurements include the last move.
+    var settledAt = Instant.origin
+
+    package init() {}
+
+    func exceeds(_ store: StoreID) -> Bool { Self.exceeds(own, others[store] ?? 0) }
+
+    func isImproved(byMoving rate: UInt64, to store: StoreID) -> Bool {
+        Self.isImproved(byMoving: rate, from: own, to: others[store] ?? 0)
+    }
+
+    /// The least busy core, if that rate should move there from a core with at least `least`.
+    func core(toRelieve busy: Int, above least: UInt64, by rate: UInt64) -> Int? {
+        guard busy < cores.count, cores[busy] >= least,
+            let target = cores.indices.min(by: { cores[$0] < cores[$1] }),
+            Self.exceeds(cores[busy], cores[target]),
+            Self.isImproved(byMoving: rate, from: cores[busy], to: cores[target])
+        else { return nil }
+        return target
+    }
+
+    /// Whether one load is over one and a half times the other.
+    private static func exceeds(_ one: UInt64, _ other: UInt64) -> Bool { one / 3 > other / 2 }
+
+    /// Whether moving that rate clearly narrows the gap. A move that only reverses the gap would be
+    /// undone.
+    private static func isImproved(byMoving rate: UInt64, from one: UInt64, to other: UInt64)
+        -> Bool
+    {
+        3 * rate <= 2 * (one - min(one, other))
+    }
+}
