@@ -2,7 +2,7 @@
 // paths. A name that no longer exists sends a reader to a place that is not there.
 
 enum CodeNames {
-    /// Base names of the files under Sources, such as `Region+Writes`, each with its code.
+    /// Base names of the files under Sources, such as `Region+Reads`, each with its code.
     private static let files: [String: String] = {
         var found: [String: String] = [:]
         for file in SourceTree.swift where file.isSource {

@@ -59,7 +59,7 @@ import Testing
     @Test func aNameThatDoesNotExistIsFound() {
         let text = """
             `Gateway.begin`, `Gateway.brew`, `NoSuchType`, `Sources/None.swift`, `ReadRule`,
-            `Region+Writes.swift`
+            `Region+Reads.swift`
             """
         let missing = CodeNames.missing(in: text)
         #expect(missing == ["Gateway.brew", "NoSuchType", "Sources/None.swift"])

@@ -76,7 +76,7 @@ package struct RecordedTime: Hashable, Sendable {
         writtenAt = now.instant
         next.term = term
         next.expired = max(next.expired, now.wall)
-        // Snapshots are taken at the recorded time. If the bound were lower, each would need an
+        // Reads take their version at the recorded time. With a lower bound, each would need an
         // entry.
         if next.bound.milliseconds > 0 { next.bound = next.start }
         return next
