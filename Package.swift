@@ -90,6 +90,7 @@ let package = Package(
             name: "CRocksExtras", path: "Sources/C/CRocksExtras",
             linkerSettings: [.linkedLibrary("rocksdb")]),
 
+        .target(name: "CPage", path: "Sources/C/CPage"),
         .target(name: "COpenAPI", path: "Sources/C/COpenAPI", exclude: ["openapi.json"]),
         .target(
             name: "CBuild", path: "Sources/C/CBuild",
@@ -125,7 +126,7 @@ let package = Package(
             "API",
             [
                 "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw", "Replication",
-                "Commands", "CSimdjson", "COpenAPI",
+                "Commands", "CSimdjson", "COpenAPI", "CPage",
             ]),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),

@@ -1,5 +1,5 @@
 # The HTTP API of Martlet. It describes every endpoint except those between stores, under
-# /v1/peers/.
+# /v1/peers/, and the files of the page, under /ui/.
 # House style: flat schemas, one media type each way, pairs `X` and `X_base64` for text and bytes,
 # no enums in responses, parameters listed by each operation, defaults and limits in descriptions.
 openapi: 3.0.3
@@ -26,7 +26,7 @@ info:
     Unknown parameters and fields are refused. Every error response is `application/problem+json`
     with a `code` for programs; GET its `type` for an explanation. A path in this document responds
     with 405 to a method that it does not support, and lists the others in `Allow`. Any other path
-    responds with 404.
+    responds with 404, except those of the page for browsers, `/ui/`.
 
     Every request may contain `Request-Timeout` in seconds, such as `2.5`: at most 600, and 30 by
     default. It may also contain `Martlet-Request-Id` (1 to 64 letters, digits and `-_.:`), which

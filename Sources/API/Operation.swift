@@ -12,6 +12,7 @@ package enum Operation: Hashable, Sendable {
     case status(pretty: Bool)
     case root(pretty: Bool)
     case openAPI(OpenAPIForm)
+    case page(PageRequest)
     case liveness
     case readiness(verbose: Bool)
     case metrics(ExpositionFormat)

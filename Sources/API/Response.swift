@@ -8,6 +8,9 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
     case text = "text/plain; charset=utf-8"
     case yaml = "application/yaml"
     case ndjson = "application/x-ndjson"
+    case html = "text/html; charset=utf-8"
+    case css = "text/css; charset=utf-8"
+    case javaScript = "text/javascript; charset=utf-8"
     case prometheus = "text/plain; version=0.0.4; charset=utf-8"
     case openMetrics = "application/openmetrics-text; version=1.0.0; charset=utf-8"
 
@@ -15,7 +18,8 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
     /// returned unchanged, and plain text has only a few lines.
     var isCodable: Bool {
         switch self {
-        case .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics: true
+        case .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics, .html, .css, .javaScript:
+            true
         case .bytes, .text: false
         }
     }
@@ -35,9 +39,11 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case allow
     case cacheControl = "cache-control"
     case contentEncoding = "content-encoding"
+    case contentSecurityPolicy = "content-security-policy"
     case contentTypeOptions = "x-content-type-options"
     case entityTag = "etag"
     case expiresAt = "martlet-expires-at"
+    case location
     case readVersion = "martlet-read-version"
     case replayed = "martlet-replayed"
     case requestID = "martlet-request-id"

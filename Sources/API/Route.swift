@@ -47,6 +47,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case split
     case failpoints
     case failpoint
+    /// The page with all its files.
+    case page
     /// Any other path.
     case unknown
 
@@ -75,7 +77,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-            .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .unknown:
+            .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .page, .unknown:
             nil
         }
     }
@@ -112,6 +114,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .split: "/v1/regions/{region_id}/split"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
+        case .page: "/ui/"
         case .unknown: "unknown"
         }
     }
@@ -127,7 +130,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .transferLeader, .split:
             [.post]
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
-            .liveness, .readiness, .metrics, .problem, .regions, .region:
+            .liveness, .readiness, .metrics, .problem, .regions, .region, .page:
             [.get, .head]
         case .stores: [.get, .head, .post]
         case .store: [.delete]
@@ -153,7 +156,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
             .failpoint,
-            .unknown:
+            .page, .unknown:
             false
         }
     }
@@ -162,15 +165,17 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let valuePrefix = Bytes("/v1/kv/".utf8)
     private static let outcomePrefix = Bytes("/v1/txns/".utf8)
     private static let problemPrefix = Bytes("/problems/".utf8)
+    private static let pageName = Bytes("/ui".utf8)
+    private static let pagePrefix = Bytes("/ui/".utf8)
     private static let storePrefix = Bytes("/v1/stores/".utf8)
     private static let drainSuffix = Bytes("/drain".utf8)
     private static let regionPrefix = Bytes("/v1/regions/".utf8)
     private static let transferSuffix = Bytes("/transfer-leader".utf8)
     private static let splitSuffix = Bytes("/split".utf8)
     private static let failpointPrefix = Bytes("/v1/debug/failpoints/".utf8)
-    /// The paths whose template has no `{…}`.
+    /// The paths whose template has no `{…}`, except that of the page, which has files below it.
     private static let fixed: [(path: Bytes, route: Route)] = allCases.compactMap { route in
-        guard route != .unknown, !route.template.contains("{") else { return nil }
+        guard route != .unknown, route != .page, !route.template.contains("{") else { return nil }
         return (Bytes(route.template.utf8), route)
     }
 
@@ -202,6 +207,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         }
         if path.starts(with: failpointPrefix) {
             return (.failpoint, path.dropFirst(failpointPrefix.count))
+        }
+        if path.starts(with: pagePrefix) || path.elementsEqual(pageName) {
+            return (.page, path.dropFirst(pageName.count))
         }
         return (.unknown, [])
     }
@@ -255,7 +263,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
                 "The path \(text) does not exist. Did you mean \(right)? It has a double "
                     + "slash: the base URL ends in one, and the path begins with another.")
         }
-        let known = allCases.filter { $0 != .unknown }.map(\.template)
+        // The page's path is so short that it would be near to every short path.
+        let known = allCases.filter { $0 != .unknown && $0 != .page }.map(\.template)
         let nearest =
             healthPathsElsewhere.contains(text)
             ? readiness.template : NearestName.find(text, among: known)

@@ -84,6 +84,7 @@ package struct Router: Sendable {
         case .openAPIJSON:
             _ = try Fields(query: query, allowed: [])
             return .openAPI(.json)
+        case .page: return .page(try PageRequest(tail: tail))
         case .liveness:
             _ = try Fields(query: query, allowed: [])
             return .liveness

@@ -51,9 +51,10 @@ import Testing
 
     @Test func pathsAndMethodsAreThoseOfTheRouter() throws {
         let paths = try #require(document["paths"] as? [String: [String: Any]])
-        #expect(
-            Set(paths.keys) == Set(Route.allCases.filter { $0 != .unknown }.map(\.template)))
-        for route in Route.allCases where route != .unknown {
+        // The page is for browsers, and of no use in a generated client.
+        let routes = Route.allCases.filter { $0 != .unknown && $0 != .page }
+        #expect(Set(paths.keys) == Set(routes.map(\.template)))
+        for route in routes {
             // HEAD goes without saying wherever GET is (RFC 9110 §9.3.2).
             let declared = Set(try #require(paths[route.template]).keys).union(["head"])
             let served = Set(route.methods.map { $0.name.lowercased() }).union(["head"])

@@ -40,6 +40,7 @@ struct RawNode {
             return .root(version: "0.1.0", pretty: pretty, requestID: id)
         case .success(.status(let pretty)): return .status(report, pretty: pretty, requestID: id)
         case .success(.openAPI(let form)): return .openAPI(form, requestID: id)
+        case .success(.page(let request)): return .page(request, requestID: id)
         case .success(.liveness): return .liveness(requestID: id)
         case .success(.readiness(let verbose)):
             return .readiness(report.checks, verbose: verbose, requestID: id)

@@ -87,7 +87,12 @@ import Testing
         #expect(differences == [])
     }
 
-    @Test(arguments: SourceTree.paths.filter { $0.hasPrefix("docker/") || $0.hasPrefix("docs/") })
+    @Test(
+        arguments:
+            SourceTree.paths.filter { path in
+                ["docker/", "docs/", "Sources/Page/"].contains(where: path.hasPrefix)
+                    && !path.hasSuffix(".png")
+            })
     func monitoringSpeaksOnlyOfMetricsThatExist(_ path: String) throws {
         let unknown = MetricTable.unknownNames(
             in: try SourceTree.text(path), code: MetricTable.fromCode)

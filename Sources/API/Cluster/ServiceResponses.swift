@@ -13,6 +13,7 @@ extension Response {
             json.member("api_version", contractVersion)
             json.name("links")
             json.beginObject()
+            json.member("page", Route.page.template)
             json.member("value", Route.rawValue.template)
             json.member("entry", Route.rawEntry.template + "?key=")
             json.member("scan", Route.rawScan.template + "?prefix=")

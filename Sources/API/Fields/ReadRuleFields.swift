@@ -58,7 +58,7 @@ extension Route {
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
-            .failpoint, .unknown:
+            .failpoint, .page, .unknown:
             false
         }
     }

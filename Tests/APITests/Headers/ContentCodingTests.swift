@@ -72,7 +72,7 @@ import Testing
     @Test func onlyTextOfSomeSizeIsCoded() {
         let (least, most) = (Limits.gzipBytes.lowerBound, Limits.gzipBytes.upperBound)
         let coded: [ContentType] = [
-            .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics,
+            .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics, .html, .css, .javaScript,
         ]
         for type in ContentType.allCases {
             let sizes = [(least - 1, false), (least, true), (most, true), (most + 1, false)]

@@ -18,6 +18,7 @@ extension Gateway {
         case .root(let pretty):
             return .root(version: info.version, pretty: pretty, requestID: requestID)
         case .openAPI(let form): return .openAPI(form, requestID: requestID)
+        case .page(let request): return .page(request, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
         case .readiness(let verbose):
             let checks = health.checks(leader: routing.leader(of: .first))

@@ -1,0 +1,101 @@
+// See CPage.h. A test checks that every file of the page is listed here.
+#include "CPage.h"
+
+// #embed requires C23; the other C targets of the package use an older standard.
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+static const unsigned char address_js[] = {
+#embed "../../Page/address.js"
+};
+static const unsigned char api_js[] = {
+#embed "../../Page/api.js"
+};
+static const unsigned char bytes_js[] = {
+#embed "../../Page/bytes.js"
+};
+static const unsigned char charts_js[] = {
+#embed "../../Page/charts.js"
+};
+static const unsigned char cluster_js[] = {
+#embed "../../Page/cluster.js"
+};
+static const unsigned char dialog_js[] = {
+#embed "../../Page/dialog.js"
+};
+static const unsigned char dom_js[] = {
+#embed "../../Page/dom.js"
+};
+static const unsigned char edit_js[] = {
+#embed "../../Page/edit.js"
+};
+static const unsigned char format_js[] = {
+#embed "../../Page/format.js"
+};
+static const unsigned char index_html[] = {
+#embed "../../Page/index.html"
+};
+static const unsigned char key_js[] = {
+#embed "../../Page/key.js"
+};
+static const unsigned char keys_js[] = {
+#embed "../../Page/keys.js"
+};
+static const unsigned char main_js[] = {
+#embed "../../Page/main.js"
+};
+static const unsigned char metrics_js[] = {
+#embed "../../Page/metrics.js"
+};
+static const unsigned char monitor_js[] = {
+#embed "../../Page/monitor.js"
+};
+static const unsigned char overview_js[] = {
+#embed "../../Page/overview.js"
+};
+static const unsigned char page_css[] = {
+#embed "../../Page/page.css"
+};
+static const unsigned char parts_js[] = {
+#embed "../../Page/parts.js"
+};
+static const unsigned char regions_js[] = {
+#embed "../../Page/regions.js"
+};
+static const unsigned char transactions_js[] = {
+#embed "../../Page/transactions.js"
+};
+static const unsigned char undo_js[] = {
+#embed "../../Page/undo.js"
+};
+static const unsigned char values_js[] = {
+#embed "../../Page/values.js"
+};
+
+static const struct cpage_file files[] = {
+    {"address.js", address_js, sizeof address_js},
+    {"api.js", api_js, sizeof api_js},
+    {"bytes.js", bytes_js, sizeof bytes_js},
+    {"charts.js", charts_js, sizeof charts_js},
+    {"cluster.js", cluster_js, sizeof cluster_js},
+    {"dialog.js", dialog_js, sizeof dialog_js},
+    {"dom.js", dom_js, sizeof dom_js},
+    {"edit.js", edit_js, sizeof edit_js},
+    {"format.js", format_js, sizeof format_js},
+    {"index.html", index_html, sizeof index_html},
+    {"key.js", key_js, sizeof key_js},
+    {"keys.js", keys_js, sizeof keys_js},
+    {"main.js", main_js, sizeof main_js},
+    {"metrics.js", metrics_js, sizeof metrics_js},
+    {"monitor.js", monitor_js, sizeof monitor_js},
+    {"overview.js", overview_js, sizeof overview_js},
+    {"page.css", page_css, sizeof page_css},
+    {"parts.js", parts_js, sizeof parts_js},
+    {"regions.js", regions_js, sizeof regions_js},
+    {"transactions.js", transactions_js, sizeof transactions_js},
+    {"undo.js", undo_js, sizeof undo_js},
+    {"values.js", values_js, sizeof values_js},
+};
+
+size_t cpage_count(void) { return sizeof files / sizeof files[0]; }
+
+struct cpage_file cpage_at(size_t index) { return files[index]; }

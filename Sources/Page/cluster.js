@@ -1,0 +1,188 @@
+// What a node reports about its cluster, the verdict on it, and the events between two reports.
+// These are pure functions. The fields are those of openapi.yaml.
+import { capitalised, counted, named, size } from "./format.js";
+
+/**
+ * @typedef {{store_id: string, address: string, role: string, reachable: boolean,
+ *   draining?: boolean, disk_full?: boolean}} Store
+ * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
+ *   term: number, commit_index: number, applied_index: number,
+ *   replicas: {store_id: string, role: string}[]}} Region
+ * @typedef {{version: string, revision: string, store_id: string, started_at: string,
+ *   uptime_seconds: number, store: {disk_free_bytes: number, disk_capacity_bytes: number},
+ *   checks: {name: string, ok: boolean, detail: string}[]}} Status
+ * @typedef {{name: string, status: Status, stores: Store[], regions: Region[],
+ *   isDiskSlow: boolean}} Cluster
+ * @typedef {{level: import("./parts.js").Level, text: string, next: string}} Verdict
+ * @typedef {{level: import("./parts.js").Level, text: string}} Change
+ */
+
+/** Below this share of free space the verdict is a warning. */
+const DISK_SHARE_LOW = 0.1;
+/** More changes of one kind between two reports are combined into one event. */
+const CHANGES_LISTED_MAX = 3;
+
+/** @param {Store[]} stores */
+function idsOf(stores) {
+  return stores.map((store) => store.store_id);
+}
+
+/** @param {Store[]} stores @param {string} singular @param {string} plural */
+function sentenceAbout(stores, singular, plural) {
+  const subject = capitalised(named("store", idsOf(stores)));
+  return `${subject} ${stores.length === 1 ? singular : plural}`;
+}
+
+/**
+ * How many more voters may fail in the weakest region; negative if it has no majority.
+ * @param {Cluster} cluster
+ */
+function spareVoters({ stores, regions }) {
+  const reachable = new Set(idsOf(stores.filter((store) => store.reachable)));
+  const groups = [stores, ...regions.map((region) => region.replicas)];
+  return groups.reduce((least, members) => {
+    const voters = members.filter((member) => member.role !== "learner");
+    const alive = voters.filter((voter) => reachable.has(voter.store_id)).length;
+    return voters.length ? Math.min(least, alive - Math.floor(voters.length / 2) - 1) : least;
+  }, Infinity);
+}
+
+/** @param {Cluster} cluster @returns {Verdict | undefined} */
+function outage(cluster) {
+  const { status, stores, regions } = cluster;
+  const failing = status.checks.filter((check) => !check.ok);
+  const outsider = failing.find((check) => check.name === "member");
+  if (outsider) {
+    return { level: "bad", text: "This store is not in the cluster.", next: outsider.detail };
+  }
+  const away = stores.filter((store) => !store.reachable);
+  if (spareVoters(cluster) < 0 && away.length) {
+    return {
+      level: "bad",
+      text: `No majority: this node cannot reach ${named("store", idsOf(away))}.`,
+      next: "Requests fail until a majority is back. Start the nodes, or repair the network. " +
+        "If their data is lost, run martlet recover --help.",
+    };
+  }
+  if (failing.some((check) => check.name === "store_writable")) {
+    return {
+      level: "bad",
+      text: "This store cannot write to its disk.",
+      next: `Free some space, and read its log: ${failing.map((c) => c.detail).join("; ")}.`,
+    };
+  }
+  const leaderless = regions.filter((region) => !region.leader_store_id).map((r) => r.region_id);
+  if (!leaderless.length) return undefined;
+  return {
+    level: "bad",
+    text: `No leader is known for ${named("region", leaderless)}.`,
+    next: "Requests for these keys wait. An election takes about a second; " +
+      "if this lasts, read the logs of the nodes.",
+  };
+}
+
+/** @param {Cluster} cluster @returns {Omit<Verdict, "level"> | undefined} */
+function warning(cluster) {
+  const { status, stores } = cluster;
+  const away = stores.filter((store) => !store.reachable);
+  if (away.length) {
+    const spare = spareVoters(cluster);
+    const risk = spare > 0 ? `${counted(spare, "more store")} may fail` : "no other store may fail";
+    const addresses = away.map((store) => store.address).filter(Boolean).join(", ");
+    return {
+      text: sentenceAbout(away, "is unreachable.", "are unreachable."),
+      next: `A majority remains, and ${risk}. Check ${addresses || "the network"}.`,
+    };
+  }
+  const full = stores.filter((store) => store.disk_full);
+  if (full.length) {
+    const text = sentenceAbout(full, "has a full disk.", "have full disks.");
+    return { text, next: "Free some space there, or enlarge the disk." };
+  }
+  const failing = status.checks.find((check) => !check.ok);
+  if (failing) return { text: "This node is not ready.", next: `${capitalised(failing.detail)}.` };
+  if (cluster.isDiskSlow) {
+    const next = "Log syncs take half a second or more. Check what else uses the disk.";
+    return { text: "The disk of this store is slow.", next };
+  }
+  const { disk_free_bytes: free, disk_capacity_bytes: capacity } = status.store;
+  if (free < capacity * DISK_SHARE_LOW) {
+    const next = "Free some space, or enlarge the disk, before writes are refused.";
+    return { text: `The disk of this store has only ${size(free)} free.`, next };
+  }
+  const learners = stores.filter((store) => store.role === "learner");
+  if (learners.length) {
+    const next = "A store votes once it has all data. Keep the other nodes running until then.";
+    return { text: sentenceAbout(learners, "is joining.", "are joining."), next };
+  }
+  if (stores.length !== 2) return undefined;
+  return { text: "A cluster of two stops if either store fails.", next: "Add a third node." };
+}
+
+/**
+ * The most urgent fact, and the next step.
+ * @param {Cluster} cluster @returns {Verdict}
+ */
+export function verdictOn(cluster) {
+  const [bad, warned] = [outage(cluster), warning(cluster)];
+  if (bad) return bad;
+  if (warned) return { level: "warning", ...warned };
+  const count = cluster.stores.length;
+  if (count === 1) {
+    const next = "It has the only copy of the data. Add two nodes with martlet serve --join.";
+    return { level: "good", text: "The node is healthy.", next };
+  }
+  const spare = spareVoters(cluster);
+  const margin = spare > 0 ? `${counted(spare, "store")} may fail without an outage.`
+    : "Some regions are still being copied: keep all nodes running.";
+  const text = `All ${count} stores are healthy.`;
+  return { level: "good", text, next: `Every region has a leader. ${margin}` };
+}
+
+/** @param {Store[]} before @param {Store[]} after */
+function storeChanges(before, after) {
+  /** @type {Change[]} */
+  const changes = [];
+  for (const { store_id: id, reachable, role } of after) {
+    const old = before.find((store) => store.store_id === id);
+    if (!old) changes.push({ level: "neutral", text: `Store ${id} joined` });
+    else if (old.reachable && !reachable) {
+      changes.push({ level: "warning", text: `Store ${id} became unreachable` });
+    } else if (!old.reachable && reachable) {
+      changes.push({ level: "good", text: `Store ${id} is reachable` });
+    }
+    if (old?.role === "learner" && role !== "learner") {
+      changes.push({ level: "good", text: `Store ${id} became a voter` });
+    }
+  }
+  for (const id of idsOf(before).filter((each) => !idsOf(after).includes(each))) {
+    changes.push({ level: "neutral", text: `Store ${id} was removed` });
+  }
+  return changes;
+}
+
+/** @param {Cluster} before @param {Cluster} after @returns {Change[]} */
+export function changesBetween(before, after) {
+  const changes = storeChanges(before.stores, after.stores);
+  if (before.status.started_at !== after.status.started_at) {
+    changes.push({ level: "warning", text: "This node restarted" });
+  }
+  const old = new Map(before.regions.map((region) => [region.region_id, region]));
+  /**
+   * @param {Change["level"]} level @param {(region: Region, was?: Region) => unknown} matches
+   * @param {(region: Region) => string} one @param {string} many
+   */
+  const report = (level, matches, one, many) => {
+    const found = after.regions.filter((region) => matches(region, old.get(region.region_id)));
+    const isFew = found.length <= CHANGES_LISTED_MAX;
+    const texts = isFew ? found.map(one) : [`${counted(found.length, "region")} ${many}`];
+    changes.push(...texts.map((text) => ({ level, text })));
+  };
+  report("neutral", (_, was) => !was, (r) => `Region ${r.region_id} appeared`, "appeared");
+  report("warning", (r, was) => was?.leader_store_id && !r.leader_store_id,
+    (r) => `Region ${r.region_id} lost its leader`, "lost their leaders");
+  report("neutral",
+    (r, was) => was && r.leader_store_id && r.leader_store_id !== was.leader_store_id,
+    (r) => `Store ${r.leader_store_id} now leads region ${r.region_id}`, "have new leaders");
+  return changes;
+}

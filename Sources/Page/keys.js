@@ -1,0 +1,189 @@
+// The key browser: one page of a folder, beside the chosen key. A folder is a prefix up to a slash.
+import { addressOf } from "./address.js";
+import { messageOf, pathIn, read } from "./api.js";
+import { field, shown, toBase64, typed } from "./bytes.js";
+import { html, redraw, reload } from "./dom.js";
+import { openEditor } from "./edit.js";
+import { clock, counted } from "./format.js";
+import { KeyView } from "./key.js";
+import { button, choice, empty, icon, note, notice } from "./parts.js";
+import { openUndo } from "./undo.js";
+
+/** @typedef {import("./address.js").Place} Place */
+/** @typedef {import("./bytes.js").Bytes} Bytes */
+/** @typedef {{name: Bytes, isFolder: boolean}} Row */
+
+const ROWS_PER_PAGE = 100;
+
+/** The list of one folder. */
+class Folder {
+  #space;
+  #prefix;
+  #filter = "";
+  /**
+   * The cursors of the pages after the first, up to the current one.
+   * @type {string[]}
+   */
+  #cursors = [];
+  /** @type {{rows: Row[], next?: string} | undefined} */
+  #page;
+  #failure = "";
+  #count = "";
+  #loads = 0;
+
+  /** @param {Place} place */
+  constructor({ space, prefix }) {
+    this.#space = space;
+    this.#prefix = prefix;
+  }
+
+  get #wanted() {
+    return this.#prefix + typed(this.#filter);
+  }
+
+  /** @param {boolean} isRequested */
+  async load(isRequested) {
+    const cursor = this.#cursors[this.#cursors.length - 1];
+    // A cursor reads an old snapshot. Repeating that in a forgotten tab would keep the cluster from
+    // ever removing the versions since then.
+    if (cursor && !isRequested) return;
+    const number = ++this.#loads;
+    const prefix = toBase64(this.#wanted) || undefined;
+    const first = { prefix_base64: prefix, delimiter: "/", keys_only: true };
+    try {
+      const page = await read(pathIn(this.#space, "scan"),
+        { ...(cursor ? { cursor } : first), limit: ROWS_PER_PAGE });
+      if (number !== this.#loads) return;
+      /** @param {object[]} list @param {string} name @returns {Row[]} */
+      const rowsOf = (list, name) =>
+        list.map((each) => ({ name: field(each, name), isFolder: name === "prefix" }));
+      const folders = rowsOf(page.common_prefixes ?? [], "prefix");
+      const rows = [...folders, ...rowsOf(page.entries, "key")];
+      [this.#page, this.#failure] = [{ rows, next: page.next_cursor }, ""];
+    } catch (error) {
+      if (number === this.#loads) this.#failure = messageOf(error);
+    }
+  }
+
+  /** A count reads every key of the folder, so it runs only on request. */
+  async #countKeys() {
+    this.#count = "Counting…";
+    redraw();
+    try {
+      const query = { prefix_base64: toBase64(this.#prefix) || undefined };
+      const { count } = await read(pathIn(this.#space, "count"), query);
+      this.#count = `${counted(count, "key")} at ${clock(Date.now())}`;
+    } catch (error) {
+      this.#count = messageOf(error);
+    }
+    redraw();
+  }
+
+  /** @param {string[]} cursors */
+  #turn(cursors) {
+    [this.#cursors, this.#page] = [cursors, undefined];
+    reload();
+  }
+
+  /** @param {Bytes} chosen */
+  draw(chosen) {
+    const identity = `${this.#space} ${toBase64(this.#prefix)}`;
+    const next = this.#page?.next;
+    const cursors = this.#cursors;
+    return html("section", { class: "card", id: "folder", "data-identity": identity },
+      html("input", {
+        type: "search", placeholder: "Keys that begin with…", "aria-label": "Beginning of the key",
+        spellcheck: "false", oninput: (event) => {
+          this.#filter = event.target.value;
+          this.#turn([]);
+        },
+      }),
+      html("div", { class: "notices" }, this.#failure && notice("bad", this.#failure),
+        cursors.length > 0 && note(`Page ${cursors.length + 1}. Only the first follows changes.`)),
+      html("div", { class: "listing" }, this.#rows(chosen)),
+      html("div", { class: "pager" },
+        button("Count keys", () => this.#countKeys()),
+        html("span", { class: "count" }, this.#count),
+        Boolean(next || cursors.length) && [
+          button("Previous", () => this.#turn(cursors.slice(0, -1)), { disabled: !cursors.length }),
+          button("Next", () => next && this.#turn([...cursors, next]), { disabled: !next }),
+        ]));
+  }
+
+  /** @param {Bytes} chosen */
+  #rows(chosen) {
+    if (!this.#page) return !this.#failure && empty("Loading…");
+    const [space, prefix, key] = [this.#space, this.#prefix, this.#wanted];
+    if (!this.#page.rows.length) {
+      if (!this.#filter) return empty(prefix ? "This folder is empty." : "There are no keys yet.");
+      return empty("No key begins with this. ", space === "kv" &&
+        html("a", { href: addressOf({ space, prefix, key }) }, "Look for a deleted key"));
+    }
+    return html("ul", {}, this.#page.rows.map(({ name, isFolder }) => {
+      const place = isFolder ? { space, prefix: name, key: "" } : { space, prefix, key: name };
+      const text = shown(name.slice(prefix.length) || name);
+      const isChosen = !isFolder && name === chosen;
+      return html("li", {},
+        html("a", { href: addressOf(place), title: text, "aria-current": isChosen && "true" },
+          icon(isFolder ? "folder" : "key"), html("code", {}, text)));
+    }));
+  }
+}
+
+export class Keys {
+  /** @type {Place} */
+  #place;
+  #folder;
+  /** @type {KeyView | undefined} */
+  #key;
+
+  /** @param {Place} place */
+  constructor(place) {
+    this.#place = place;
+    this.#folder = new Folder(place);
+    this.go(place);
+  }
+
+  /**
+   * The list keeps its page and filter while keys of the folder are opened.
+   * @param {Place} place
+   */
+  go(place) {
+    const { space, prefix } = this.#place;
+    if (place.space !== space || place.prefix !== prefix) this.#folder = new Folder(place);
+    this.#key = place.key ? new KeyView(place.space, place.key) : undefined;
+    this.#place = place;
+  }
+
+  /** @param {boolean} isRequested */
+  async load(isRequested) {
+    await Promise.all([this.#folder.load(isRequested).then(redraw), this.#key?.load(isRequested)]);
+  }
+
+  draw() {
+    const { space, prefix, key } = this.#place;
+    let path = "";
+    const crumbs = ["", ...(prefix.match(/[^/]*\/|[^/]+/g) ?? [])].map((part) => {
+      path += part;
+      const href = addressOf({ space, prefix: path, key: "" });
+      return html("a", { href }, part ? html("code", {}, shown(part)) : "All keys");
+    });
+    /** @type {[Place["space"], string][]} */
+    const spaces = [["kv", "/v1/kv"], ["raw", "/v1/raw"]];
+    return [
+      html("div", { class: "head" },
+        html("div", { class: "tools" },
+          choice("Key space", spaces, space, (chosen) => {
+            location.hash = addressOf({ space: chosen, prefix: "", key: "" });
+          }),
+          html("nav", { class: "crumbs", "aria-label": "Folders" }, crumbs)),
+        html("div", { class: "tools" },
+          space === "kv" && button("Undo changes…", () => openUndo({ prefix })),
+          button("New key", () => openEditor(space, prefix), { class: "primary" }))),
+      html("div", { class: key ? "browser open" : "browser" }, this.#folder.draw(key),
+        this.#key?.draw() ?? html("div", { class: "card hint" }, empty(space === "kv"
+          ? "Choose a key to see its value and its history."
+          : "Choose a key to see its value. Raw keys have no history."))),
+    ];
+  }
+}

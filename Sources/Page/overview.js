@@ -1,0 +1,83 @@
+// The first view: the load of this node, the stores, and recent events.
+import { charts } from "./charts.js";
+import { html } from "./dom.js";
+import { clock, duration, size, whole } from "./format.js";
+import { total } from "./metrics.js";
+import { bar, card, empty, facts, icon, state, table } from "./parts.js";
+
+/** @typedef {import("./monitor.js").Monitor} Monitor */
+/** @typedef {import("./cluster.js").Cluster} Cluster */
+
+/** @type {import("./charts.js").Chart[]} */
+const CHARTS = [
+  { title: "Requests", unit: "rate", lines: [
+    { name: "reads", label: "reads", tone: "first" },
+    { name: "writes", label: "writes", tone: "second" }] },
+  { title: "Latency", unit: "seconds", lines: [
+    { name: "p50", label: "p50", tone: "first" }, { name: "p99", label: "p99", tone: "second" }] },
+  { title: "Errors", unit: "rate", lines: [
+    { name: "failed", label: "failed", tone: "bad" },
+    { name: "refused", label: "bad requests", tone: "plain" }] },
+  { title: "Disk sync", unit: "seconds", lines: [
+    { name: "syncP50", label: "p50", tone: "first" },
+    { name: "syncP99", label: "p99", tone: "second" }] },
+  { title: "Processor", unit: "cores", lines: [
+    { name: "cores", label: "of one core", tone: "first" }] },
+  { title: "Memory", unit: "bytes", lines: [{ name: "memory", label: "resident", tone: "first" }] },
+];
+
+/** @param {import("./cluster.js").Store} store */
+function stateOf(store) {
+  if (!store.reachable) return state("bad", "Unreachable");
+  if (store.disk_full) return state("bad", "Disk full");
+  if (store.draining) return state("warning", "Drained");
+  return store.role === "learner" ? state("warning", "Joining") : state("good", "Up");
+}
+
+/** @param {Cluster} cluster @param {boolean} isOutdated */
+function storeTable({ status, stores, regions }, isOutdated) {
+  return table(["Store", "State", "Address", "#Regions", "Leads"], stores.map((store) => {
+    const id = store.store_id;
+    const held = regions.filter((region) => region.replicas.some((r) => r.store_id === id)).length;
+    const led = regions.filter((region) => region.leader_store_id === id).length;
+    return [
+      [html("b", {}, id), id === status.store_id && html("span", { class: "tag" }, "this node")],
+      isOutdated ? state("neutral", "Unknown") : stateOf(store),
+      html("code", {}, store.address), whole(held), bar(led / regions.length, whole(led)),
+    ];
+  }));
+}
+
+/** @param {Cluster} cluster @param {Monitor} monitor */
+function nodeFacts({ status }, { scrape }) {
+  const { disk_free_bytes: free, disk_capacity_bytes: capacity } = status.store;
+  return facts([
+    ["Running for", duration(status.uptime_seconds)],
+    ["Connections", whole(total(scrape, "martlet_http_connections"))],
+    ["Table files", size(total(scrape, "martlet_engine_table_bytes"))],
+    ["Disk", bar(1 - free / capacity, `${size(free)} free`)],
+  ]);
+}
+
+/** @param {Monitor} monitor */
+function eventList({ events }) {
+  if (!events.length) {
+    return empty("No elections, splits or changes of stores since this page was opened.");
+  }
+  return html("ol", { class: "events", tabindex: 0 }, events.map(({ level, text, time }) =>
+    html("li", {}, icon(level), html("span", {}, text), html("time", {}, clock(time)))));
+}
+
+export class Overview {
+  /** @param {Monitor} monitor @param {Cluster} cluster */
+  draw(monitor, cluster) {
+    return [
+      charts("This node", CHARTS, monitor),
+      html("div", { class: "columns" },
+        html("div", { class: "stack" },
+          card("stores", "Stores", null, storeTable(cluster, Boolean(monitor.failure))),
+          card("node", `Store ${cluster.status.store_id}`, null, nodeFacts(cluster, monitor))),
+        card("events", "Events", null, eventList(monitor))),
+    ];
+  }
+}
