@@ -48,6 +48,7 @@ package struct Banner: Sendable {
             "  data     \(data)    \(dataState)",
             "  memory   the store stays below \(memoryBound)",
             "  api      \(shown)     metrics: /metrics   contract: /openapi.yaml",
+            "  page     \(url)/ui/",
             "  ready after \(readyAfter.wholeMilliseconds) ms. Try:",
         ]
             + examples.map { command, meaning in

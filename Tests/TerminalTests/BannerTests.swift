@@ -19,6 +19,7 @@ import Testing
                   data     /home/ann/martlet-data    new (created now)
                   memory   the store stays below 6.3 GiB
                   api      http://127.0.0.1:7171     metrics: /metrics   contract: /openapi.yaml
+                  page     http://127.0.0.1:7171/ui/
                   ready after 38 ms. Try:
                     curl -X PUT http://127.0.0.1:7171/v1/raw/kv/hello -d world   # store
                     curl http://127.0.0.1:7171/v1/raw/kv/hello                   # read

@@ -38,12 +38,23 @@ struct PlaygroundCommand: AsyncParsableCommand {
             valueName: "n"))
     var port: UInt16 = 7171
 
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Add example data and a light load. [on a terminal, without --data-dir]")
+    var examples: Bool?
+
+    /// A script that starts a playground expects an empty cluster, and kept data is the user's own.
+    private var hasExamples: Bool { examples ?? (dataDir == nil && isatty(STDERR_FILENO) == 1) }
+
     func validate() throws {
         guard 1...PlaygroundCluster.nodesMax ~= nodes else {
             throw ValidationError("--nodes is from 1 to \(PlaygroundCluster.nodesMax).")
         }
         guard 1...65_000 ~= port else { throw ValidationError("--port is from 1 to 65000.") }
         if dataDir == "" { throw ValidationError("--data-dir names no folder.") }
+        if examples == true, dataDir != nil {
+            throw ValidationError("--examples would change the kept data. Leave out --data-dir.")
+        }
     }
 
     func run() async throws {
@@ -66,12 +77,15 @@ struct PlaygroundCommand: AsyncParsableCommand {
             throw error
         }
         show(cluster, home, took: began.duration(to: .now))
+        let urls = cluster.urls
+        let load = hasExamples ? Task { await PlaygroundExamples.run(on: urls) } : nil
         // A reload is ignored, because the nodes have no certificates.
         var last = StopSignals.Request.stop
         for await request in signals.requests where request != .reload {
             last = request
             break
         }
+        load?.cancel()
         try await cluster.stop()
         if case .failed(let failure) = last {
             // The failure has already been logged.
@@ -97,7 +111,13 @@ struct PlaygroundCommand: AsyncParsableCommand {
         for (index, url) in urls.enumerated() { lines.append("  node \(index + 1)  \(url)") }
         let (first, last) = (urls[0], urls[urls.count - 1])
         lines += [
+            "  page    \(first)/ui/",
             "  data    \(home)" + (dataDir == nil ? ", removed at the end" : ""),
+        ]
+        if hasExamples {
+            lines.append("  load    an example shop in /v1/kv; --no-examples starts empty")
+        }
+        lines += [
             "  try     curl -X PUT -d hello \(first)/v1/raw/kv/greeting",
             "          curl \(last)/v1/raw/kv/greeting",
             "          martlet stores --url \(first)",
