@@ -1,0 +1,146 @@
+"""The verdict, the charts, the regions and the locks, in healthy and in failing clusters."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from nodes import call, split, until
+
+VERDICT = "#verdict"
+ROWS = "#regions tbody tr"
+# Real nodes need minutes to make so many regions, so this answers in their place.
+MANY_REGIONS = """
+    const original = window.fetch;
+    const key = (number) => `k${String(number).padStart(5, "0")}`;
+    window.fetch = async (url, options) => {
+        if (!url.pathname.endsWith("/v1/regions")) return original(url, options);
+        const first = Number(url.searchParams.get("cursor"));
+        const regions = Array.from({length: 1000}, (_, index) => ({
+            region_id: String(first + index + 1), leader_store_id: "1", term: 1, commit_index: 1,
+            start: key(first + index), start_space: "kv", end: key(first + index + 1),
+            end_space: "kv", replicas: [{store_id: "1", role: "leader"}],
+        }));
+        return Response.json({regions, next_cursor: first < 9000 ? `${first + 1000}` : undefined});
+    };
+"""
+
+
+def test_the_verdict_follows_failures(page, start):
+    first = start()
+    nodes = [first, start("--join", first.url), start("--join", first.url)]
+    page.open(f"{first.url}/ui/")
+    page.wait("#stores .state", ["Up"] * 3)
+    # The machine's disk may really be slow or nearly full.
+    page.wait(VERDICT, lambda texts: texts[0].startswith(("All 3 stores are healthy", "The disk")))
+
+    nodes[2].kill()
+    page.wait(VERDICT, "Store 3 is unreachable.A majority remains, and no other store may fail")
+    page.wait("#stores tbody tr:nth-child(3)", "Unreachable")
+    page.wait("#events", "Store 3 became unreachable")
+    assert page.run("return document.title").startswith("Store 3 is unreachable")
+
+    nodes[1].kill()
+    page.wait(VERDICT, "No majority: this node cannot reach stores 2 and 3")
+    page.send("/refresh", {})
+    page.click("nav a", "Regions")
+    page.wait(f"{ROWS} .member", ["1", "2 unreachable", "3 unreachable"])
+    page.wait(VERDICT, "No majority")
+
+    first.kill()
+    page.wait(VERDICT, "This node cannot be reached")
+    page.click("nav a", "Keys")
+    page.wait("#folder .notice", "The node does not respond")
+    first.start()
+    page.click("nav a", "Overview")
+    page.wait("#events", "This node restarted")
+
+
+def test_load_appears_in_the_charts_and_in_its_region(page, start):
+    node = start()
+    split([node], "<b>")
+    split([node], "m")
+    page.open(f"{node.url}/ui/")
+
+    def shows_load(texts):
+        assert call(node.url, "PUT", "/v1/entry", {"key": "hot", "value": ""})[0] == 200
+        return texts and texts[0] not in ("–", "0", "0/s")
+
+    page.wait("[data-line=writes] dd", shows_load)
+    assert page.texts("[data-line=reads] dd") == ["0/s"], "the page charts its own polling"
+    page.click("nav a", "Regions")
+    page.wait("#heat li", ["first key", "kv<b>", "kvm"])
+    page.wait(f"{ROWS}:nth-child(2) .bar", shows_load)
+    cells = "return [...document.querySelectorAll('.heat path:not(.shade-0)')]"
+    assert any(" 1.05h" in path for path in page.run(cells + ".map((p) => p.getAttribute('d'))"))
+
+    # The same key in the raw space is in the first region.
+    page.type("#regions input", "hot")
+    page.wait(f"{ROWS} td:nth-child(2)", ["first key", "kv<b>"])
+
+
+def test_ten_thousand_regions_are_paged(page, node):
+    page.open(f"{node.url}/ui/#/regions")
+    page.run(MANY_REGIONS)
+    page.wait("#regions h2", ["10,000 regions"])
+    assert (len(page.texts(ROWS)), len(page.texts("#heat li"))) == (50, 24)
+    page.click("button", "Next")
+    page.wait(f"{ROWS}:first-child b", ["51"])
+    page.type("#regions input", "k09876x")
+    page.wait(f"{ROWS} b", ["9877"])
+
+
+def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
+    node = start("--enable-failpoints")
+    # Three parts of two keys. Each is locked on a reader thread, and the last one pauses there.
+    puts = [{"op": "put", "key": f"<k{number}>", "value": "v" * 400_000} for number in range(6)]
+    failpoint = "/v1/debug/failpoints/read.begin"
+    assert call(node.url, "PUT", failpoint, {"actions": "2*off->1*pause"})[0] == 200
+    with ThreadPoolExecutor() as pool:
+        commit = pool.submit(call, node.url, "POST", "/v1/txn?timeout_ms=300000", {"then": puts})
+        try:
+            until(lambda: node.get(failpoint)["hits"], "the last part pauses")
+            page.open(f"{node.url}/ui/#/transactions")
+            page.wait("#locks td:nth-child(5)", "<k0>")
+            page.wait("#history", "10 min")
+        finally:
+            call(node.url, "DELETE", failpoint)
+        assert commit.result()[0] == 200
+    page.wait("#locks", "No locks")
+
+
+def test_every_view_fits_a_phone_in_the_dark(page, node):
+    key = "wide" * 100
+    assert call(node.url, "PUT", "/v1/entry", {"key": key, "value": key})[0] == 200
+    views = {
+        "": "#stores",
+        f"keys?key={key}": "#key pre",
+        "regions": ROWS,
+        "transactions": "#history",
+    }
+    page.resize(320, 640)
+    page.set_scheme("dark")
+    try:
+        for view, content in views.items():
+            page.open(f"{node.url}/ui/#/{view}")
+            page.wait(content, bool)
+            overflow = "const e = document.documentElement; return e.scrollWidth - e.clientWidth"
+            assert page.run(overflow) <= 0, view
+        background = page.run("return getComputedStyle(document.body).backgroundColor")
+        assert background == "rgb(15, 18, 23)"
+    finally:
+        page.resize(1280, 900)
+        page.set_scheme("light")
+
+
+def test_percentiles_are_interpolated_within_their_bucket(page, node):
+    page.open(f"{node.url}/ui/")
+    script = """
+        const scrape = (counts) => counts.map((count, index) =>
+            `martlet_http_request_duration_seconds_bucket{route="/v1/kv/{key}",` +
+            `le="${["1.0", "2.0", "+Inf"][index]}"} ${count}`).join("\\n");
+        return import("./metrics.js").then(({parseScrape, pointBetween}) => {
+            const [before, after] = [...arguments].map((counts) => parseScrape(scrape(counts)));
+            const {p50, p99} = pointBetween(before, after, 0, 2000).values;
+            return [p50, p99];
+        });
+    """
+    assert page.run(script, [5, 5, 5], [30, 80, 105]) == [1.5, 2]
+    assert page.run(script, [5, 5, 5], [5, 5, 5]) == [None, None]
