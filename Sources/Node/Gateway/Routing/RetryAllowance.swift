@@ -1,7 +1,7 @@
 /// How long one request may still wait for a leader, and how often it may still be redirected.
 ///
 /// A run waits for at most `Limits.leaderWait`, which hides an election from the client but not an
-/// outage. The time counts from the first refusal, and anew after any sign of a leader. A read
+/// outage. The time counts from the first refusal, and anew after any sign of a leader. A run
 /// follows at most `Limits.readDetours` redirections, because stores that disagree on the leader
 /// could otherwise pass it around until its deadline.
 package import Base
@@ -15,11 +15,10 @@ package struct RetryAllowance: Sendable {
 
     package init(at now: Instant) { askedAt = now }
 
-    /// The previous run has its outcomes, and the next one may wait for the whole time.
-    package mutating func beginRun(at now: Instant) {
-        askedAt = now
-        leaderlessSince = nil
-    }
+    /// The previous run has its outcomes, and the next one has the whole allowance. History with
+    /// one count of detours: (1) a leader gets a long batch for a follower, (2) each run takes a
+    /// detour, (3) the later runs fail although the followers are healthy.
+    package mutating func beginRun(at now: Instant) { self = RetryAllowance(at: now) }
 
     /// Whether a run that no leader has taken may be sent again.
     /// - Parameter hasWaitedAtReplica: a follower read has already waited for a leader at the

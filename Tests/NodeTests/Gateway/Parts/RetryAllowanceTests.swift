@@ -32,6 +32,14 @@ import Testing
         #expect(found == [true, false])
     }
 
+    @Test mutating func eachRunOfABatchMayTakeItsDetour() {
+        let found = (0...Limits.readDetours).map { _ in
+            retries.beginRun(at: .origin)
+            return retries.takeDetour()
+        }
+        #expect(!found.contains(false))
+    }
+
     @Test mutating func detoursAreBounded() {
         let found = (0...Limits.readDetours).map { _ in retries.takeDetour() }
         #expect(found == Array(repeating: true, count: Limits.readDetours) + [false])
