@@ -120,7 +120,7 @@ extension World {
     private func readFails(_ place: CorePlace, _ read: SimCore.Read, _ error: StorageError) {
         let node = nodes[place.node]
         node.core(place)?.stoppedReads.remove(read.token)
-        node.readsOut -= 1
+        node.count(read, by: -1)
         arrives(place, .shard, .readFinished(read.token, .failure(error)))
     }
 

@@ -1,6 +1,7 @@
 /// One simulated node with its cores, disk and clocks. Each start begins a new incarnation.
 internal import API
 internal import Base
+internal import Commands
 internal import Failpoints
 internal import Node
 internal import Raft
@@ -38,7 +39,9 @@ final class SimNode {
     /// contains only writes from before the restart.
     var isListening = false
     /// Reads handed to reader threads and not yet finished.
-    var readsOut = 0
+    private var readsOut = 0
+    /// Those of them that the limit on waiting reads applies to.
+    private(set) var limitedReadsOut = 0
     /// Calls with an unknown outcome that may still take effect, and up to which entry.
     var unsettled: [(call: Int, through: LogIndex)] = []
     /// Calls abandoned by their client: settled when the node has nothing left to do.
@@ -156,7 +159,7 @@ final class SimNode {
         hasFailed = false
         unappliedBytes = 0
         isListening = false
-        readsOut = 0
+        (readsOut, limitedReadsOut) = (0, 0)
         unsettled = []
         abandoned = []
     }
@@ -183,6 +186,13 @@ final class SimNode {
 
     /// Whether nothing is under way anywhere in the node.
     var isIdle: Bool { work == nil }
+
+    /// A new leader's read of its locks needs no room in the queue: each region has one at most.
+    func count(_ read: SimCore.Read, by change: Int) {
+        readsOut += change
+        if case .locks = read.read { return }
+        limitedReadsOut += change
+    }
 
     /// Describes unfinished work; nil if the node is idle.
     var work: String? {

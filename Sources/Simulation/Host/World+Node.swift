@@ -127,7 +127,7 @@ extension World {
         for (id, result) in output.changed { changed(id, result) }
         if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
         for read in output.reads {
-            node.readsOut += 1
+            node.count(read, by: 1)
             if let steady {
                 steady.submit(read, at: place)
                 continue
@@ -211,7 +211,7 @@ extension World {
         let result = core.run(read, on: node.disk.engine)
         let delay = diskStream.next() % 100_000
         events.schedule(.arrives(place, .shard, .readFinished(read.token, result)), after: delay)
-        node.readsOut -= 1
+        node.count(read, by: -1)
     }
 
     func looksAtSpace(_ node: SimNode, _ incarnation: Int) {

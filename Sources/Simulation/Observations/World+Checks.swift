@@ -69,8 +69,9 @@ extension World {
         let settings = ShardSettings(
             cores: shape.cores, readsWaitingLimit: shape.readsWaitingLimit)
         let readsWaitingLimit = settings.readsWaitingLimit * shape.cores
-        if node.readsOut > readsWaitingLimit {
-            violate(.bounds, "\(node.readsOut) reads wait; the limit is \(readsWaitingLimit)")
+        if node.limitedReadsOut > readsWaitingLimit {
+            violate(
+                .bounds, "\(node.limitedReadsOut) reads wait; the limit is \(readsWaitingLimit)")
         }
         // The limit is checked at admission, so one write may exceed it. Writes that wait for a
         // latch or a range delete are not checked again, so the limit holds only without them.

@@ -256,7 +256,7 @@ final class SteadyWorld {
         let node = world.nodes[job.place.node]
         guard node.core(job.place) != nil else { return }
         if let result {
-            node.readsOut -= 1
+            node.count(job.read, by: -1)
             readers[node.id].end(job)
             world.arrives(job.place, .shard, .readFinished(job.read.token, result))
         } else {

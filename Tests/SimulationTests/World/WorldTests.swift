@@ -55,6 +55,15 @@ import Testing
         #expect(splits >= 6)
     }
 
+    /// In this world a new leader reads its locks while the only place for a read is taken.
+    @Test func theReadOfLocksNeedsNoRoom() {
+        var options = WorldOptions(seed: 48, duration: .seconds(4))
+        options.nodes = 3
+        let report = Report.run(options)
+        #expect(
+            report.isGood, "\(report.text(replay: "martlet-sim --seed 48 --seconds 4 --nodes 3"))")
+    }
+
     /// So many clients that their transactions meet.
     @Test(arguments: [1, 3]) func transactionsAreSerializable(nodes: Int) {
         var (commits, stops) = (0, 0)
