@@ -140,7 +140,7 @@ extension Region {
         }
         guard settings.cores > 1, takesRequests else { return }
         // Other cores do not know the intents of range deletes across regions.
-        let mayRead = standing.leaseEnd == .distantFuture && changes.isIdle && !isSplit
+        let mayRead = standing.allowsDirectReads && changes.isIdle && !isSplit
         guard let number = standing.tellReaders(mayRead) else { return }
         let wall = max(now.wall, recordedStart)
         shard.tellOtherShards(.serving(mayRead, number: number, time: wall))

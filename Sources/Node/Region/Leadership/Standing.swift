@@ -2,7 +2,7 @@
 /// node about that.
 ///
 /// - It serves while it has a `Leadership`, and answers reads alone until its lease ends.
-/// - The shards of other cores read region 1 directly only while the group has one replica, so they
+/// - The shards of other cores read region 1 directly only while the group has one voter, so they
 ///   need no lease. Each change of that permission has a number, which they acknowledge.
 /// - After its start it requests a read index, and has caught up when that is applied. `/readyz`
 ///   waits for that, so that a rolling restart never stops a second store while the first is
@@ -114,6 +114,11 @@ package struct Standing: Sendable {
     }
 
     // MARK: The shards of other cores
+
+    /// Whether the lease has no end, and this leader knows the time that other cores then go by.
+    /// History: (1) the only voter restarts with a clock that is behind, (2) it lets them read
+    /// while it loads its locks, (3) they miss the recorded time, and return expired values.
+    package var allowsDirectReads: Bool { isServing && leaseEnd == .distantFuture }
 
     /// Returns the number for a new `serving` message; nil if nothing has changed.
     package mutating func tellReaders(_ mayRead: Bool) -> UInt64? {

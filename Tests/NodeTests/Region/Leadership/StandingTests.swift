@@ -41,6 +41,13 @@ import Transactions
         #expect([standing.noteCaughtUp(), standing.noteCaughtUp()] == [true, false])
     }
 
+    @Test(arguments: [false, true])
+    mutating func otherCoresReadOnlyOnceTheLeaderServes(isServing: Bool) {
+        (status.isServing, status.leaseEnd) = (isServing, .distantFuture)
+        _ = standing.update(status)
+        #expect(standing.allowsDirectReads == isServing)
+    }
+
     @Test mutating func aChangeWaitsUntilAllCoresHaveSeenTheLastMessage() {
         let told = [true, true, false].map { standing.tellReaders($0) }
         #expect(told == [1, nil, 2])
