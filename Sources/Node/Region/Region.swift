@@ -4,9 +4,9 @@
 ///     write ─▶ Admission ─▶ rule ─▶ Proposals ─▶ Replica ─▶ committed, applied ─▶ reply
 ///     read  ─▶ lease (Standing), or WaitingReads ─▶ memory, or a reader thread ─▶ reply
 ///
-/// Each part owns its state, and knows neither the region nor the shard. The folder of a part also
-/// has the extension of `Region` that connects it with the others. A new feature becomes a part:
-/// of `Leadership` if only a leader has it, and otherwise of this type.
+/// Each part owns its state, and does not know the region. The folder of a part also has the
+/// extension of `Region` that connects it with the others. A new feature becomes a part: of
+/// `Leadership` if only a leader has it, and otherwise of this type.
 ///
 /// A region takes its steps on the state of its shard (`ShardState`), which has what all regions of
 /// a core share. On a core without its replica, region 1 knows the time and until when it may read,

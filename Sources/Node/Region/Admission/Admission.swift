@@ -1,4 +1,4 @@
-/// Decides when a write of a region may begin. Every wait of one write for another happens here.
+/// Decides when a write of a region may begin. Every wait for a key or a range happens here.
 ///
 /// A write calls `enter`. If it has to wait, it is woken through `CoreWork.runnable` and calls
 /// `enter` again, or `resume` if it was given a latch. Once it may begin, nothing that it reads or
@@ -13,7 +13,7 @@
 ///
 /// `Latches` orders the writes of a key, `RangeGate` closes raw ranges, `DeletionQueue` orders the
 /// steps of deletes, `TransactionGate` gives versioned writes their turn, and `LockTable` has the
-/// locks of two-phase commit. Each explains its own rules.
+/// locks of two-phase commit. Each explains its rules. The regions of a core share the latches.
 ///
 /// Writes outlive a leadership, so this part does too. Only a leader has stored locks or an intent.
 package import Base

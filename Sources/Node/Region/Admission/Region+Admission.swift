@@ -32,7 +32,8 @@ extension Region {
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {
         case .commitStep(.timestamp), .commitStep(.grant), .commitStep(.heartbeat): return nil
-        default: return .overloaded(resource: .unsyncedWrites)
+        case .raw, .transaction, .commitStep, .rangeDeletion:
+            return .overloaded(resource: .unsyncedWrites)
         }
     }
 

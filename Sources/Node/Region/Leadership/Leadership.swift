@@ -1,8 +1,8 @@
 /// Everything that only a leader has.
 ///
 /// It is created from the records in the data when a leader has applied the entries of earlier
-/// terms, and dropped when the replica stops leading. So nothing survives a leadership by mistake:
-/// what has to survive is named in `Succession`.
+/// terms and has loaded the locks, and dropped when the replica stops leading. So none of it
+/// survives by mistake: `Succession` names the little that the next one needs of it.
 internal import Base
 internal import Replication
 

@@ -94,7 +94,7 @@ extension Region {
 
     // MARK: The end
 
-    /// The replica has reported another role. Its `Leadership` ends after the effects of that step.
+    /// The replica has reported another role. Its `Leadership` ends within the same step.
     mutating func stepDown(at now: Now, on shard: inout ShardState) {
         // History: (1) a write is decided and waits for more, (2) another store leads and
         // acknowledges a write of that key, (3) this one leads again and proposes its own.

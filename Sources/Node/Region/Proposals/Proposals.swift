@@ -43,6 +43,7 @@ package struct Proposals: Sendable {
 
     // MARK: The next batch
 
+    /// A write without changes may wait for a time record, which is added last.
     package var hasNext: Bool { !batch.isEmpty || !writes.isEmpty }
     package var nextByteCount: Int { batch.byteCount }
     /// The number that the next batch will have.

@@ -163,7 +163,9 @@ extension Region {
         case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
         case .raw(.count), .raw(.deleteRange), .commitStep: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
-        case .raw, .transaction, .rangeDeletion: break
+        case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
+            .raw(.touch), .raw(.increment), .transaction, .rangeDeletion:
+            break
         }
         // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }

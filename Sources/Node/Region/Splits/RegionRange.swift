@@ -46,7 +46,7 @@ package struct RegionRange: Sendable {
     // MARK: Commands
 
     /// Whether this region serves a command that names this route. An older epoch is accepted for
-    /// keys that the region still has.
+    /// keys that the region still has, because ranges only shrink.
     // Hot path: every command.
     package func accepts(_ command: Command, by route: RegionRoute) -> Bool {
         guard route.epoch <= descriptor.route.epoch, descriptor.isInitialized else { return false }
