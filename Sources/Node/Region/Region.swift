@@ -35,6 +35,8 @@ struct Region {
     var placement = LeaderPlacement()
     /// nil unless this replica leads, and has applied everything that was acknowledged.
     var leadership: Leadership?
+    /// Stored for the same reason as `hasReplica`.
+    private(set) var hasLeadership = false
     var succession = Succession()
 
     init(_ replica: Replica?, own core: Int, settings: ShardSettings) {
@@ -51,8 +53,14 @@ struct Region {
     var group: GroupID { range.descriptor.route.region }
     var isSplit: Bool { range.isSplit }
     var isServing: Bool { standing.isServing }
-    var hasLeadership: Bool { if case .some = leadership { true } else { false } }
     var term: Term { replica?.raft.term ?? 0 }
+
+    /// Begins or ends the leadership, and returns the one before.
+    @discardableResult
+    mutating func replaceLeadership(by new: consuming Leadership?) -> Leadership? {
+        hasLeadership = new != nil
+        return exchange(&leadership, with: new)
+    }
 
     // MARK: What the shard asks
 
@@ -64,16 +72,19 @@ struct Region {
     var hasData: Bool { descriptor.isInitialized && hasReplica }
 
     /// The size of the writes that are decided and not applied.
+    @inline(__always)
     var decidedBytes: Int {
         proposals.bytesInFlight + proposals.nextByteCount + (leadership?.oracle.decidedBytes ?? 0)
     }
 
+    @inline(__always)
     var usage: WriteUsage {
         let applying = replica?.byteCountUnderWay ?? 0
         return WriteUsage(backlogBytes: max(decidedBytes, applying), applyingBytes: applying)
     }
 
     /// Returns nil without data. If the keys are missing on this store, the directory has a gap.
+    @inline(__always)
     func summary(after old: RegionSummary?) -> RegionSummary? {
         guard hasData else { return nil }
         var epoch = descriptor.route.epoch
@@ -83,11 +94,13 @@ struct Region {
             epoch: epoch, leader: leader?.store, isCatchingUp: !standing.hasCaughtUp)
     }
 
-    func nextDeadline(hasFailed: Bool) -> Instant {
+    /// It is `mutating` only so that the leadership is read in place, and not copied.
+    // Hot path: after every step.
+    mutating func nextDeadline(hasFailed: Bool) -> Instant {
         let raft = hasFailed || isCampaignHeld ? nil : replica?.status.nextDeadline
+        let (pause, isBusy) = (settings.timeRecordedEvery, proposals.countInFlight > 0)
         let leader = leadership?.deadline(
-            in: range, recordsEvery: settings.timeRecordedEvery,
-            hasEntriesInFlight: proposals.countInFlight > 0)
+            in: range, recordsEvery: pause, hasEntriesInFlight: isBusy)
         return min(
             min(raft ?? .distantFuture, leader ?? .distantFuture),
             min(readsDeadline, min(locksDeadline, admission.timeoutDeadline)))

@@ -53,10 +53,10 @@ struct RegionTable {
     /// - Returns: the region's summary if it has changed.
     mutating func update(_ slot: RegionSlot, hasFailed: Bool) -> RegionSummary? {
         let old = entries[slot].summary
-        let (deadline, used, summary) = Self.read(&regions[slot]) {
-            ($0.nextDeadline(hasFailed: hasFailed), $0.usage, $0.summary(after: old))
+        let (used, summary) = Self.read(&regions[slot]) { ($0.usage, $0.summary(after: old)) }
+        if slot != Self.firstSlot {
+            deadlines.set(regions[slot].nextDeadline(hasFailed: hasFailed), of: slot)
         }
-        if slot != Self.firstSlot { deadlines.set(deadline, of: slot) }
         usage = usage + used - entries[slot].usage
         entries[slot].usage = used
         guard let new = summary, new != old else { return nil }

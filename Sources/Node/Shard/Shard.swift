@@ -23,6 +23,8 @@ package struct Shard {
     var rounds = StoreSweep()
     /// Whether a region has taken a step since the last end of a turn.
     private var isTurnOpen = false
+    /// The deadline of region 1 at the last end of a turn. `RegionTable` has those of the others.
+    private var firstDeadline = Instant.distantFuture
     /// The pattern of the replicas of new regions.
     let emptyReplica: Replica?
 
@@ -43,6 +45,7 @@ package struct Shard {
         }
         state.isSplit = first.isSplit || !others.isEmpty
         state.store.regionCount = others.count + 1
+        firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: false)
     }
 
     /// Whether this is the shard of core 0, which has region 1 and the directory of all regions.
@@ -60,7 +63,7 @@ package struct Shard {
         // History: (1) the end of a turn asks for a timestamp, (2) the grant arrives at once, and
         // the write joins the next batch, (3) only the next heartbeat ends another turn.
         if isTurnOpen { return .origin }
-        var next = min(state.peerDeadline, first.nextDeadline(hasFailed: state.failure != nil))
+        var next = min(state.peerDeadline, firstDeadline)
         if state.isSplit {
             next = min(next, table.deadlines.earliest, sweepDeadline, campaigns.nextDeadline)
         }
@@ -218,6 +221,8 @@ package struct Shard {
             table.endTurn()
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        let hasFailed = state.failure != nil
+        firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: hasFailed)
         isTurnOpen = false
         if state.isSplit, state.settings.cores > 1 { shareUsage() }
     }

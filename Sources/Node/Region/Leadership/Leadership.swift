@@ -18,8 +18,8 @@ struct Leadership: Sendable {
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
 
-    // Hot path: after every step.
-    func deadline(
+    /// See `Region.nextDeadline`.
+    mutating func deadline(
         in range: borrowing RegionRange, recordsEvery pause: Duration, hasEntriesInFlight: Bool
     ) -> Instant {
         var next = time.deadline(every: pause, hasEntriesInFlight: hasEntriesInFlight)

@@ -39,12 +39,13 @@ extension Region {
                 try storedDeletions(in: shard.engine), at: now.instant,
                 mutations: settings.mutations)
             if let keys = intent.keys { admission.setIntent(keys, on: &shard.work) }
-            leadership = Leadership(
+            let new = Leadership(
                 time: RecordedTime(record, writtenAt: succession.timeWrittenAt),
                 oracle: OracleClient(
                     number: succession.oracleNumber, mutations: settings.mutations),
                 versionReads: VersionReads(mutations: settings.mutations), cleanup: cleanup,
                 expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent)
+            replaceLeadership(by: new)
             time.beginLeading(after: record)
         } catch {
             shard.effects.append(.damaged(error))
@@ -113,7 +114,7 @@ extension Region {
         refuseTimeWaiters(.noLeader, on: &shard)
         refuseVersionReads(.noLeader, on: &shard)
         let waiters = leadership?.oracle.cancel() ?? []
-        if let ended = leadership.take() { succession.inherit(from: ended) }
+        if let ended = replaceLeadership(by: nil) { succession.inherit(from: ended) }
         refuse(waiters, .noLeader, at: now, on: &shard)
         admission.setLocks([], at: now.instant, on: &shard.work)
         if admission.hasIntent { admission.setIntent(nil, on: &shard.work) }

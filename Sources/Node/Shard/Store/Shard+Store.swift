@@ -26,7 +26,8 @@ extension Shard {
         if !state.store.hasCaughtUp, directory.catchingUpCount == 0, !directory.hasGap {
             state.reportCaughtUp()
         }
-        let avoidsLeading = first.preference.isDrained || isLeaving
+        // Not through `first`, which would copy the region in every step.
+        let avoidsLeading = table.regions[RegionTable.firstSlot].preference.isDrained || isLeaving
         guard avoidsLeading != state.store.demands.avoidsLeading else { return }
         state.store.demands.avoidsLeading = avoidsLeading
         rounds.hurry(at: now.instant)
