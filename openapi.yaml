@@ -633,6 +633,11 @@ paths:
         ends at `limit`, at 4194304 bytes, or at the end of the range. Only the last page has no
         `next_cursor`. With `Accept: application/x-ndjson` the response consists of lines, as in
         rawScan.
+
+        With `stream=true` one response has the whole range as `application/x-ndjson`: a line for
+        each entry and common prefix in the order of their keys, and then a line with `version` and
+        `count`. If a page fails or the node stops before that, the last line has only
+        `next_cursor`, and the transfer is aborted. Generated clients read pages instead.
       parameters:
         - { $ref: '#/components/parameters/Prefix' }
         - { $ref: '#/components/parameters/PrefixBase64' }
@@ -650,11 +655,13 @@ paths:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/Stream' }
       responses:
         '200':
-          description: One page.
+          description: One page, or the lines of a stream.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/StreamVersion' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/KvPage' }
@@ -1494,6 +1501,13 @@ components:
       in: query
       description: Return keys without values; false by default.
       schema: { type: boolean }
+    Stream:
+      name: stream
+      in: query
+      description: |
+        Send the whole range as lines, instead of one page; false by default. It does not go with
+        `limit`. The timeout applies to each of the pages that the node reads for it.
+      schema: { type: boolean }
     Delimiter:
       name: delimiter
       in: query
@@ -1706,6 +1720,10 @@ components:
         `replica` or `min_version`.
       schema: { type: string }
       example: '412'
+    StreamVersion:
+      description: The version of the state that a stream shows. A page has it in its body.
+      schema: { type: string }
+      example: '464200000000000007'
     StalenessMs:
       description: |
         For a stale read, the maximum age of the data in milliseconds: it includes every write that

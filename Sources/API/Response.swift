@@ -44,6 +44,7 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case entityTag = "etag"
     case expiresAt = "martlet-expires-at"
     case location
+    case proxyBuffering = "x-accel-buffering"
     case readVersion = "martlet-read-version"
     case replayed = "martlet-replayed"
     case requestID = "martlet-request-id"

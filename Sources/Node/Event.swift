@@ -44,6 +44,8 @@ package enum Event: Sendable {
     case refused(ExchangeID, Request, Problem)
     /// The client of that exchange has gone.
     case cancelled(ExchangeID)
+    /// The streamed response of that exchange has room for its next part.
+    case writable(ExchangeID)
     case diskSpace(DiskGuard)
     /// A write has failed permanently; the host stops the node.
     case storeFailed(StorageError)
@@ -98,6 +100,9 @@ package enum Effect: Sendable {
     /// Delete the staged snapshot with that position.
     case discardSnapshot(GroupID, LogPosition)
     case respond(ExchangeID, Response, AccessRecord)
+    /// The next step of a streamed response; report `writable` as `StreamStep` describes. The last
+    /// step has the record, and releases an exchange that was cancelled.
+    indirect case stream(ExchangeID, StreamStep, AccessRecord?)
     /// The work for an exchange that was cancelled has ended; there is no answer.
     case released(ExchangeID)
     /// Ask every unit and the host itself for their metrics.

@@ -88,6 +88,8 @@ extension Metric {
         help: "Time from the last byte of a request until the connection has its response.")
     package static let httpRequestsInFlight = Metric(
         "martlet_http_requests_in_flight", .gauge, help: "Requests that have no response yet.")
+    package static let httpStreamsOpen = Metric(
+        "martlet_http_streams_open", .gauge, help: "Streamed responses that have not ended.")
     package static let httpRequestSize = Metric(
         "martlet_http_request_size_bytes", .histogram(.size), unit: .bytes,
         help: "Bytes of request bodies.")
@@ -108,7 +110,7 @@ extension Metric {
         httpConnectionsPaused, httpPauses, httpConnectionsClosed,
         httpFloods, httpTimeouts, httpMessages, httpRefused, httpResets, httpBytes, httpHeld,
         httpShed, httpRequests, httpRequestDuration, httpRequestsInFlight, httpRequestSize,
-        httpResponseSize, requestsCancelled, certificateExpiry,
+        httpResponseSize, httpStreamsOpen, requestsCancelled, certificateExpiry,
     ]
 
     // MARK: Operations on keys

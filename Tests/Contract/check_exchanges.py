@@ -8,14 +8,16 @@ the header fields and the body keep to their schemas, and no field or member is 
 document does not declare. An answer to a path or method that the document does not have must be a
 problem. With --every-operation each operation must also have succeeded once.
 
-What the document says only in prose is checked here by hand: `application/x-ndjson` pages,
-OpenMetrics, JSON that ends in a newline, a problem's `status` equal to the status line's.
+What the document says only in prose is checked here by hand: `application/x-ndjson` pages and
+streams, OpenMetrics, JSON that ends in a newline, a problem's `status` equal to the status line's.
 """
 import base64
 import gzip
 import json
 import sys
 from collections import Counter
+from collections.abc import Iterator
+from urllib.parse import parse_qs
 
 import yaml
 from openapi_schema_validator import OAS30Validator, oas30_format_checker
@@ -30,6 +32,8 @@ COMMON = {
     "access-control-allow-origin", "access-control-expose-headers", "cache-control", "connection",
     "content-encoding", "content-length", "content-type", "date", "martlet-request-id", "vary",
     "x-content-type-options"}
+# A streamed answer has these too.
+STREAMED = {"transfer-encoding", "x-accel-buffering"}
 
 
 def resolve(document, node):
@@ -129,9 +133,12 @@ class Contract:
         if status < 400 and str(status) not in responses:
             yield f"status {status} is no error and only `default` covers it"
         declared = response.get("headers", {})
+        query = parse_qs(exchange["target"].partition("?")[2])
+        is_stream = status == 200 and query.get("stream") == ["true"]
+        common = COMMON | STREAMED if is_stream else COMMON
         # An answer without a body is described without its fields.
         if "content" in response and exchange["method"] != "HEAD":
-            for header in fields.keys() - COMMON - {header.lower() for header in declared}:
+            for header in fields.keys() - common - {header.lower() for header in declared}:
                 yield f"the field {header} is not declared"
         for header, described in declared.items():
             value = fields.get(header.lower())
@@ -141,6 +148,9 @@ class Contract:
         if exchange["method"] == "HEAD" or status == 304:
             if body:
                 yield "a body where there must be none"
+            return
+        if is_stream:
+            yield from self.stream_mistakes(self.entries[name[1]], kind, body, fields)
             return
         yield from self.content_mistakes(name, status, response, kind, body, exchange["accept"])
 
@@ -184,11 +194,24 @@ class Contract:
             for error in validator.iter_errors(json.loads(body)):
                 yield f"{'/'.join(map(str, error.path))}: {error.message}"
 
+    def stream_mistakes(
+            self, entry: OAS30Validator, kind: str, body: bytes, fields: dict[str, str]
+    ) -> Iterator[str]:
+        """Only complete answers are recorded, so the last line is the summary."""
+        if kind != "application/x-ndjson" or not body:
+            yield f"a stream of {len(body)} bytes as {kind}"
+            return
+        *lines, last = body.splitlines()
+        if json.loads(last) != {"version": fields.get("martlet-read-version"), "count": len(lines)}:
+            yield "the last line does not have the version and the count of the stream"
+        for line in lines:
+            yield from self.line_mistakes(entry, line, is_asked=True)
+
     def line_mistakes(self, entry, body, is_asked):
         if not is_asked:
             yield "lines that were not requested"
         rank = 0
-        for line in body.decode().splitlines():
+        for line in map(bytes.decode, body.splitlines()):
             value = json.loads(line)
             if list(value) == ["common_prefix"]:
                 kind, errors = 1, list(self.prefix.iter_errors(value["common_prefix"]))

@@ -39,7 +39,8 @@ QUERIES = {
     ("GET", "/v1/raw/entry"): (RAW, "get"), ("DELETE", "/v1/raw/entry"): (RAW, "delete"),
     ("GET", "/v1/raw/scan"): (RAW, "scan"), ("GET", "/v1/raw/count"): (RAW, "scan"),
     ("GET", "/v1/entry"): (KV, "get"), ("DELETE", "/v1/entry"): (KV, "delete"),
-    ("GET", "/v1/scan"): (KV, "scan"), ("GET", "/v1/count"): (KV, "scan"),
+    ("GET", "/v1/scan"): ({"scan": KV["scan"] | {"stream"}}, "scan"),
+    ("GET", "/v1/count"): (KV, "scan"),
     ("GET", "/v1/debug/versions"): ({"get": {"key", "limit"}}, "get"),
 }
 # Lists of operations in a body, and what these take there.

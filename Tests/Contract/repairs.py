@@ -11,6 +11,8 @@ def repaired(space, op, raw, conditions=()):
         name: value for name, value in raw.items()
         if name.removesuffix("_base64") in space[op] | {"op", "encoding", "pretty"} | RULE}
     fields.pop("cursor", None)
+    if fields.get("stream") in (True, "true"):
+        fields.pop("limit", None)
     repair_twins(fields)
     here = {name.removesuffix("_base64") for name in fields}
     if "key" in space[op] and "key" not in here:

@@ -173,6 +173,8 @@ def judge_range(op, fields):
         raise Wrong("the start lies before the end")
     if "cursor" in fields:
         raise Wrong("a cursor is the node's own, and its bounds too")
+    if fields.get("stream") is True and "limit" in fields:
+        raise Wrong("a stream has the whole range")
     if fields.get("delimiter") == b"":
         raise Wrong("a delimiter is not empty")
     if op == "delete_range" and fields.get("all", False) == bool(bounds):
@@ -314,6 +316,9 @@ def filter_failure(context, failure, case, response):
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
         # It is described as the bytes it is, which clients get; schemathesis reads the YAML.
         return not isinstance(failure.instance, dict)
+    if name == "UndefinedContentType" and case.path == "/v1/scan":
+        # Generators take one media type, so a stream is prose. check_exchanges.py checks its lines.
+        return (case.query or {}).get("stream") not in (True, "true")
     if name == "AcceptedNegativeData" and case.path in VALUES:
         # "Missing body": the client says Content-Length: 0 then, which is the empty value.
         return not (case.method.upper() == "PUT" and not response.request.body)

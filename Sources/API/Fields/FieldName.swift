@@ -53,6 +53,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case readVersion, readKeys, readRanges
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
+    case stream
 
     package var text: String {
         switch self {
@@ -119,6 +120,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .atMost: "at_most"
         case .greater: "greater"
         case .atLeast: "at_least"
+        case .stream: "stream"
         }
     }
 

@@ -64,6 +64,14 @@ extension JSONWriter {
         endObject()
     }
 
+    mutating func writeLine(commonPrefix: Key, forcesBase64: Bool) {
+        beginObject()
+        name("common_prefix")
+        writePrefix(commonPrefix, forcesBase64: forcesBase64)
+        endObject()
+        endLine()
+    }
+
     mutating func writePage(_ page: RawPage, _ cursor: ScanCursor, forcesBase64: Bool) {
         name("entries")
         beginArray()

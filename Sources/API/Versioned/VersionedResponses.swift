@@ -12,6 +12,8 @@ package enum VersionedAnswer: Hashable, Sendable {
     case written(isCreation: Bool)
     indirect case page(ScanCursor)
     indirect case lines(ScanCursor)
+    /// The head of a stream, whose body `ScanStream` writes.
+    indirect case stream(ScanCursor)
     case count
     case rangeDeleted
     case undone
@@ -71,6 +73,7 @@ private func respond(
         return valueResponse(outcome, preconditions, requestID: requestID)
     case .lines(let cursor):
         return linesResponse(outcome, cursor, request.answer, requestID: requestID)
+    case .stream: return headOfStream(outcome, requestID: requestID)
     case .entry where outcome.results == [.missing], .written where outcome.results == [.missing]:
         return .valueMissing(requestID: requestID)
     default: break
@@ -136,11 +139,7 @@ private func linesResponse(
         json.endLine()
     }
     for prefix in page.commonPrefixes {
-        json.beginObject()
-        json.name("common_prefix")
-        json.writePrefix(prefix, forcesBase64: answer.forcesBase64)
-        json.endObject()
-        json.endLine()
+        json.writeLine(commonPrefix: prefix, forcesBase64: answer.forcesBase64)
     }
     if let rest = page.rest {
         json.beginObject()
@@ -153,6 +152,16 @@ private func linesResponse(
     response.isStorable = false
     response.set(.vary, Response.CommonValues.accept)
     return response
+}
+
+/// The head names the version, so that a client can also resume after a broken connection.
+private func headOfStream(_ outcome: TransactionOutcome, requestID: Bytes) -> Response {
+    guard case .page? = outcome.results.first else { return .unexpected(requestID) }
+    var head = Response(status: 200, contentType: .ndjson)
+    head.requestID = requestID
+    head.isStorable = false
+    head.set(.readVersion, String(outcome.version.rawValue))
+    return head
 }
 
 private func batchResponse(

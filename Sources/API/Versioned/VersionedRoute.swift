@@ -41,7 +41,7 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
         case (.entry, .delete):
             shown.union(key).union(FieldNames(.ifVersion, .returnPrevious))
         case (.entry, _): shown.union(key).union(FieldNames(.at))
-        case (.scan, _): shown.union(Fields.scanNames).union(FieldNames(.at))
+        case (.scan, _): shown.union(Fields.scanNames).union(FieldNames(.at, .stream))
         case (.count, _):
             Fields.boundNames.union(FieldNames(.pretty, .timeout, .at))
         case (.version, _): FieldNames(.pretty, .timeout, .time, .age)

@@ -150,6 +150,15 @@ extension Router {
                 "Differs from the scan that the cursor continues; the cursor alone is enough.")
         }
         let asOf = (at ?? cursor.version).map { Transaction.AsOf.version($0) } ?? .latest
+        if try fields.flag(.stream) == true {
+            guard !fields.names.contains(.limit) else {
+                throw fields.mistake(
+                    .invalidArgument, .limit,
+                    "A stream has the whole range. Leave out limit, or stream for one page.")
+            }
+            let page = Transaction.Scan(cursor.scan(limit: Limits.entriesPerPage))
+            return Self.alone(.scan(page), .stream(cursor), at: asOf)
+        }
         let isLines = Self.prefersLines(request.headers)
         return Self.alone(
             .scan(Transaction.Scan(scan)), isLines ? .lines(cursor) : .page(cursor), at: asOf)

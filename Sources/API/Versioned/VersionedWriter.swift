@@ -171,17 +171,18 @@ extension VersionedPage {
         var value: UnsafeRawBufferPointer
         var version: Timestamp
         var expiresAt: WallTime?
+
+        init(_ entry: Entry, in arena: UnsafeRawBufferPointer) {
+            key = UnsafeRawBufferPointer(rebasing: arena[entry.key])
+            value = UnsafeRawBufferPointer(rebasing: arena[entry.value])
+            version = entry.version
+            expiresAt = entry.expiresAt
+        }
     }
 
     func forEachEntry(_ body: (EntryBytes) -> Void) {
         arena.withUnsafeBytes { arena in
-            for entry in entries {
-                body(
-                    EntryBytes(
-                        key: UnsafeRawBufferPointer(rebasing: arena[entry.key]),
-                        value: UnsafeRawBufferPointer(rebasing: arena[entry.value]),
-                        version: entry.version, expiresAt: entry.expiresAt))
-            }
+            for entry in entries { body(EntryBytes(entry, in: arena)) }
         }
     }
 }

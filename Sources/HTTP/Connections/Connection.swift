@@ -51,6 +51,8 @@ final class Connection: ChannelDuplexHandler {
     var isDirty = false
     var end: CloseReason?
     var endingSince: UInt32 = 0
+    /// Whether closing the socket resets the connection (`HTTP1Session.needsReset`).
+    var resetsAtEnd = false
     var handedOver = 0
     var writeProgress = 0
     var writeProgressAt: UInt32 = 0
@@ -191,6 +193,7 @@ final class Connection: ChannelDuplexHandler {
                 request.shown = shown
                 front.serve(request, exchange(stream))
             case .cancelled(let stream): front.cancel(exchange(stream))
+            case .writable(let stream): front.serving?.resume(exchange(stream))
             case .opened(let stream): front.open(exchange(stream), from: source)
             case .received(let bytes, let stream): front.receive(bytes, exchange(stream))
             }

@@ -19,6 +19,15 @@ extension Connection {
         markDirty()
     }
 
+    func stream(_ stream: Int32, _ step: StreamStep) {
+        switch mode {
+        case .http1(let session): session.stream(stream, step)
+        case .http2(let session): session.stream(stream, step)
+        case .sniffing, .ending: return
+        }
+        markDirty()
+    }
+
     /// An HTTP/1.1 request is cancelled only with its connection, so there is no place to free.
     func release(_ stream: Int32) {
         guard case .http2(let session) = mode else { return }
@@ -62,6 +71,10 @@ extension Connection {
             switch mode {
             case .http1(let session):
                 session.takeOutput(into: &buffer, limit: Limits.outputBatchBytes)
+                if session.needsReset != resetsAtEnd {
+                    resetsAtEnd = session.needsReset
+                    output.setResetsAtEnd(resetsAtEnd, context.channel)
+                }
             case .http2(let session):
                 session.takeOutput(into: &buffer, limit: Limits.outputBatchBytes)
             case .sniffing, .ending: break
@@ -210,8 +223,7 @@ extension Connection {
         for stream in streams { front.cancel(exchange(stream)) }
         // A client that has closed its sending side may still read the last response.
         if reason == .failed || reason == .byClient && buffered == 0 && !lingers {
-            context.close(promise: nil)
-            return
+            return closeSocket()
         }
         let last = context.eventLoop.makePromise(of: Void.self)
         let closesNow = !lingers
@@ -225,12 +237,24 @@ extension Connection {
     private func outputEnded(closesNow: Bool) {
         guard let context else { return }
         endingSince = front.state.tick
-        if closesNow {
+        if closesNow { return closeSocket() }
+        // A reset drops what the kernel has not sent, so it waits for the linger timeout.
+        guard !resetsAtEnd else { return }
+        // The client sees the end of the output. Its input is discarded until it closes too, or
+        // until the linger timeout.
+        context.close(mode: .output, promise: nil)
+    }
+
+    /// A reset bypasses the TLS handler, whose close_notify would announce a complete response.
+    private func closeSocket() {
+        guard let context else { return }
+        guard resetsAtEnd, isEncrypted else { return context.close(promise: nil) }
+        do {
+            try context.pipeline.syncOperations.context(handlerType: TLSHandler.self)
+                .close(promise: nil)
+        } catch {
+            // The handler has left the pipeline, so it sends nothing more.
             context.close(promise: nil)
-        } else {
-            // The client sees the end of the output. Its input is discarded until it closes too, or
-            // until the linger timeout.
-            context.close(mode: .output, promise: nil)
         }
     }
 
@@ -250,17 +274,20 @@ extension Connection {
         case .ending:
             guard state.has(Limits.lingerTimeout, passedSince: endingSince) else { return }
             // A regular response may take longer as long as it makes progress.
-            if end == .afterAnswer || end == .drained || end == .byClient, buffered > 0 {
+            let isRegular = end == .afterAnswer || end == .drained || end == .byClient
+            if isRegular || end == .aborted && !front.isDraining, buffered > 0 {
                 checkWriteProgress()
             } else {
                 state.counters.timeouts[.linger] += 1
-                context?.close(promise: nil)
+                closeSocket()
             }
         case .http1(let session):
+            if front.isDraining, session.outlastsDrain { return cutOffStream() }
             session.advance()
             checkWriteProgress()
             if session.closing != nil || session.wantsOutput { markDirty() }
         case .http2(let session):
+            if front.isDraining, session.outlastsDrain { return cutOffStream() }
             session.advance()
             checkWriteProgress()
             if let reason = session.closing, !(context?.channel.isWritable ?? false) {
@@ -282,8 +309,15 @@ extension Connection {
         } else if state.has(Limits.stallTimeout, passedSince: writeProgressAt) {
             state.counters.timeouts[.write] += 1
             end = end ?? .timeout
-            context?.close(promise: nil)
+            closeSocket()
         }
+    }
+
+    /// Closes the connection of a stream whose client is too slow for a stopping node.
+    private func cutOffStream() {
+        front.state.counters.timeouts[.linger] += 1
+        end = .aborted
+        closeSocket()
     }
 
     func drain() {

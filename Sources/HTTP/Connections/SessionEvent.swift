@@ -6,6 +6,8 @@ package import Base
 package enum SessionEvent: Sendable {
     case request(Request, stream: Int32)
     case cancelled(stream: Int32)
+    /// A streamed response has room for its next part.
+    case writable(stream: Int32)
     /// Another store opened a stream (`PeerStream`). `cancelled` reports its end.
     case opened(stream: Int32)
     case received(Bytes, stream: Int32)

@@ -39,6 +39,15 @@ struct SocketOutput {
         return sent
     }
 
+    /// Chooses whether closing the socket resets the connection, also if the process is killed.
+    func setResetsAtEnd(_ resets: Bool, _ channel: any Channel) {
+        guard let socket, channel.isActive else { return }
+        var option = linger(l_onoff: resets ? 1 : 0, l_linger: 0)
+        let size = socklen_t(MemoryLayout<linger>.size)
+        // The call fails only for a closed socket, which has no end left to choose.
+        _ = setsockopt(socket, SOL_SOCKET, SO_LINGER, &option, size)
+    }
+
     private static let flags = CInt(MSG_NOSIGNAL)
 
     /// Bytes in the channel that the kernel has not taken.

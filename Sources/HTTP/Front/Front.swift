@@ -125,6 +125,14 @@ package final class Front {
         if !paused.isEmpty { resumePaused() }
     }
 
+    /// Takes the next step of a streamed response, which replaces `respond`. It is dropped if the
+    /// connection or stream has ended.
+    package func stream(_ exchange: ExchangeID, _ step: StreamStep) {
+        if case .part(let bytes) = step { bytesHeld += bytes.count }
+        connection(of: exchange)?.stream(exchange.stream, step)
+        if !paused.isEmpty { resumePaused() }
+    }
+
     /// Refuses a stream of another store and ends it.
     /// - Parameter isLogged: false if the caller has already logged it.
     package func refuse(_ exchange: ExchangeID, _ problem: Problem, isLogged: Bool = true) {
@@ -257,6 +265,7 @@ package final class Front {
     package func drain(whenEmpty: @escaping () -> Void) {
         self.whenEmpty = whenEmpty
         isDraining = true
+        state.drainingSince = state.tick
         for index in slots.indices { slots[index].connection?.drain() }
         flush()
     }

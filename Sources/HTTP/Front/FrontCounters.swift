@@ -22,6 +22,8 @@ package enum CloseReason: Int, CaseIterable, Hashable, Sendable {
     case drained
     /// The socket failed.
     case failed
+    /// A streamed response ended before it was complete.
+    case aborted
 }
 
 package enum TimeoutKind: Int, CaseIterable, Hashable, Sendable {

@@ -59,6 +59,8 @@ package final class FrontState {
 
     /// Connections of other stores that have not yet confirmed that this node stops.
     var storesToTell = 0
+    /// The tick at which the front began to drain; nil while it serves.
+    var drainingSince: UInt32?
 
     package internal(set) var counters: FrontCounters {
         unsafeAddress { UnsafePointer(counted) }

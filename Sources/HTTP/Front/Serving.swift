@@ -18,6 +18,10 @@ package protocol Serving: AnyObject {
     /// `Limits.requestTimeoutDefault`.
     func cancel(_ exchange: ExchangeID)
 
+    /// A response that the core sends with `Front.stream` has room for its next part. After
+    /// `cancel`, the last step of such a response replaces `Front.release`.
+    func resume(_ exchange: ExchangeID)
+
     /// A client opened a peer stream. `Front.answer` accepts it, and `Front.respond` with a problem
     /// refuses it. Its end is reported by `cancel`.
     func open(_ exchange: ExchangeID, from source: StreamSource)

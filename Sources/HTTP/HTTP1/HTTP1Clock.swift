@@ -68,6 +68,7 @@ extension HTTP1Session {
             }
             state.releaseRequestBytes(exchange.held)
             if let response = exchange.response { state.responses.release(response.body) }
+            exchange.stream?.discard()
         }
         exchanges.removeAll()
         releaseHead()

@@ -27,6 +27,8 @@ package final class HTTP1Session {
         /// The origin of the web page that sent the request and may read the response.
         var origin: Bytes?
         var response: Response?
+        /// The body of a streamed response.
+        var stream: ResponseStream?
         /// Size of the response body. The body itself is not kept for a HEAD request.
         var bodyLength = 0
         var headSent = false
@@ -42,6 +44,9 @@ package final class HTTP1Session {
     /// Whether further requests are accepted; otherwise input is discarded.
     package internal(set) var acceptsInput = true
     var isDraining = false
+    private(set) var hasInputEnded = false
+    /// Whether a regular end of the connection would make an incomplete body look complete.
+    package internal(set) var needsReset = false
     /// A request to continue in HTTP/2, which the connection then does.
     private(set) var upgrade: (settings: Bytes, request: Request)?
 
@@ -252,8 +257,10 @@ package final class HTTP1Session {
         refuse(problem)
     }
 
-    /// The client has closed its side, so incomplete requests are dropped.
+    /// The client has closed its side, so incomplete requests are dropped and streams cancelled.
     package func inputEnded() {
+        hasInputEnded = true
+        cancelStreams()
         guard acceptsInput else { return }
         acceptsInput = false
         if receiving != nil, let last = exchanges.popLast() { state.releaseRequestBytes(last.held) }
@@ -296,10 +303,7 @@ package final class HTTP1Session {
         guard let first = exchanges.first else { return }
         let index = Int(sequence &- first.sequence)
         guard index >= 0, index < exchanges.count, exchanges[index].isServed else { return }
-        exchanges[index].isServed = false
-        state.counters.requestsInFlight -= 1
-        state.releaseRequestBytes(exchanges[index].held)
-        exchanges[index].held = 0
+        endServing(at: index)
         var answer = state.encoded(response, takesGzip: exchanges[index].takesGzip)
         if !exchanges[index].isHead, !state.responses.admits(answer.body) {
             answer = state.shed(answer)
@@ -312,6 +316,15 @@ package final class HTTP1Session {
         if exchanges.count > 1 { serveNext() }
     }
 
+    /// The core no longer works on the request.
+    @inline(__always)
+    func endServing(at index: Int) {
+        exchanges[index].isServed = false
+        state.counters.requestsInFlight -= 1
+        state.releaseRequestBytes(exchanges[index].held)
+        exchanges[index].held = 0
+    }
+
     /// Appends the responses that may be sent, in order, up to `limit` bytes.
     package func takeOutput(into buffer: inout ByteBuffer, limit: Int) {
         while closing == nil, !exchanges.isEmpty, buffer.readableBytes < limit {
@@ -322,12 +335,16 @@ package final class HTTP1Session {
                 }
                 return
             }
+            if let stream = exchanges[0].stream {
+                return writeStream(stream, into: &buffer, limit: limit)
+            }
             writeFirst(into: &buffer, limit: limit)
         }
     }
 
     package var wantsOutput: Bool {
         guard closing == nil, let first = exchanges.first else { return false }
+        if let stream = first.stream { return !first.headSent || stream.hasOutput }
         return first.response != nil || first.owesContinue
     }
 

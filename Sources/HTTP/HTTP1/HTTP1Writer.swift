@@ -20,11 +20,12 @@ enum HTTP1Writer {
     /// the request id. `AnswerFieldTests` verifies it.
     private static let propertyBytesMax = 480
 
-    /// - Parameter length: the size of the body; a HEAD response contains it too.
+    /// - Parameter length: the size of the body; a HEAD response contains it too. nil for a
+    ///   stream.
     /// - Parameter persists: whether the connection stays open. HTTP/1.0 clients are told in both
     ///   cases.
     static func writeHead(
-        _ response: Response, length: Int, persists: Bool, isVersion10: Bool,
+        _ response: Response, length: Int?, persists: Bool, isVersion10: Bool,
         date: UnsafePointer<UInt8>, into buffer: inout ByteBuffer
     ) {
         invariant((200...599).contains(response.status), "a final answer has a final status")
@@ -43,9 +44,11 @@ enum HTTP1Writer {
                 cursor.put("\r\ncontent-type: ")
                 cursor.put(type.wire)
             }
-            if response.mayHaveBody {
+            if let length, response.mayHaveBody {
                 cursor.put("\r\ncontent-length: ")
                 cursor.put(length)
+            } else if length == nil, !isVersion10 {
+                cursor.put("\r\ntransfer-encoding: chunked")
             }
             cursor.put("\r\ndate: ")
             cursor.put(date, HTTPDate.length)

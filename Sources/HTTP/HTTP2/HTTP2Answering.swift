@@ -14,11 +14,17 @@ extension HTTP2Session {
             }
             return
         }
+        endServing(index)
+        submit(index, state.encoded(response, takesGzip: slab[index].takesGzip))
+        if response.closesConnection, peerStreams == 0 { drain() }
+    }
+
+    /// The core no longer works on the request.
+    @inline(__always)
+    func endServing(_ index: Int) {
         state.counters.requestsInFlight -= 1
         state.releaseRequestBytes(slab[index].held)
         slab[index].held = 0
-        submit(index, state.encoded(response, takesGzip: slab[index].takesGzip))
-        if response.closesConnection, peerStreams == 0 { drain() }
     }
 
     /// The core has finished a request whose stream has ended.
@@ -44,7 +50,8 @@ extension HTTP2Session {
     /// sent.
     func prefaceArrived() -> Int32 {
         awaitsPreface = false
-        guard let index = index(of: 1), slab[index].answerSent > 0 else { return 0 }
+        guard let index = index(of: 1), slab[index].answerSent > 0 || slab[index].parts != nil
+        else { return 0 }
         // The call fails if nothing was deferred, because the first DATA frame is still queued.
         let code = nghttp2_session_resume_data(session, 1)
         return code == 0 || code == NGHTTP2_ERR_INVALID_ARGUMENT.rawValue
@@ -103,7 +110,7 @@ extension HTTP2Session {
     /// Interleaves a large response with others, as `priority: i` does (RFC 9218 §4.2). By default
     /// nghttp2 sends a response as a whole, and a small one would wait for four of 4 MiB. A
     /// priority that the client requests has precedence.
-    private func interleave(_ index: Int) {
+    func interleave(_ index: Int) {
         guard !slab[index].hasPriority else { return }
         var priority = nghttp2_extpri(
             urgency: UInt32(NGHTTP2_EXTPRI_DEFAULT_URGENCY), inc: 1)
@@ -125,7 +132,7 @@ extension HTTP2Session {
             session, UInt8(NGHTTP2_FLAG_NONE.rawValue), id, NGHTTP2_NO_ERROR.rawValue)
     }
 
-    func layOut(_ response: Response) {
+    func layOut(_ response: Response, hasLength: Bool = true) {
         invariant((200...599).contains(response.status), "a final answer has a final status")
         let fields = state.fields
         var valueBytes =
@@ -135,7 +142,7 @@ extension HTTP2Session {
         fields.reset(fields: response.headers.count + 10, valueBytes: valueBytes)
         fields.add(":status", response.status)
         if let type = response.contentType { fields.add("content-type", type.wire) }
-        if response.mayHaveBody { fields.add("content-length", response.body.count) }
+        if hasLength, response.mayHaveBody { fields.add("content-length", response.body.count) }
         fields.add("date", state.date, HTTPDate.length)
         if let requestID = response.requestID {
             fields.add(ResponseHeaderName.requestID.wire, requestID, neverIndexed: true)
@@ -157,6 +164,11 @@ extension HTTP2Session {
     /// client sends them every 4 KiB.
     private static let windowStepBytes = 1 << 10
 
+    @inline(__always)
+    func payWindowUpdates(forData count: Int) {
+        windowUpdatesPaid += 2 + 2 * (count / Self.windowStepBytes)
+    }
+
     /// Hot path: nghttp2 requests the next bytes of a body, as many as the windows allow.
     private func readAnswer(
         _ index: Int, _ id: Int32, _ target: UnsafeMutablePointer<UInt8>, _ length: Int,
@@ -171,9 +183,7 @@ extension HTTP2Session {
         }
         slab[index].answerSent = start + count
         let isLast = start + count == slab[index].answer.count
-        if isLast || count >= Limits.dribbleBytes {
-            windowUpdatesPaid += 2 + 2 * (count / Self.windowStepBytes)
-        }
+        if isLast || count >= Limits.dribbleBytes { payWindowUpdates(forData: count) }
         if isLast {
             flags.pointee |= NGHTTP2_DATA_FLAG_EOF.rawValue
             state.responses.release(slab[index].answer)

@@ -203,7 +203,9 @@ extension HTTP2Session {
         case NGHTTP2_SETTINGS.rawValue:
             if awaitsPreface { return prefaceArrived() }
         case NGHTTP2_PING.rawValue:
-            if header.flags & UInt8(NGHTTP2_FLAG_ACK.rawValue) != 0 { finishDrain() }
+            if header.flags & UInt8(NGHTTP2_FLAG_ACK.rawValue) != 0 {
+                pingIsAnswered(frame.pointee.ping)
+            }
         case NGHTTP2_GOAWAY.rawValue:
             receivedGoAway = true
         default: break

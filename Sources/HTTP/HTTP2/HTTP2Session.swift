@@ -348,6 +348,7 @@ extension HTTP2Session {
     }
 
     private func checkProgress(_ index: Int) {
+        if let parts = slab[index].parts { return checkProgress(index, of: parts) }
         let moved: Int
         switch slab[index].phase {
         case .free, .serving, .streaming: return

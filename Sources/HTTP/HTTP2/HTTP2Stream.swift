@@ -52,6 +52,10 @@ struct HTTP2Stream {
     var answerIsOpen = false
     /// No more parts follow.
     var answerEnds = false
+    /// The reset of a streamed response is queued.
+    var isCutOff = false
+    /// The body of a streamed response.
+    var parts: ResponseStream?
 
     /// The number of bytes transferred when the stall timeout last started, and that tick.
     var progress = 0
@@ -101,6 +105,7 @@ final class HTTP2Slab {
     }
 
     func close(_ index: Int) {
+        self[index].parts?.discard()
         self[index] = HTTP2Stream()
         free.append(index)
         live -= 1

@@ -83,9 +83,7 @@ extension HTTP2Session {
             slab[index].answerIsOpen = true
             return beginAnswer(index)
         }
-        let code = nghttp2_session_resume_data(session, slab[index].id)
-        // The call fails if nothing was deferred, because the data is already queued.
-        if code != 0, code != NGHTTP2_ERR_INVALID_ARGUMENT.rawValue { closing = closing ?? .failed }
+        resumeData(slab[index].id)
     }
 
     private func beginAnswer(_ index: Int) {
@@ -133,15 +131,13 @@ extension HTTP2Session {
             slab[index].answerIsOpen
         else { return }
         slab[index].answerEnds = true
-        let code = nghttp2_session_resume_data(session, id)
-        if code != 0, code != NGHTTP2_ERR_INVALID_ARGUMENT.rawValue { closing = closing ?? .failed }
+        resumeData(id)
     }
 
     /// The other side has ended its part of the stream.
     func endStreaming(_ index: Int) {
         guard slab[index].answerIsOpen else { return }
-        let code = nghttp2_session_resume_data(session, slab[index].id)
-        if code != 0, code != NGHTTP2_ERR_INVALID_ARGUMENT.rawValue { closing = closing ?? .failed }
+        resumeData(slab[index].id)
     }
 
     /// Refuses a stream: with a problem before its response has started, with a reset afterwards.

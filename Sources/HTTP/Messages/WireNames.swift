@@ -23,6 +23,7 @@ extension ResponseHeaderName {
         case .entityTag: "etag"
         case .expiresAt: "martlet-expires-at"
         case .location: "location"
+        case .proxyBuffering: "x-accel-buffering"
         case .readVersion: "martlet-read-version"
         case .replayed: "martlet-replayed"
         case .requestID: "martlet-request-id"

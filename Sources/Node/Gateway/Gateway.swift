@@ -10,6 +10,7 @@
 ///     Requests/       requests in progress, their deadlines, and the budget of a turn
 ///     Routing/        regions and leaders, and what follows a refusal or a lost connection
 ///     Coordinators/   commits, range deletes and runs that span regions, and their steps
+///     Streams/        responses that are sent in parts, and the scans that feed them
 ///     Service/        health, status, and the requests that the host answers
 ///
 /// It leaves out bytes on the wire (`HTTP`), what the routes and answers look like (`API`), and
@@ -45,6 +46,9 @@ package struct Gateway {
     var deletions = HostedDeletions()
     var steps: PendingSteps
 
+    var streams = ResponseStreams()
+    var scans: [ExchangeID: ScanStream] = [:]
+
     var health = NodeHealth()
     var counters = GatewayCounters()
 
@@ -70,13 +74,15 @@ package struct Gateway {
 
     /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.
     package var nextDeadline: Instant? {
-        if requests.isEmpty { return isCoordinating ? coordinatorsDeadline : nil }
-        let waiting = min(parked.nextDeadline, turn.nextDeadline)
-        return min(requests.nextDeadline, coordinatorsDeadline, waiting)
+        if requests.isEmpty, streams.isEmpty { return isCoordinating ? coordinatorsDeadline : nil }
+        let waiting = min(parked.nextDeadline, turn.nextDeadline, streams.nextDeadline)
+        let next = min(requests.nextDeadline, coordinatorsDeadline, waiting)
+        // Streams that wait for their clients have no deadline.
+        return requests.isEmpty && next == .distantFuture ? nil : next
     }
 
     /// Whether every request has its answer.
-    package var isIdle: Bool { requests.isEmpty && !isCoordinating }
+    package var isIdle: Bool { requests.isEmpty && streams.isEmpty && !isCoordinating }
 
     package mutating func step(
         _ event: consuming Event, at now: Now, into effects: inout Effects
@@ -108,12 +114,14 @@ package struct Gateway {
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
+        case .writable(let exchange): resumeStream(exchange, at: now, into: &effects)
         case .deadlineReached:
             expireDue(at: now, into: &effects)
             continueDueCoordinators(at: now, into: &effects)
             if parked.isDue(at: now.instant) { resend(parked.takeAll(), at: now, into: &effects) }
             sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
+            feedDeferredStreams(at: now, into: &effects)
         case .turnEnded: turn.endTurn()
         case .peerLost(let store): lost(store, at: now, into: &effects)
         case .levels(let levels): routing.learn(levels)
@@ -125,7 +133,9 @@ package struct Gateway {
         case .storeFailed(let error): health.note(.storeFailed(error))
         case .removed(let reason): health.note(.removed(reason: reason))
         case .outside(let claim): health.note(.claimed(claim))
-        case .stopping: health.note(.stopping)
+        case .stopping:
+            health.note(.stopping)
+            stopStreams(at: now, into: &effects)
         case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable:
             invariant(false, "a gateway receives no replica events")
         }
@@ -154,6 +164,12 @@ package struct Gateway {
         case .success(.commands(var request)):
             request.date(now.wall, among: routing.levels)
             if let problem = health.problemOfOutsider ?? request.misreadVersion(at: now.wall) {
+                refuse(context, problem, at: now, into: &effects)
+                return nil
+            }
+            if request.isStreamed, let scan = ScanStream(request, timeout: routed.timeout),
+                let problem = openScan(scan, context)
+            {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }
@@ -284,6 +300,9 @@ package struct Gateway {
             effects.append(.released(exchange.context.exchange))
             return
         }
+        guard !exchange.request.isStreamed else {
+            return finishPage(exchange, at: now, into: &effects)
+        }
         var outcomes = exchange.answer ?? exchange.batch.outcomes
         let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
         if byteCount >= Limits.sharedAnswerBytes, exchange.answer == nil {
@@ -321,7 +340,7 @@ package struct Gateway {
 
 extension Outcome {
     /// Why the store failed at a command.
-    fileprivate var failure: String? {
+    var failure: String? {
         if case .refused(.storageFailed(let reason)) = self { reason } else { nil }
     }
 }

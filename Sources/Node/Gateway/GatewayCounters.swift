@@ -55,12 +55,13 @@ package struct GatewayCounters: Sendable {
 
     // Hot path: once per request.
     mutating func count(
-        _ context: ExchangeContext, _ response: Response, nanoseconds: UInt64
+        _ context: ExchangeContext, _ response: Response, streamedBytes: Int = 0,
+        nanoseconds: UInt64
     ) {
         let place = context.route.ordinal * Self.methods + context.method.ordinal
         if answers[place] == nil { answers[place] = Answers() }
         answers[place]?.count(response.status, nanoseconds: nanoseconds)
-        responseSize.observe(UInt64(response.body.count))
+        responseSize.observe(UInt64(response.body.count + streamedBytes))
         switch response.problem {
         case nil: break
         case .keyNotFound: keysNotFound += 1
@@ -101,5 +102,6 @@ extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
         scrape.add(.httpRequestsInFlight, UInt64(requests.count))
+        scrape.add(.httpStreamsOpen, UInt64(streams.count))
     }
 }

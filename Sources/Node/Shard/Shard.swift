@@ -138,7 +138,7 @@ package struct Shard {
             state.tell(group, .snapshotEnded(group, to: id, at: index))
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
-            .stores:
+            .stores, .writable:
             invariant(false, "a shard receives no gateway events")
         }
         while let next = state.work.runnable.popFirst() { run(next, at: now) }

@@ -137,6 +137,8 @@ final class Core: Serving, @unchecked Sendable {
         handle(.gateway, .cancelled(exchange))
     }
 
+    func resume(_ exchange: ExchangeID) { handle(.gateway, .writable(exchange)) }
+
     // MARK: From other threads
 
     /// Passes events to this core's units in order. Can be called from any thread.
@@ -222,8 +224,10 @@ final class Core: Serving, @unchecked Sendable {
         case .respond(let exchange, let response, let access):
             front.respond(exchange, response)
             services.access.write(access)
-        case .released(let exchange):
-            front.release(exchange)
+        case .stream(let exchange, let step, let access):
+            front.stream(exchange, step)
+            if let access { services.access.write(access) }
+        case .released(let exchange): front.release(exchange)
         case .append(let append):
             if services.failpoints.isSet(.changeLog), append.changesMembers {
                 services.failpoints.reached(.changeLog)

@@ -45,6 +45,7 @@ extension CloseReason {
         case .malformed: "malformed"
         case .tlsUnavailable: "tls_unavailable"
         case .tlsFailed: "tls_failed"
+        case .aborted: "aborted"
         case .tlsRequired: "tls_required"
         case .timeout: "timeout"
         case .flood: "flood"

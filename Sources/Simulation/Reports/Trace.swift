@@ -154,6 +154,7 @@ struct TraceHash {
             mix(81, UInt64(UInt32(bitPattern: exchange.stream)))
             mix(request.target)
         case .cancelled(let exchange): mix(5, UInt64(UInt32(bitPattern: exchange.stream)))
+        case .writable(let exchange): mix(90, UInt64(UInt32(bitPattern: exchange.stream)))
         case .diskSpace(let space): mix(6, space.space.freeBytes)
         case .scraped(let token, _): mix(7, token)
         case .failpoints(let token, _): mix(14, token)
@@ -193,6 +194,9 @@ struct TraceHash {
         case .commandFailpoints(let token, _): mix(83, token)
         case .commandStores(let token, _): mix(72, token)
         case .stopRead(let token): mix(25, token)
+        case .stream(let exchange, let step, _):
+            mix(91, UInt64(UInt32(bitPattern: exchange.stream)))
+            if case .part(let bytes) = step { mix(bytes) }
         case .released(let exchange):
             mix(24, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
         }

@@ -34,6 +34,7 @@ extension Event {
         case .refused(let exchange, _, let problem):
             "refused \(exchange.shown): \(problem.code.rawValue)"
         case .cancelled(let exchange): "cancelled \(exchange.shown)"
+        case .writable(let exchange): "writable \(exchange.shown)"
         case .diskSpace(let space): "disk space: \(space.space.freeBytes) free"
         case .scraped: "scraped"
         case .failpoints: "failpoints"
@@ -75,6 +76,7 @@ extension Effect {
         case .scrape: "scrape"
         case .commandFailpoints: "command failpoints"
         case .commandStores: "command stores"
+        case .stream(let exchange, _, _): "stream \(exchange.shown)"
         case .released(let exchange): "released \(exchange.shown)"
         }
     }

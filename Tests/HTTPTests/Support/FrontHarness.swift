@@ -43,6 +43,11 @@ final class EchoCore: Serving {
 
     func cancel(_ exchange: ExchangeID) { cancelled.append(exchange) }
 
+    /// The streamed responses that were reported as writable.
+    var resumed: [ExchangeID] = []
+
+    func resume(_ exchange: ExchangeID) { resumed.append(exchange) }
+
     var opened: [ExchangeID] = []
     var certificates: [TLSPeerCertificate] = []
     /// What came on streams of other stores.

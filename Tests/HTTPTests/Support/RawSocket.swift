@@ -2,6 +2,7 @@
 import Base
 import Foundation
 import Glibc
+import NIOCore
 import ProcessSupport
 
 final class RawSocket {
@@ -13,14 +14,8 @@ final class RawSocket {
         descriptor = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var size = receiveBuffer
         setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &size, socklen_t(MemoryLayout<Int32>.size))
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = in_port_t(UInt16(port).bigEndian)
-        address.sin_addr.s_addr = inet_addr("127.0.0.1")
-        let code = withUnsafePointer(to: &address) { pointer in
-            pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                Glibc.connect(descriptor, $0, socklen_t(MemoryLayout<sockaddr_in>.size))
-            }
+        let code = try SocketAddress(ipAddress: "127.0.0.1", port: port).withSockAddr {
+            Glibc.connect(descriptor, $0, socklen_t($1))
         }
         guard code == 0 else { throw Failure(errno: errno) }
     }

@@ -15,6 +15,7 @@ struct LoneGateway: ~Copyable {
     var now = Now(instant: .origin + .seconds(1), wall: WallTime(milliseconds: 1_700_000_000_000))
     private(set) var sent: [Envelope] = []
     private(set) var responses: [Response] = []
+    private(set) var streamed: [StreamStep] = []
     var statuses: [Int] { responses.map(\.status) }
     private var stream: Int32 = 0
 
@@ -81,6 +82,7 @@ struct LoneGateway: ~Copyable {
         for effect in effects {
             if case .send(let envelope) = effect { sent.append(envelope) }
             if case .respond(_, let response, _) = effect { responses.append(response) }
+            if case .stream(_, let step, _) = effect { streamed.append(step) }
         }
     }
 

@@ -138,7 +138,7 @@ struct ShardHost: ~Copyable {
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)
             case .respond, .released, .scrape, .sendFromLog, .sendSnapshot, .discardSnapshot,
-                .stopSnapshots, .changed, .commandFailpoints, .commandStores:
+                .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream:
                 break
             }
         }

@@ -9,7 +9,7 @@ extension Gateway {
     /// The region of a single read without a consistency option, if this core's shard may serve it.
     func localRoute(of question: borrowing CommandQuestion) -> RegionRoute? {
         guard question.request.commands.count == 1, question.request.rule == nil,
-            !question.request.commands[0].isWrite,
+            !question.request.commands[0].isWrite, !question.request.isStreamed,
             let route = routing.regions.route(ofAll: question.request.commands[0])
         else { return nil }
         if case .store = routing.leader(of: route.region) { return nil }

@@ -30,17 +30,24 @@ extension Gateway {
     }
 
     mutating func cancel(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        if !streams.isEmpty { cancelStream(exchange, into: &effects) }
         // nil: the answer has left already.
         guard let place = requests.place(of: exchange) else { return }
         counters.cancelled += 1
         switch place {
-        case .commands(let handle):
-            requests[handle]?.isCancelled = true
-            if requests[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
+        case .commands(let handle): abandon(handle, at: now, into: &effects)
         case .scrape(let handle):
             _ = requests.remove(scrape: handle)
             effects.append(.released(exchange))
         }
+    }
+
+    /// Ends a request without a response.
+    mutating func abandon(
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
+    ) {
+        requests[handle]?.isCancelled = true
+        if requests[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
     }
 
     /// Ends a waiting exchange now. An exchange at a shard ends with the shard's reply.

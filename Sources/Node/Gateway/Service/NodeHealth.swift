@@ -32,7 +32,7 @@ package struct NodeHealth: Sendable {
     private var isDrained = false
     /// Whether this store has what was committed when it started.
     private var hasCaughtUp = false
-    private var isStopping = false
+    package private(set) var isStopping = false
 
     package init() {}
 

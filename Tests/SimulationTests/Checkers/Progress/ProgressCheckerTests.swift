@@ -130,8 +130,9 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
     /// A new field or route of the API has to be added to `AnyRequests`.
     @Test func theClientsSendEveryFieldForKeys() {
         let others: Set<String> = ["verbose", "actions", "address", "store_id", "nonce", "space"]
-        // Only a response can supply a cursor.
+        // Only a response can supply a cursor. A simulated client takes only whole responses, and
+        // the pages of a stream are the scans that it already sends.
         let unused = Set(AnyRequests.unused(in: 3_000))
-        #expect(unused == others.union(["cursor"]))
+        #expect(unused == others.union(["cursor", "stream"]))
     }
 }

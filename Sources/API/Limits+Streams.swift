@@ -1,0 +1,13 @@
+/// Limits of streamed responses.
+package import Base
+
+extension Limits {
+    /// Unsent bytes of a stream below which its producer may continue: one batch of output.
+    package static let streamUnsentBytes = outputBatchBytes
+    /// Bytes of JSON from which on a part of a streamed scan is complete. Longer values are cut
+    /// into pieces of this size, because escapes can make 24 MiB of one value.
+    package static let scanPartBytes = 256 << 10
+    /// Maximum number of streamed scans on one core. Each holds a page, so together they hold at
+    /// most 128 MiB of keys and values.
+    package static let scanStreamsPerCore = 32
+}

@@ -1,0 +1,230 @@
+/// The progress of `GET /v1/scan?stream=true`: which page is read next, and its lines of JSON.
+///
+/// The first page fixes the version of all others. One page is held at a time and is written in
+/// parts, so the memory depends neither on the range nor on the escapes in a value. Entries and
+/// common prefixes are written in the order of their keys. Therefore a cursor can continue after
+/// any line, and not only after a page.
+package import Base
+package import Commands
+internal import Raw
+internal import Transactions
+
+package struct ScanStream: Sendable {
+    package enum Step: Hashable, Sendable {
+        /// Lines to send. The last one may continue in the next part.
+        case part(Bytes)
+        /// The request for the next page, whose outcome goes to `receive`.
+        case read(CommandRequest)
+        /// The last line of a complete scan, with its version and its count.
+        case complete(Bytes)
+        /// The last line of an interrupted scan, with its cursor.
+        case interrupted(Bytes)
+    }
+
+    /// A value whose line has begun.
+    private struct LongValue: Sendable {
+        let isText: Bool
+        /// The bytes in the page's arena that are not written yet.
+        var rest: Range<Int>
+    }
+
+    /// The time for each page.
+    package let timeout: Duration
+    private let format: AnswerFormat
+    private let partBytes: Int
+    /// Its range begins with `page`, or with the next page if there is none.
+    private var cursor: ScanCursor
+    private var page = VersionedPage()
+    private var nextEntry = 0
+    private var nextPrefix = 0
+    private var longValue: LongValue?
+    private var hasLastPage = false
+    private var isInterrupted = false
+    /// The number of entries and common prefixes in the pages so far.
+    private var count = 0
+
+    /// nil if the request does not ask for a stream.
+    /// - Parameter partBytes: at least 4, the size of the longest character.
+    package init?(
+        _ request: CommandRequest, timeout: Duration, partBytes: Int = Limits.scanPartBytes
+    ) {
+        guard case .versioned(.stream(let cursor)) = request.answer.lane else { return nil }
+        self.cursor = cursor
+        self.timeout = timeout
+        self.partBytes = partBytes
+        format = request.answer
+    }
+
+    /// Takes a page that was read successfully.
+    package mutating func receive(_ outcome: Outcome) {
+        guard case .transaction(let read) = outcome, case .page(let page)? = read.results.first
+        else { return invariant(false, "the outcome of a scan is a page") }
+        invariant(isPageWritten, "a page is read after the previous one is written")
+        self.page = page
+        cursor.version = read.version
+        hasLastPage = page.rest == nil
+        count += page.count
+    }
+
+    /// Makes the scan end with a cursor as soon as its current line is complete.
+    package mutating func interrupt() { isInterrupted = true }
+
+    /// Whether the parts so far end within a line.
+    package var isWithinLine: Bool { longValue != nil }
+
+    /// What follows the parts so far. The first page must have been received.
+    package mutating func next() -> Step {
+        guard let version = cursor.version else {
+            invariant(false, "a stream begins with a page")
+            return .interrupted([])
+        }
+        if let longValue { return .part(writePiece(of: longValue)) }
+        if isPageWritten, hasLastPage {
+            return .complete(
+                Self.line {
+                    $0.member("version", String(version.rawValue))
+                    $0.member("count", count)
+                })
+        }
+        if isPageWritten { dropPage() }
+        if isInterrupted {
+            let rest = cursor.continued(at: unwritten, version: version)
+            return .interrupted(Self.line { $0.member("next_cursor", rest.text) })
+        }
+        guard isPageWritten else { return .part(writeLines(at: version)) }
+        let scan = Transaction.Scan(cursor.scan(limit: Limits.entriesPerPage))
+        let read = Transaction(then: [.scan(scan)], asOf: .version(version))
+        return .read(CommandRequest(commands: [.transaction(read)], answer: format))
+    }
+
+    // MARK: The position
+
+    private var isPageWritten: Bool { nextEntry + nextPrefix == page.count }
+
+    private mutating func dropPage() {
+        if let rest = page.rest { cursor.rest = rest }
+        page = VersionedPage()
+        nextEntry = 0
+        nextPrefix = 0
+    }
+
+    /// Whether the next line is a common prefix, and not an entry.
+    private var isAtPrefix: Bool {
+        guard nextPrefix < page.commonPrefixes.count else { return false }
+        guard nextEntry < page.entries.count else { return true }
+        let key = page.arena[page.entries[nextEntry].key]
+        let isLess = page.commonPrefixes[nextPrefix].bytes.lexicographicallyPrecedes(key)
+        return isLess != cursor.isReverse
+    }
+
+    /// The keys that have no line yet.
+    private var unwritten: KeyRange {
+        guard !isPageWritten else { return cursor.rest }
+        let next =
+            isAtPrefix
+            ? KeyRange(prefix: page.commonPrefixes[nextPrefix])
+            : KeyRange(only: Key(Bytes(page.arena[page.entries[nextEntry].key])))
+        return cursor.rest.intersection(
+            cursor.isReverse ? KeyRange(end: next.end) : KeyRange(start: next.start))
+    }
+
+    // MARK: Lines
+
+    private static func line(_ writeMembers: (inout JSONWriter) -> Void) -> Bytes {
+        var json = JSONWriter()
+        json.beginObject()
+        writeMembers(&json)
+        json.endObject()
+        json.endLine()
+        return json.bytes
+    }
+
+    // Hot path: the loop runs once per entry.
+    private mutating func writeLines(at version: Timestamp) -> Bytes {
+        let page = page
+        let writer = VersionedWriter(answer: format, version: version)
+        var json = JSONWriter(reservingCapacity: min(page.byteCount * 2, partBytes + partBytes / 8))
+        return page.arena.withUnsafeBytes { arena in
+            while !isPageWritten, json.bytes.count < partBytes {
+                if isAtPrefix {
+                    json.writeLine(
+                        commonPrefix: page.commonPrefixes[nextPrefix],
+                        forcesBase64: format.forcesBase64)
+                    nextPrefix += 1
+                    continue
+                }
+                let entry = VersionedPage.EntryBytes(page.entries[nextEntry], in: arena)
+                guard entry.value.count <= partBytes else { return beginLongLine(entry, &json) }
+                writer.writeEntry(entry, keysOnly: cursor.isKeysOnly, to: &json)
+                json.endLine()
+                nextEntry += 1
+            }
+            return json.bytes
+        }
+    }
+
+    private static let quote = UInt8(ascii: "\"")
+
+    /// Writes the line of an entry up to the opening quote of its value.
+    private mutating func beginLongLine(
+        _ entry: VersionedPage.EntryBytes, _ json: inout JSONWriter
+    ) -> Bytes {
+        let isText = !format.forcesBase64 && TextScan.isUTF8(entry.value)
+        longValue = LongValue(isText: isText, rest: page.entries[nextEntry].value)
+        json.beginObject()
+        json.twin("key", "key_base64", entry.key, alwaysBase64: format.forcesBase64)
+        if isText { json.name("value") } else { json.name("value_base64") }
+        return json.bytes + [Self.quote]
+    }
+
+    /// Writes the next piece of a long value, and after the last piece the end of its line.
+    private mutating func writePiece(of value: LongValue) -> Bytes {
+        let piece = value.rest.lowerBound..<endOfPiece(of: value)
+        var json = JSONWriter(reservingCapacity: piece.count * 3 / 2)
+        page.arena.withUnsafeBytes { arena in
+            let bytes = UnsafeRawBufferPointer(rebasing: arena[piece])
+            if value.isText { json.string(bytes) } else { json.base64(bytes) }
+        }
+        let unquoted = Bytes(json.bytes.dropFirst().dropLast())
+        guard piece.upperBound == value.rest.upperBound else {
+            longValue?.rest = piece.upperBound..<value.rest.upperBound
+            return unquoted
+        }
+        let entry = page.entries[nextEntry]
+        longValue = nil
+        nextEntry += 1
+        let members = Self.line { json in
+            json.member("version", String(entry.version.rawValue))
+            if let expiresAt = entry.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+        }
+        return unquoted + [Self.quote, UInt8(ascii: ",")] + members.dropFirst()
+    }
+
+    /// A piece consists of whole characters, or of whole groups of three bytes for base64.
+    private func endOfPiece(of value: LongValue) -> Int {
+        guard value.rest.count > partBytes else { return value.rest.upperBound }
+        guard value.isText else { return value.rest.lowerBound + partBytes / 3 * 3 }
+        var end = value.rest.lowerBound + partBytes
+        while UTF8.isContinuation(page.arena[end]) { end -= 1 }
+        return end
+    }
+}
+
+extension CommandRequest {
+    /// Whether this is a page of a streamed scan.
+    // Hot path: twice for every request for keys.
+    package var isStreamed: Bool {
+        if case .versioned(.stream) = answer.lane { true } else { false }
+    }
+}
+
+extension Problem {
+    package static let tooManyScanStreams = Problem(
+        .overloaded,
+        "This core of the node already streams \(Limits.scanStreamsPerCore) scans. Repeat the "
+            + "request when one has ended, ask another node, or read pages without stream=true.",
+        limit: Limits.scanStreamsPerCore)
+
+    package static let streamOfStoppingNode = Problem(
+        .notReady, "This node is stopping and begins no more streams. Ask another node.")
+}

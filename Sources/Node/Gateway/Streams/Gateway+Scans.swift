@@ -1,0 +1,97 @@
+/// Feeds a stream with the pages of a scan (`ScanStream`).
+///
+/// Each page is a request of its own with a new deadline, so it crosses regions and waits for a
+/// leader like any other. The next page is requested only after the previous one is nearly sent.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+
+extension Gateway {
+    /// - Returns: the reason if the scan is refused.
+    mutating func openScan(_ scan: ScanStream, _ context: ExchangeContext) -> Problem? {
+        guard !health.isStopping else { return .streamOfStoppingNode }
+        guard scans.count < Limits.scanStreamsPerCore else { return .tooManyScanStreams }
+        scans[context.exchange] = scan
+        streams.open(context)
+        return nil
+    }
+
+    /// Takes a page that has its outcome.
+    mutating func finishPage(_ page: CommandExchange, at now: Now, into effects: inout Effects) {
+        let (context, exchange) = (page.context, page.context.exchange)
+        let outcome = page.batch.outcomes[0]
+        // The head of the stream, or the problem of this page.
+        let response = API.respond(
+            to: page.request, with: [outcome], served: page.reads.served,
+            requestID: context.requestID)
+        let hasBegun = streams[exchange]?.begunAt != nil
+        switch (response.problem, hasBegun) {
+        case (nil, false) where context.method == .head:
+            scans[exchange] = nil
+            streams.begin(exchange, with: response, at: now.instant, into: &effects)
+            endStream(exchange, with: .end, into: &effects)
+        case (nil, false):
+            scans[exchange]?.receive(outcome)
+            streams.begin(exchange, with: response, at: now.instant, into: &effects)
+        case (nil, true):
+            scans[exchange]?.receive(outcome)
+            resumeStream(exchange, at: now, into: &effects)
+        case (_?, false):
+            forgetScan(exchange)
+            answer(context, response, failure: outcome.failure, at: now, into: &effects)
+        case (let problem?, true):
+            scans[exchange]?.interrupt()
+            feedScan(exchange, problem: problem, failure: outcome.failure, at: now, into: &effects)
+        }
+    }
+
+    /// Takes the next step of a scan.
+    /// - Parameter problem: the cause if the scan was interrupted. Only a stopping node interrupts
+    ///   a scan that then continues to the end of its line.
+    mutating func feedScan(
+        _ exchange: ExchangeID, problem: ProblemCode = .notReady, failure: String? = nil,
+        at now: Now, into effects: inout Effects
+    ) {
+        guard let context = streams[exchange]?.context, let timeout = scans[exchange]?.timeout,
+            let step = scans[exchange]?.next()
+        else { return invariant(false, "an open stream has a producer") }
+        switch step {
+        case .part(let lines):
+            turn.spend(answerBytes: lines.count)
+            streams.send(lines, on: exchange, into: &effects)
+        case .read(let request):
+            let question = CommandQuestion(
+                context: context, request: request, deadline: deadline(timeout, at: now))
+            ask(question, at: now, into: &effects)
+        case .complete(let line):
+            scans[exchange] = nil
+            streams.send(line, on: exchange, into: &effects)
+            endStream(exchange, with: .end, into: &effects)
+        case .interrupted(let line):
+            scans[exchange] = nil
+            streams.send(line, on: exchange, into: &effects)
+            endStream(exchange, with: .abort, problem: problem, failure: failure, into: &effects)
+        }
+    }
+
+    /// Ends a scan for a stopping node, without waiting for its page or for room for its cursor.
+    mutating func stopScan(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        guard let stream = streams[exchange] else { return }
+        scans[exchange]?.interrupt()
+        if stream.begunAt == nil {
+            forgetScan(exchange)
+            refuse(stream.context, .streamOfStoppingNode, at: now, into: &effects)
+        } else if scans[exchange]?.isWithinLine == false {
+            feedScan(exchange, at: now, into: &effects)
+        }
+        if case .commands(let page)? = requests.place(of: exchange) {
+            abandon(page, at: now, into: &effects)
+        }
+    }
+
+    private mutating func forgetScan(_ exchange: ExchangeID) {
+        scans[exchange] = nil
+        _ = streams.close(exchange)
+    }
+}
