@@ -122,7 +122,9 @@ class Contract:
         if status >= 400:
             yield from self.problem_mistakes(exchange, fields, kind, body)
         if name is None:
-            if status < 400:
+            # The page is for browsers, so the document leaves it out.
+            path = (exchange["target"] or "").partition("?")[0]
+            if status < 400 and not f"{path}/".startswith("/ui/"):
                 yield f"{status} for an operation that the document does not have"
             return
         responses = self.operations[name]
