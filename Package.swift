@@ -120,12 +120,19 @@ let package = Package(
             "Commands",
             ["Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
         // 5: the client side of reads, scans and batches, pure.
+        .target(
+            name: "Placement",
+            dependencies: [
+                "Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections,
+            ],
+            swiftSettings: mutable),
         library("Coordination", ["Base", "Transactions", "Raw", "Replication", "Commands"]),
         // 4: requests to operations, outcomes to responses.
         library(
             "API",
             [
-                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw", "Replication",
+                "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
+                "Replication",
                 "Commands", "CSimdjson", "COpenAPI", "CPage",
             ]),
         // The failpoints of a node with threads.
@@ -134,7 +141,8 @@ let package = Package(
         library(
             "Node",
             [
-                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft", "Raw",
+                "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft",
+                "Raw",
                 "Replication", "Commands", "Coordination", "API", collections,
             ],
             settings: mutable),
@@ -142,7 +150,8 @@ let package = Package(
         .target(
             name: "Peers",
             dependencies: [
-                "Base", "Storage", "Transactions", "Raft", "Raw", "Replication", "Commands", "Node",
+                "Base", "Placement", "Storage", "Transactions", "Raft", "Raw", "Replication",
+                "Commands", "Node",
             ],
             exclude: ["peers.proto"], swiftSettings: strict),
         library(
@@ -161,7 +170,8 @@ let package = Package(
         library(
             "Runtime",
             [
-                "Base", "Failpoints", "Injection", "Telemetry", "Storage", "Settings", "Raft",
+                "Base", "Placement", "Failpoints", "Injection", "Telemetry", "Storage", "Settings",
+                "Raft",
                 "Raw", "Replication", "Commands", "API", "Node", "Peers", "RocksStorage", "HTTP",
                 "CMalloc", log, collections, nio("NIOCore"), nio("NIOPosix"),
             ]),
@@ -175,7 +185,8 @@ let package = Package(
         library(
             "Simulation",
             [
-                "Base", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw", "Replication",
+                "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
+                "Replication",
                 "Commands", "API", "Node", "Peers", collections,
             ],
             settings: mutable),
@@ -183,7 +194,8 @@ let package = Package(
         .executableTarget(
             name: "martlet",
             dependencies: [
-                "Base", "Failpoints", "Injection", "Settings", "Terminal", "Storage", "API", "Raft",
+                "Base", "Placement", "Failpoints", "Injection", "Settings", "Terminal", "Storage",
+                "API", "Raft",
                 "Replication", "RocksStorage", "HTTP", "LoadGenerator", "Runtime", "CBuild", log,
                 nio("NIOCore"), nio("NIOPosix"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
@@ -235,7 +247,8 @@ let package = Package(
         .testTarget(
             name: "ClusterTests",
             dependencies: [
-                "ProcessSupport", "Base", "HTTP", "Peers", "Raw", "Replication", "Commands",
+                "ProcessSupport", "Base", "Placement", "HTTP", "Peers", "Raw", "Replication",
+                "Commands",
                 "Simulation",
             ],
             swiftSettings: testing),
@@ -247,7 +260,8 @@ let package = Package(
         .testTarget(
             name: "SimulationTests",
             dependencies: [
-                "ProcessSupport", "Simulation", "Base", "Failpoints", "Storage", "Raft", "Raw",
+                "ProcessSupport", "Simulation", "Base", "Placement", "Failpoints", "Storage",
+                "Raft", "Raw",
                 "Replication", "Commands", "Node", "Peers",
             ],
             exclude: ["Scenarios"], swiftSettings: mutable + unoptimised),
@@ -255,23 +269,32 @@ let package = Package(
             of: "Replication",
             ["ProcessSupport", "Base", "Storage", "Raft", "Raw", "Transactions", "LogSuite"]),
         tests(of: "Commands", ["Base", "Storage", "Raw", "Transactions", "Replication"]),
+        .testTarget(
+            name: "PlacementTests",
+            dependencies: ["Placement", "Base", "Storage", "Raft", "Transactions", "Replication"],
+            swiftSettings: mutable + unoptimised),
         tests(of: "Transactions", ["Base", "Storage"]),
         tests(of: "Coordination", ["Base", "Raw", "Replication", "Commands", "Transactions"]),
         tests(
             of: "Node",
             [
-                "ProcessSupport", "API", "Base", "Failpoints", "Raw", "Replication", "Commands",
+                "ProcessSupport", "API", "Base", "Placement", "Failpoints", "Raw", "Replication",
+                "Commands",
                 "Coordination", "Storage", "Telemetry", "Transactions", collections,
             ]),
         tests(
             of: "Runtime",
             [
-                "ProcessSupport", "Base", "Failpoints", "HTTP", "Injection", "Raw", "Replication",
+                "ProcessSupport", "Base", "Placement", "Failpoints", "HTTP", "Injection", "Raw",
+                "Replication",
                 "RocksStorage", "Storage", log, nio("NIOCore"),
             ]),
         tests(
             of: "Peers",
-            ["Base", "Node", "Raft", "Raw", "Replication", "Commands", "Storage", "Transactions"]),
+            [
+                "Base", "Placement", "Node", "Raft", "Raw", "Replication", "Commands", "Storage",
+                "Transactions",
+            ]),
         tests(of: "Telemetry", ["ProcessSupport", "Base"]),
         .testTarget(
             name: "TidyTests", dependencies: ["ProcessSupport", "Telemetry"],
@@ -285,7 +308,8 @@ let package = Package(
         .testTarget(
             name: "APITests",
             dependencies: [
-                "ProcessSupport", "API", "Base", "Raw", "Replication", "Commands", "Storage",
+                "ProcessSupport", "API", "Base", "Placement", "Raw", "Replication", "Commands",
+                "Storage",
                 "Telemetry", "Transactions",
             ],
             exclude: ["Scenarios"], swiftSettings: testing),

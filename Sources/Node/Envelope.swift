@@ -5,6 +5,7 @@
 /// connection breaks, the host reports `peerLost`, and no reply arrives afterwards.
 package import Base
 package import Commands
+package import Placement
 package import Replication
 package import Transactions
 
@@ -59,6 +60,12 @@ package struct Envelope: Sendable {
         case serving(Bool, number: UInt64, time: WallTime)
         /// Acknowledges `serving`: the shard no longer acts on an earlier one.
         case servingSeen(number: UInt64)
+        /// Between the shards of core 0 of two stores. Like `raft`, it may be lost.
+        indirect case placement(PlacementMessage)
+        /// Tells the local gateways where to find regions of which this store may have no replica.
+        case located([RegionLocation])
+        /// Tells the local gateways the zones of the stores, for reads from a near replica.
+        case zones([StoreID: String])
         indirect case shard(ShardMessage)
         /// From a leader to the gateway of its core: the lock has outlived its time to live.
         indirect case overdueLock(LockID, primary: LockID)
@@ -86,7 +93,8 @@ package enum LeaderPlace: Hashable, Sendable {
     case unknown
 }
 
-/// A region as its local replica knows it. The range is empty until the replica has data.
+/// A region as its local replica knows it. The range is empty until the replica has data, and
+/// again after it has stopped for good.
 package struct RegionNotice: Hashable, Sendable {
     package var descriptor: RegionDescriptor
     package var leader: LeaderPlace
@@ -129,6 +137,8 @@ package struct RegionReply: Sendable {
     package var outcomes: [Outcome]
     /// Describes the replica that served the outcomes; nil if all were refused.
     package var stamp: ReplicaStamp?
+    /// With a refusal for another store: what this store knows of the regions of the keys.
+    package var locations: [RegionLocation] = []
 
     package init(
         number: RegionRequest.Number, outcomes: [Outcome], stamp: ReplicaStamp? = nil

@@ -38,6 +38,7 @@ package enum Event: Sendable {
     case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
     /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
     case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
+    indirect case placement(PlacementEvent)
     case readFinished(ReadToken, Result<Outcome, StorageError>)
     case request(ExchangeID, Request)
     /// A failpoint of the host rejects the request with this problem before any work is done.
@@ -99,6 +100,7 @@ package enum Effect: Sendable {
     case changed(GroupChangeID, GroupChangeResult)
     /// Delete the staged snapshot with that position.
     case discardSnapshot(GroupID, LogPosition)
+    indirect case placement(PlacementEffect)
     case respond(ExchangeID, Response, AccessRecord)
     /// The next step of a streamed response; report `writable` as `StreamStep` describes. The last
     /// step has the record, and releases an exchange that was cancelled.

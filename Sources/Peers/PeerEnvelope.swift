@@ -39,7 +39,7 @@ package struct PeerEnvelope: Sendable {
         case .expire(let number): own = .expire(number)
         case .raft(let message): own = .raft(message)
         case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
-            .servingSeen, .overdueLock, .overdueIntent:
+            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .placement:
             return nil
         }
         self.init(core: core, body: own)

@@ -16,11 +16,15 @@ package struct Membership: Hashable, Sendable {
     package var learners: [ReplicaID]
     /// Outgoing voters that become learners after the change. Ascending.
     package var learnersNext: [ReplicaID]
+    /// Rises with each membership of the group from `MembershipChange.beginNumbers` on, and is 0
+    /// before. So it orders the committed memberships without their log.
+    package var number: UInt32
 
     package init(
         voters: [ReplicaID] = [], outgoing: [ReplicaID] = [], learners: [ReplicaID] = [],
-        learnersNext: [ReplicaID] = []
+        learnersNext: [ReplicaID] = [], number: UInt32 = 0
     ) {
+        self.number = number
         self.voters = VoterSet(voters)
         self.outgoing = VoterSet(outgoing)
         self.learners = VoterSet(learners).ids
@@ -52,6 +56,7 @@ package struct Membership: Hashable, Sendable {
         if isJoint { throw .changeUnderWay }
         if changes.isEmpty { throw .nothingToDo }
         if let id = Self.named(twiceIn: changes) { throw .namedTwice(id) }
+        let number = changes.contains(.beginNumbers) ? number + 1 : nextNumber
         var voters = Set(self.voters.ids)
         var learners = Set(self.learners)
         for change in changes {
@@ -66,6 +71,7 @@ package struct Membership: Hashable, Sendable {
                 voters.remove(id)
             case .remove(let id):
                 if voters.remove(id) == nil, learners.remove(id) == nil { throw .unknown(id) }
+            case .beginNumbers: break
             }
         }
         if voters.isEmpty { throw .noVoterLeft }
@@ -74,22 +80,25 @@ package struct Membership: Hashable, Sendable {
             throw .tooMany(Self.replicasMax)
         }
         if voters.symmetricDifference(before).count <= 1 {
-            return Membership(voters: Array(voters), learners: Array(learners))
+            return Membership(voters: Array(voters), learners: Array(learners), number: number)
         }
         // An outgoing voter votes until the change is finished, and only then becomes a learner.
         return Membership(
             voters: Array(voters), outgoing: self.voters.ids,
             learners: Array(learners.subtracting(before)),
-            learnersNext: Array(learners.intersection(before)))
+            learnersNext: Array(learners.intersection(before)), number: number)
     }
 
     /// The membership that follows a joint one.
     package var afterJoint: Membership {
-        Membership(voters: voters.ids, learners: learners + learnersNext)
+        Membership(voters: voters.ids, learners: learners + learnersNext, number: nextNumber)
     }
 
+    /// The number of the membership that follows this one.
+    package var nextNumber: UInt32 { number == 0 ? 0 : number + 1 }
+
     private static func named(twiceIn changes: [MembershipChange]) -> ReplicaID? {
-        let ids = changes.map(\.id)
+        let ids = changes.compactMap(\.id)
         return ids.indices.first { ids[..<$0].contains(ids[$0]) }.map { ids[$0] }
     }
 }
@@ -101,6 +110,7 @@ extension Membership: CustomStringConvertible {
         if isJoint { text += ", outgoing \(list(outgoing.ids))" }
         if !learners.isEmpty { text += ", learners \(list(learners))" }
         if !learnersNext.isEmpty { text += ", learners next \(list(learnersNext))" }
+        if number > 0 { text += ", number \(number)" }
         return text
     }
 }
@@ -111,10 +121,13 @@ package enum MembershipChange: Hashable, Sendable {
     /// Adds a learner, or demotes a voter.
     case addLearner(ReplicaID)
     case remove(ReplicaID)
+    /// Changes no member. Earlier programs drop the number, so no member may run one.
+    case beginNumbers
 
-    package var id: ReplicaID {
+    package var id: ReplicaID? {
         switch self {
         case .addVoter(let id), .addLearner(let id), .remove(let id): id
+        case .beginNumbers: nil
         }
     }
 }

@@ -53,7 +53,9 @@ extension RaftGroup {
         while follower.maySend || follower.wantsProbe {
             let isProbe = follower.wantsProbe || follower.state == .probing
             guard isProbe || follower.next <= trail.lastIndex else { return }
-            guard let previousTerm = trail.term(at: follower.next - 1) else {
+            // The first entries of a numbered group may write keys that it has given up since.
+            let mayReplay = follower.next > 1 || membership.number == 0
+            guard mayReplay, let previousTerm = trail.term(at: follower.next - 1) else {
                 follower.needsSnapshot()
                 let effect = RaftEffect.sendSnapshot(
                     to: follower.id, term: term, beat: beat, atLeast: trail.base.index)

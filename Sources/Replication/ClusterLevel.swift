@@ -29,8 +29,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let regions = ProgramLevel(4)
     /// Added comparisons other than equality, and transaction ids with the time of their request.
     package static let comparisons = ProgramLevel(5)
+    /// Added regions on a subset of the stores, and the messages of `Placement`.
+    package static let placement = ProgramLevel(6)
+
     /// The level of this program: the highest of those above.
-    package static let current = comparisons
+    package static let current = placement
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }

@@ -108,7 +108,8 @@ package struct Gateway {
             case .caughtUp: health.note(.caughtUp)
             case .drained(let isDrained): health.note(.drained(isDrained))
             case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
-            case .request, .expire, .raft, .serving, .servingSeen, .shard:
+            case .located, .zones: break
+            case .request, .expire, .raft, .serving, .servingSeen, .shard, .placement:
                 invariant(false, "a gateway receives only replies and notifications")
             }
         case .refused(let exchange, let request, let problem):
@@ -136,7 +137,8 @@ package struct Gateway {
         case .stopping:
             health.note(.stopping)
             stopStreams(at: now, into: &effects)
-        case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable:
+        case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
+            .placement:
             invariant(false, "a gateway receives no replica events")
         }
     }

@@ -32,7 +32,8 @@ package struct Shard {
     /// - Parameter replica: the replica of region 1.
     package init(
         address: UnitAddress, engine: any KeyValueEngine, replica: Replica?,
-        others: [Replica] = [], settings: ShardSettings = ShardSettings()
+        others: [Replica] = [], past: StorePast = StorePast(),
+        settings: ShardSettings = ShardSettings()
     ) {
         let core = address.core
         state = ShardState(address: address, engine: engine, settings: settings)
@@ -136,6 +137,7 @@ package struct Shard {
             change(group, id, wanted, keeping: stores, at: now)
         case .snapshotEnded(let group, let id, let index):
             state.tell(group, .snapshotEnded(group, to: id, at: index))
+        case .placement: break
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
             .stores, .writable:

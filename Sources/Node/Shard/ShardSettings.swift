@@ -1,5 +1,6 @@
 /// The sizes and periods of a shard. A simulation sets them smaller than production does.
 internal import Base
+package import Placement
 package import Transactions
 
 package struct ShardSettings: Sendable {
@@ -26,6 +27,7 @@ package struct ShardSettings: Sendable {
     package var looksInline = Limits.looksInline
     /// The host passes the same limits to the reads of its threads.
     package var rules = RuleLimits()
+    package var placement = PlacementOptions()
     package var mutations = Mutations()
 
     /// - Parameter cores: the node's cores, which share the limit on reads.

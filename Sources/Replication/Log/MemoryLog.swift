@@ -128,6 +128,7 @@ private struct LogImage: Sendable {
                 groups[group, default: GroupImage(base: index)].setBase(index, record)
             case .hardState(let group, let range):
                 change(group) { $0.hardState = Bytes(batch.arena[range]) }
+            case .erase(let group): groups[group] = nil
             case .cut(let group, let index): change(group) { $0.cut(from: index) }
             case .entry(let group, let index, let range):
                 change(group) { $0.append(index, Bytes(batch.arena[range])) }

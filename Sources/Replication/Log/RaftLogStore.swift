@@ -63,6 +63,8 @@ package struct LogBatch: Sendable {
         /// Deletes every entry from that index on.
         case cut(GroupID, from: LogIndex)
         case entry(GroupID, LogIndex, Range<Int>)
+        /// Deletes every record of the group, if it has any. A base follows.
+        case erase(GroupID)
     }
 
     package private(set) var operations: [Operation] = []
@@ -107,6 +109,14 @@ package struct LogBatch: Sendable {
     package mutating func setBase(_ base: GroupBase, of group: GroupID) {
         let range = append(base.encoded)
         operations.append(.base(group, base.index, range))
+    }
+
+    /// Replaces the log of a group by the tombstone of that replica.
+    package mutating func destroy(_ replica: ReplicaID, of group: GroupID) {
+        var tombstone = GroupBase(replica: replica, snapshot: .empty)
+        tombstone.isDestroyed = true
+        operations.append(.erase(group))
+        setBase(tombstone, of: group)
     }
 
     package mutating func setHardState(_ state: HardState, of group: GroupID) {

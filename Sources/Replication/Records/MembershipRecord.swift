@@ -1,37 +1,41 @@
 /// A membership as a nested message; see `records.proto`. The version is in the record that
 /// contains it.
-internal import Base
+package import Base
 internal import Raft
 
 extension Membership {
-    func append(_ number: UInt32, to bytes: inout Bytes) {
+    package func append(_ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
             bytes.appendField(1, packed: voters.ids.lazy.map(\.number))
             bytes.appendField(2, packed: outgoing.ids.lazy.map(\.number))
             bytes.appendField(3, packed: learners.lazy.map(\.number))
             bytes.appendField(4, packed: learnersNext.lazy.map(\.number))
+            bytes.appendField(5, varint: UInt64(self.number))
         }
     }
 
-    init(reading reader: WireReader) throws(DecodeError) {
+    package init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
         let start = reader.offset
         var voters: [UInt64] = []
         var outgoing: [UInt64] = []
         var learners: [UInt64] = []
         var learnersNext: [UInt64] = []
+        var number: UInt32 = 0
         while let field = try reader.next() {
             switch field.number {
             case 1: try reader.numbers(field, into: &voters)
             case 2: try reader.numbers(field, into: &outgoing)
             case 3: try reader.numbers(field, into: &learners)
             case 4: try reader.numbers(field, into: &learnersNext)
+            case 5: number = UInt32(clamping: try reader.varint(field))
             default: try reader.skip(field)
             }
         }
         self.init(
             voters: voters.map(ReplicaID.init), outgoing: outgoing.map(ReplicaID.init),
-            learners: learners.map(ReplicaID.init), learnersNext: learnersNext.map(ReplicaID.init))
+            learners: learners.map(ReplicaID.init), learnersNext: learnersNext.map(ReplicaID.init),
+            number: number)
         // The quorum calculation and the rules for membership changes require this.
         guard self.learners.allSatisfy({ !isVoter($0) }),
             self.learnersNext.allSatisfy({ outgoingOnly($0) }),

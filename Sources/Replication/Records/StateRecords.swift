@@ -32,6 +32,8 @@ extension HardState {
 package struct GroupBase: Hashable, Sendable {
     package var replica: ReplicaID
     package var snapshot: SnapshotIdentity
+    /// Whether this is a tombstone: the replica was removed, and the log has nothing else.
+    package var isDestroyed = false
 
     package init(replica: ReplicaID, snapshot: SnapshotIdentity) {
         self.replica = replica
@@ -45,12 +47,14 @@ package struct GroupBase: Hashable, Sendable {
         RecordVersion.append(to: &bytes)
         bytes.appendField(2, varint: replica.number)
         snapshot.append(from: 3, to: &bytes)
+        bytes.appendField(6, bool: isDestroyed)
         return bytes
     }
 
     package init(decoding bytes: Bytes) throws(DecodeError) {
-        let (number, snapshot) = try decodeIdentity(bytes, "a group's base")
+        let (number, snapshot, isDestroyed) = try decodeIdentity(bytes, "a group's base")
         self.init(replica: ReplicaID(number), snapshot: snapshot)
+        self.isDestroyed = isDestroyed
     }
 }
 
@@ -75,7 +79,7 @@ package struct AppliedRecord: Hashable, Sendable {
     }
 
     package init(decoding bytes: Bytes) throws(DecodeError) {
-        let (number, snapshot) = try decodeIdentity(bytes, "an applied record")
+        let (number, snapshot, _) = try decodeIdentity(bytes, "an applied record")
         self.init(group: GroupID(number), snapshot: snapshot)
     }
 
@@ -99,10 +103,10 @@ extension SnapshotIdentity {
 /// Decodes GroupBase and Applied, which have the same format: a number, then an identity.
 private func decodeIdentity(
     _ bytes: Bytes, _ name: StaticString
-) throws(DecodeError) -> (number: UInt64, snapshot: SnapshotIdentity) {
+) throws(DecodeError) -> (number: UInt64, snapshot: SnapshotIdentity, isDestroyed: Bool) {
     var reader = WireReader(bytes)
     var version = RecordVersion(of: name)
-    var number: UInt64 = 0
+    var (number, isDestroyed) = (0 as UInt64, false)
     var snapshot = SnapshotIdentity(position: .start, membership: Membership())
     while let field = try reader.next() {
         switch field.number {
@@ -111,9 +115,10 @@ private func decodeIdentity(
         case 3: snapshot.position.index = try reader.index(field)
         case 4: snapshot.position.term = try reader.varint(field)
         case 5: snapshot.membership = try Membership(reading: reader.message(field))
+        case 6: isDestroyed = try reader.bool(field)
         default: try reader.skip(field)
         }
     }
     try version.finish(reader)
-    return (number, snapshot)
+    return (number, snapshot, isDestroyed)
 }

@@ -74,6 +74,12 @@ extension RegionDescriptor {
         return ranges
     }
 
+    /// The spans with the keys of users between two borders, and with their locks and outcomes.
+    package static func spansOfKeys(in range: KeyRange) -> [KeySpan] {
+        stored(RegionKeys(of: RegionDescriptor(route: .first, range: range)))
+            .map { KeySpan(.raw, $0) }
+    }
+
     private static func stored(_ keys: RegionKeys) -> [KeyRange] {
         [
             VersionedSpace.range(keys.versioned, under: PartLock.prefix),

@@ -183,6 +183,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
                 invariant(
                     writer.extents[group] != nil, "the log of group \(group) begins with its base")
                 put(LogKey(group, .hardState), range, of: batch, writer.batch)
+            case .erase: invariant(false, "not built")
             case .cut(let group, let index):
                 let dropped = change(group, &writer) { $0.cut(from: index) }
                 delete(group, dropped, writer.batch)

@@ -227,6 +227,7 @@ final class Core: Serving, @unchecked Sendable {
         case .stream(let exchange, let step, let access):
             front.stream(exchange, step)
             if let access { services.access.write(access) }
+        case .placement: invariant(false, "not built")
         case .released(let exchange): front.release(exchange)
         case .append(let append):
             if services.failpoints.isSet(.changeLog), append.changesMembers {

@@ -127,6 +127,7 @@ final class SimCore {
 
     private func execute(_ effect: Effect, _ output: inout Output) {
         switch effect {
+        case .placement: invariant(false, "not built")
         case .send(let envelope):
             if envelope.to.store == nil, envelope.to.core == index {
                 queue.append((envelope.to.unit, .received(envelope)))

@@ -20,6 +20,7 @@ extension World {
         }
         let link = Link(from: node.id, to: target)
         switch envelope.body {
+        case .placement, .located, .zones: invariant(false, "not built")
         case .raft(let message): shipRaft(message, link)
         case .request(let request):
             let timeLeft = request.deadline.since(node.clock.now(at: events.now).instant)

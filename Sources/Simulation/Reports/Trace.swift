@@ -132,6 +132,7 @@ struct TraceHash {
 
     mutating func mix(_ event: Event) {
         switch event {
+        case .placement: break
         case .received(let envelope): mix(envelope)
         case .logged(_, let token): mix(1, token.number)
         case .applied(_, let index): mix(2, index)
@@ -168,6 +169,7 @@ struct TraceHash {
 
     mutating func mix(_ effect: Effect) {
         switch effect {
+        case .placement: break
         case .append(let append):
             mix(20, append.write.token.number)
             for record in append.records { mix(record) }
@@ -211,6 +213,7 @@ struct TraceHash {
         mix(UInt64(envelope.from.core) << 16 | UInt64(envelope.to.core))
         mix(UInt64(envelope.from.store?.number ?? 0) << 32 | UInt64(envelope.to.store?.number ?? 0))
         switch envelope.body {
+        case .placement, .located, .zones: break
         case .request(let request):
             mix(30, request.number)
             mix(UInt64(request.commands.count))

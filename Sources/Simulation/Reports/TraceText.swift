@@ -12,6 +12,7 @@ internal import Transactions
 extension Event {
     var shown: String {
         switch self {
+        case .placement: ""
         case .received(let envelope): "← \(envelope.shown)"
         case .logged(let group, let token): "logged \(token)\(group.suffix)"
         case .applied(let group, let index): "applied up to entry \(index)\(group.suffix)"
@@ -50,6 +51,7 @@ extension Event {
 extension Effect {
     var shown: String {
         switch self {
+        case .placement: ""
         case .append(let append):
             "append \(append.write.token): \(append.records.count) entries "
                 + "from \(append.write.firstIndex) on\(append.group.suffix)"
@@ -128,6 +130,7 @@ extension Envelope {
     var shown: String {
         let route = "\(from.shown)→\(to.shown)"
         switch body {
+        case .placement, .located, .zones: ""
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")
             return

@@ -9,7 +9,7 @@
 /// entries, (2) the parent receives a snapshot and never applies the split, (3) the child has no
 /// data to apply its entries to.
 internal import Base
-internal import Raft
+package import Raft
 package import Storage
 
 /// The records of one region in the data.
@@ -31,38 +31,57 @@ struct StoredRegion {
         applied = AppliedRecord(group: child.route.region, snapshot: start)
         staged = applied
     }
+
+    init(empty group: GroupID) { region = .empty(group) }
+
+    /// The log of a child whose split has reached only the data.
+    func missingLog(on store: StoreID) -> RecoveredLog {
+        let id = applied?.snapshot.membership.member(on: store) ?? ReplicaID(on: store)
+        return RecoveredLog(
+            group: region.route.region, base: GroupBase(replica: id, snapshot: .empty),
+            hardState: .initial, entries: [])
+    }
 }
 
-extension RecoveredReplica {
-    private typealias LoggedSplit = (split: RegionSplit, index: LogIndex)
+package struct RecoveredStore: Sendable {
+    /// In the order of their groups. The first one is always of region 1; if that has a tombstone,
+    /// it is empty and only stands for the store.
+    package private(set) var replicas: [RecoveredReplica] = []
+    /// The last replica of each region that this store has destroyed and not received again.
+    package private(set) var tombstones: [GroupID: ReplicaID] = [:]
+    /// The regions with a tombstone whose `ReplicaDestruction` has to be repeated.
+    package private(set) var unfinished: [GroupID] = []
 
-    /// Returns the replicas in the order of their groups, so region 1 is the first.
     /// - Parameters:
     ///   - mending: false to write nothing. The result then describes the regions but must not be
     ///     started.
     ///   - assumesCommitted: treats every split in a log as committed, as a quorum recovery does.
-    package static func all(
+    package init(
         log: any RaftLogStore, data: any KeyValueEngine, mending: Bool = true,
         assumesCommitted: Bool = false
-    ) throws(StorageError) -> [RecoveredReplica] {
+    ) throws(StorageError) {
         invariant(!mending || !assumesCommitted, "only committed entries are applied")
         var logs = Dictionary(uniqueKeysWithValues: try log.recover().map { ($0.group, $0) })
-        guard let id = logs[.first]?.replica else {
+        guard let first = logs[.first] else {
             throw .corrupt("the Raft log has no records of group \(GroupID.first): it was lost")
         }
-        let stored = try storedGroups(in: data)
+        tombstones = logs.filter(\.value.base.isDestroyed).mapValues(\.replica)
+        logs = logs.filter { !$0.value.base.isDestroyed }
+        let stored = try RecoveredReplica.storedGroups(in: data)
         let unflushed = Set(logs.values.filter { $0.base.index > 0 }.map(\.group))
             .subtracting(stored)
         var pending: [StoredRegion] = []
         for group in stored { pending.append(try StoredRegion(group, in: data)) }
-        var replicas: [RecoveredReplica] = []
-        while let next = pending.popLast() {
+        while var next = pending.popLast() {
             let group = next.region.route.region
-            let empty = RecoveredLog(
-                group: group, base: GroupBase(replica: id, snapshot: .empty), hardState: .initial,
-                entries: [])
-            var replica = try RecoveredReplica(
-                logs.removeValue(forKey: group) ?? empty, next, log: log, mending: mending)
+            guard tombstones[group] == nil else {
+                if next.applied != nil { unfinished.append(group) }
+                continue
+            }
+            let found = logs.removeValue(forKey: group) ?? next.missingLog(on: first.replica.store)
+            // Only the first generation of region 1 begins with all keys.
+            if found.replica.generation > 0, next.applied == nil { next.region = .empty(group) }
+            var replica = try RecoveredReplica(found, next, log: log, mending: mending)
             var splits = unflushed.isEmpty && !assumesCommitted ? [] : try replica.loggedSplits()
             while !assumesCommitted, let last = splits.last,
                 !unflushed.contains(last.split.child.route.region)
@@ -81,7 +100,25 @@ extension RecoveredReplica {
             let stored = try StoredRegion(found.group, in: data)
             replicas.append(try RecoveredReplica(found, stored, log: log, mending: mending))
         }
-        return replicas.sorted { $0.group < $1.group }
+        if first.base.isDestroyed {
+            let nothing = StoredRegion(empty: .first)
+            replicas.append(try RecoveredReplica(first, nothing, log: log, mending: false))
+        }
+        replicas.sort { $0.group < $1.group }
+    }
+}
+
+extension RecoveredReplica {
+    fileprivate typealias LoggedSplit = (split: RegionSplit, index: LogIndex)
+
+    /// `RecoveredStore.replicas`.
+    package static func all(
+        log: any RaftLogStore, data: any KeyValueEngine, mending: Bool = true,
+        assumesCommitted: Bool = false
+    ) throws(StorageError) -> [RecoveredReplica] {
+        try RecoveredStore(
+            log: log, data: data, mending: mending, assumesCommitted: assumesCommitted
+        ).replicas
     }
 
     /// The regions that the data contains, by id.
@@ -99,7 +136,7 @@ extension RecoveredReplica {
     }
 
     /// The splits among the entries that are not applied.
-    private func loggedSplits() throws(StorageError) -> [LoggedSplit] {
+    fileprivate func loggedSplits() throws(StorageError) -> [LoggedSplit] {
         var splits: [LoggedSplit] = []
         for (index, record) in zip((applied + 1)..., records) {
             do throws(DecodeError) {
@@ -116,7 +153,7 @@ extension RecoveredReplica {
     }
 
     /// Applies the entries up to a split. No sync is needed, because the next start repeats this.
-    private mutating func replay(
+    fileprivate mutating func replay(
         _ split: RegionSplit, at end: LogIndex, into data: any KeyValueEngine
     ) throws(StorageError) {
         var batch = WriteBatch()
@@ -137,7 +174,7 @@ extension RecoveredReplica {
         state.applied = end
     }
 
-    private func identity(at index: LogIndex) -> SnapshotIdentity {
+    fileprivate func identity(at index: LogIndex) -> SnapshotIdentity {
         var identity = state.snapshot
         for entry in state.entries.prefix(Int(index - identity.position.index)) {
             identity.position = LogPosition(index: identity.position.index + 1, term: entry.term)

@@ -1,0 +1,55 @@
+/// What a host and the shard of core 0 tell each other about placement.
+
+package import Base
+package import Placement
+package import Raft
+package import Replication
+
+package enum PlacementEvent: Sendable {
+    /// A `destroy` has ended.
+    case destroyed(GroupID)
+    /// An `erase` has ended.
+    case erased(KeyRange)
+    /// The estimated sizes of some regions that this store leads.
+    case measured([GroupID: UInt64])
+    /// Gets exactly one `answer` with this number.
+    case asked(number: UInt64, AdminRequest)
+    /// Ends a drain of this store's leaders.
+    case undrained
+}
+
+package enum PlacementEffect: Sendable {
+    /// Carry out its steps, forget all about the group, and report `destroyed`. A failure stops the
+    /// node.
+    case destroy(ReplicaDestruction)
+    /// Delete `RegionDescriptor.spansOfKeys` of this range, which no local replica has, without
+    /// holding up the applies. Then report `erased`. The next start asks again, so no flush is
+    /// needed.
+    case erase(KeyRange)
+    /// A newer state of an active cluster. Save it for the next start (`StorePast.cluster`), and
+    /// follow its addresses and its rate. From the first one on, refuse earlier programs.
+    case keep(ClusterState)
+    /// A region is about to arrive whose time may be earlier than `Shard.timeOfExpiry` was. From
+    /// now on compactions drop nothing, until that gives a time again.
+    case suspendExpiry
+    case answer(number: UInt64, AdminAnswer)
+    /// A line for the operator's log.
+    case note(PlacementNote)
+}
+
+/// What a store finds on its disk beside its replicas.
+package struct StorePast: Sendable {
+    /// See `RecoveredStore`.
+    package var tombstones: [GroupID: ReplicaID] = [:]
+    package var unfinished: [GroupID] = []
+    /// The last `keep` that has reached the disk.
+    package var cluster: ClusterState?
+
+    package init() {}
+
+    package init(_ recovered: RecoveredStore, cluster: ClusterState?) {
+        tombstones = recovered.tombstones
+        unfinished = recovered.unfinished
+        self.cluster = cluster
+    }
+}

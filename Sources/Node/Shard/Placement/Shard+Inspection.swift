@@ -1,0 +1,19 @@
+/// What hosts ask the shard of core 0 about placement.
+
+package import Placement
+package import Replication
+
+extension Shard {
+    /// The store's copy; nil until it knows that its cluster is active.
+    package var clusterState: ClusterState? { nil }
+
+    /// Whether the leaders were drained from this store.
+    package var isDrained: Bool { first.preference.isDrained }
+
+    /// Whether no other local replica has keys of this region, so that its snapshot is of use.
+    package func admits(snapshotOf region: RegionDescriptor) -> Bool { true }
+
+    /// Whether that store is a member of a local region. Its connection has to stay open, because
+    /// a broken one is what wakes a sleeping region.
+    package func sharesRegion(with store: StoreID) -> Bool { true }
+}

@@ -1,0 +1,70 @@
+/// What every store knows of the cluster: its stores, the settings of placement, and the members of
+/// region 1.
+///
+/// Region 1 has the original. Each store keeps a copy in a file, so that it finds region 1 without
+/// a replica of it. A copy yields only to a higher revision.
+
+package import Raft
+package import Replication
+
+package struct ClusterState: Hashable, Sendable {
+    package var revision: UInt64 = 0
+    /// Whether the planner decides where the replicas are. It is never reset. Until then every
+    /// store has every region, and only `settings` and `isNew` count.
+    package var isActive = false
+    /// Whether the cluster was founded with this record, and not upgraded.
+    package var isNew = false
+    package var settings = PlacementSettings()
+    /// The addresses, and the numbers that were assigned.
+    package var table = StoreTable()
+    /// One for each store of `table`.
+    package var stores: [StoreID: StoreRecord] = [:]
+    /// A committed membership of region 1.
+    package var system = Membership()
+
+    package init() {}
+}
+
+package struct StoreRecord: Hashable, Sendable {
+    /// What the operator wants. The raw values are stored, and frozen.
+    package enum Intent: UInt64, Hashable, Sendable {
+        case serve
+        /// The store stays a member, without replicas.
+        case empty
+        /// The store is removed when it has no replica any more.
+        case leave
+    }
+
+    package var intent = Intent.serve
+    /// As of the store's last report.
+    package var labels: [String: String] = [:]
+    package var hasReported = false
+
+    package init() {}
+}
+
+package struct PlacementSettings: Hashable, Sendable {
+    /// The voters of a region; nil for one on every store.
+    package var replicas: Int?
+    /// The labels over whose values the replicas of a region are spread, the most important first.
+    package var spreadBy = ["zone", "rack", "host"]
+    /// How long a store may be absent before its replicas are replaced.
+    package var replaceAfterSeconds: UInt64 = 600
+    /// The rate at which one store sends snapshots.
+    package var moveBytesPerSecond: UInt64 = 128 << 20
+    /// False leaves only repairs and the emptying of stores.
+    package var balances = true
+
+    package init(replicas: Int? = nil) { self.replicas = replicas }
+
+    /// The settings that a request names.
+    package struct Change: Hashable, Sendable {
+        package var replicas: Int?
+        package var spreadBy: [String]?
+        package var replaceAfterSeconds: UInt64?
+        package var moveBytesPerSecond: UInt64?
+        package var balances: Bool?
+
+        package init() {}
+    }
+}
