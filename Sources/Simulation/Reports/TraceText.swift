@@ -130,7 +130,7 @@ extension Envelope {
     var shown: String {
         let route = "\(from.shown)→\(to.shown)"
         switch body {
-        case .placement, .located, .zones: ""
+        case .placement, .located, .zones: return ""
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")
             return
