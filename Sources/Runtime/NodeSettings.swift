@@ -48,6 +48,15 @@ package struct NodeSettings: Sendable {
     package var advertise: String?
     /// The addresses of other stores that a joining store has received.
     package var peers: [StoreID: String]
+    /// Where the store is, such as its zone. The planner spreads replicas over the values.
+    package var labels: [String: String] = [:]
+    /// The most that the data directory may occupy; nil for the whole file system.
+    package var capacityBytes: UInt64?
+    /// The voters of a region. It counts only if this start founds a cluster.
+    package var replicas = NodeSettings.defaultReplicas
+
+    /// With five voters, a region survives the loss of two stores.
+    package static let defaultReplicas = 5
 
     package init(
         dataDirectory: String, listen: [Endpoint], cores: Int, tls: ServeSettings.TLSFiles?,
