@@ -54,6 +54,10 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
     case stream
+    case since, initial, previous, wait
+    case replicas, spreadBy, replaceAfter, moveRate, balance
+    case empty
+    case fromStoreID, toStoreID
 
     package var text: String {
         switch self {
@@ -121,6 +125,18 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .greater: "greater"
         case .atLeast: "at_least"
         case .stream: "stream"
+        case .since: "since"
+        case .initial: "initial"
+        case .previous: "previous"
+        case .wait: "wait_seconds"
+        case .replicas: "replicas"
+        case .spreadBy: "spread_by"
+        case .replaceAfter: "replace_after_seconds"
+        case .moveRate: "move_bytes_per_second"
+        case .balance: "balance"
+        case .empty: "empty"
+        case .fromStoreID: "from_store_id"
+        case .toStoreID: "to_store_id"
         }
     }
 
@@ -167,19 +183,19 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     }
 }
 
-/// A set of names, stored in one integer. There can be 64 names.
+/// A set of names, stored in one integer. There can be 128 names.
 struct FieldNames: OptionSet, Sendable {
-    var rawValue: UInt64
+    var rawValue: UInt128
 
-    init(rawValue: UInt64) { self.rawValue = rawValue }
+    init(rawValue: UInt128) { self.rawValue = rawValue }
 
     init(_ names: FieldName...) {
-        rawValue = names.reduce(0) { $0 | 1 << UInt64($1.rawValue) }
+        rawValue = names.reduce(0) { $0 | 1 << UInt128($1.rawValue) }
     }
 
-    func contains(_ name: FieldName) -> Bool { rawValue & 1 << UInt64(name.rawValue) != 0 }
+    func contains(_ name: FieldName) -> Bool { rawValue & 1 << UInt128(name.rawValue) != 0 }
 
-    mutating func insert(_ name: FieldName) { rawValue |= 1 << UInt64(name.rawValue) }
+    mutating func insert(_ name: FieldName) { rawValue |= 1 << UInt128(name.rawValue) }
 
     var names: [FieldName] { FieldName.allCases.filter { contains($0) } }
 }

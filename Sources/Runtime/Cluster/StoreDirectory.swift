@@ -11,6 +11,7 @@ internal import Logging
 internal import NIOCore
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import RocksStorage
@@ -25,6 +26,8 @@ final class StoreDirectory: @unchecked Sendable {
     private var changes = StoreChanges()
     /// The changes that `changes` has not answered yet.
     private var pending: [StoreChanges.Asker: StoreChanges.Change] = [:]
+    /// Who waits for the answer to a `PlacementEvent.asked`, by its number.
+    private var questions: [UInt64: (AdminAnswer) -> Void] = [:]
     private var timer: Scheduled<Void>?
     private var ending: EventLoopPromise<Void>?
 
@@ -157,6 +160,11 @@ final class StoreDirectory: @unchecked Sendable {
     /// The result of a change from the shard; called on the event loop of core 0.
     func changed(_ id: GroupChangeID, _ result: GroupChangeResult) {
         peers.loop.execute { self.step(.told(id, result)) }
+    }
+
+    /// The answer to a `PlacementEvent.asked`; called on the event loop of core 0.
+    func answered(_ number: UInt64, _ answer: AdminAnswer) {
+        peers.loop.execute { self.questions.removeValue(forKey: number)?(answer) }
     }
 
     private func reportChange(to asker: Asker, about store: StoreID?) throws(Problem) {
