@@ -125,7 +125,7 @@ let package = Package(
             dependencies: [
                 "Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections,
             ],
-            swiftSettings: mutable),
+            exclude: ["Records/placement.proto"], swiftSettings: mutable),
         library("Coordination", ["Base", "Transactions", "Raw", "Replication", "Commands"]),
         // 4: requests to operations, outcomes to responses.
         library(

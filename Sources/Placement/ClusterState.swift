@@ -39,6 +39,8 @@ package struct StoreRecord: Hashable, Sendable {
     /// As of the store's last report.
     package var labels: [String: String] = [:]
     package var hasReported = false
+    /// Whether a new store has joined at its address. Its address then belongs to that store.
+    package var isLost = false
 
     package init() {}
 }

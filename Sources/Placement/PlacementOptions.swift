@@ -8,6 +8,7 @@ package struct PlacementOptions: Hashable, Sendable {
     package var founding: PlacementSettings?
     /// The pause between two reports of a store. The periods of the planner are multiples of it.
     package var reportPause = Duration.seconds(1)
+    package var mutations = PlacementMutations()
 
     package init() {}
 }

@@ -1,0 +1,38 @@
+/// Known bugs of planners. Tests switch on one at a time to prove that they find it.
+///
+/// Only builds with `MARTLET_MUTATIONS` (Package.swift) can switch one on. In a release build `has`
+/// is a constant, so the program contains none of them.
+package enum PlacementMutation: String, CaseIterable, Hashable, Sendable {
+    /// Removes a replica of a region whose child has not reported.
+    case ignoresRemainders
+    /// Lets a region split whose last split is not in the map.
+    case splitsUnreported
+    /// Lets a late report replace a newer record of the map.
+    case acceptsStaleReports
+    /// Leaves a learner alone that an earlier planner has added.
+    case forgetsLearners
+    /// Moves replicas to a store without regard to its free space.
+    case overfillsStores
+    /// Counts the absence of a store from before the planner's election.
+    case countsAbsenceEarly
+    /// Repairs although a large part of the cluster is absent.
+    case repairsEverything
+    /// Promotes a learner on a store that is leaving.
+    case promotesOnLeavingStores
+    /// Completes the removal of a store that records of the map still name.
+    case removesStoresEarly
+}
+
+package struct PlacementMutations: Hashable, Sendable {
+    #if MARTLET_MUTATIONS
+        private let active: PlacementMutation?
+
+        package init(_ active: PlacementMutation? = nil) { self.active = active }
+
+        func has(_ mutation: PlacementMutation) -> Bool { active == mutation }
+    #else
+        package init() {}
+
+        func has(_ mutation: PlacementMutation) -> Bool { false }
+    #endif
+}
