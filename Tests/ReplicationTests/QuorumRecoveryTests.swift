@@ -4,6 +4,7 @@ import Raft
 import Replication
 import Storage
 import Testing
+import Transactions
 
 struct QuorumRecoveryTests {
     private static let group = GroupID(1)
@@ -94,6 +95,37 @@ struct QuorumRecoveryTests {
         #expect(host.replica.applied >= 4)
         #expect(host.data[Bytes("k".utf8)] == Bytes("v".utf8))
         #expect(host.sent.isEmpty, "there is no other voter")
+    }
+
+    /// The safe point and the bound that a recovery at 5,000 ms leaves.
+    private func history(after stored: WriteBatch) throws -> (Timestamp?, UInt64?) {
+        let (log, data) = (try storedLog(), MemoryEngine())
+        try data.write(stored, sync: true)
+        var recovery = try recovery(log)
+        try recovery.endHistory(of: recovered(log), in: data, at: WallTime(milliseconds: 5_000))
+        try log.write(recovery.batch)
+        try recovered(log).applyLog(to: data)
+        return (
+            try SafePoint.read(data.get(.raw, SafePoint.key, tier: .disk)),
+            try TimeRecord(data.get(.raw, TimeRecord.key, tier: .disk))?.bound.milliseconds
+        )
+    }
+
+    @Test func theSafePointRisesAboveTheClockAndTheBound() throws {
+        var stored = WriteBatch()
+        #expect(try history(after: stored) == (Timestamp(WallTime(milliseconds: 5_001)), 5_001))
+        var time = TimeRecord()
+        time.bound = WallTime(milliseconds: 8_000)
+        stored.put(.raw, TimeRecord.key, time.encoded)
+        #expect(try history(after: stored) == (Timestamp(WallTime(milliseconds: 8_001)), 8_001))
+    }
+
+    @Test func theSafePointKeepsTheVerdictThatALockOfTheRegionNeeds() throws {
+        let primary = LockID(start: Timestamp(rawValue: 70), part: 0, anchor: Key(utf8: "a"))
+        let id = LockID(start: primary.start, part: 1, anchor: Key(utf8: "z"))
+        var stored = WriteBatch()
+        stored.put(.raw, id.lockKey, PartLock(id: id, primary: primary, footprint: .init()).encoded)
+        #expect(try history(after: stored) == (primary.start, 5_001))
     }
 
     private static let split = RegionSplit(of: .whole, border: Key(utf8: "rm"), child: GroupID(7))

@@ -11,7 +11,8 @@
 /// the same batch, so a crash never leaves some regions in the old cluster.
 package import Base
 package import Raft
-internal import Storage
+package import Storage
+internal import Transactions
 
 package struct QuorumRecovery: Sendable {
     package let group: GroupID
@@ -29,6 +30,8 @@ package struct QuorumRecovery: Sendable {
     package let missing: [KeyRange]
     /// The new registry; nil if the cluster has one region.
     private let registry: RegionRegistry?
+    /// The writes of `endHistory`.
+    private var history = WriteBatch()
 
     /// The new term.
     package var term: Term { hardState.term + 1 }
@@ -69,6 +72,30 @@ package struct QuorumRecovery: Sendable {
         }
     }
 
+    /// Raises the safe point of region 1 to the present, and its timestamps above that. The other
+    /// regions follow it. History that this prevents: (1) a client has seen version 90, (2) the
+    /// recovery loses that write, (3) the client resumes its watch from 90, and keeps the value.
+    package mutating func endHistory(
+        of recovered: RecoveredReplica, in data: any KeyValueEngine, at now: WallTime
+    ) throws(StorageError) {
+        let keys = recovered.region.versionedRange
+        let view = try recovered.finalView(
+            of: [
+                KeySpan(.raw, only: TimeRecord.key), KeySpan(.raw, only: SafePoint.key),
+                KeySpan(.raw, VersionedSpace.range(keys, under: PartLock.prefix)),
+            ], in: data)
+        var time = try TimeRecord(view.get(.raw, TimeRecord.key, tier: .disk)) ?? TimeRecord()
+        time.bound = WallTime(milliseconds: max(time.start, now).milliseconds + 1)
+        // A region deletes verdicts below its own safe point, whatever its own locks still need.
+        let waiting = (try PartLock.all(of: keys, in: view, tier: .disk) ?? [])
+            .filter { $0.id != $0.primary && keys.contains($0.primary.anchor) }
+        let wanted = waiting.map(\.id.start).reduce(Timestamp(time.bound), min)
+        let stored = try SafePoint.read(view.get(.raw, SafePoint.key, tier: .disk)) ?? .zero
+        history = WriteBatch()
+        history.put(.raw, TimeRecord.key, time.encoded)
+        history.put(.raw, SafePoint.key, SafePoint.encode(max(wanted, stored)))
+    }
+
     /// The last range is that of region 1, which has no end.
     private static func gaps(between ranges: [KeyRange]) -> [KeyRange] {
         let sorted = ranges.sorted { $0.start < $1.start }
@@ -81,6 +108,7 @@ package struct QuorumRecovery: Sendable {
         var stores = WriteBatch()
         stores.put(.meta, StoreTable.key, table.encoded)
         if let registry { stores.put(.raw, RegionRegistry.key, registry.encoded) }
+        stores.append(history)
         let command = CommandRecord.encode(stores)
         let entries = [
             Entry(term: term, .membership(loss.after)),
