@@ -52,4 +52,10 @@ package struct StorePast: Sendable {
         unfinished = recovered.unfinished
         self.cluster = cluster
     }
+
+    /// Whether the cluster is active. A crash may have come before the state was saved.
+    func isPlaced(with replicas: [Replica]) -> Bool {
+        cluster != nil || !tombstones.isEmpty
+            || replicas.contains { $0.raft.id.generation > 0 || $0.raft.membership.number > 0 }
+    }
 }

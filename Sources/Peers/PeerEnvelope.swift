@@ -5,6 +5,7 @@
 package import Base
 internal import Commands
 package import Node
+package import Placement
 internal import Raft
 package import Replication
 
@@ -19,6 +20,7 @@ package struct PeerEnvelope: Sendable {
         case clock(Instant)
         /// The reason why the sender ends the stream after this record, as text for the log.
         case farewell(String)
+        indirect case placement(PlacementMessage)
     }
 
     /// The core of the requester.
@@ -38,8 +40,9 @@ package struct PeerEnvelope: Sendable {
         case .reply(let reply): own = .reply(reply)
         case .expire(let number): own = .expire(number)
         case .raft(let message): own = .raft(message)
+        case .placement(let message): own = .placement(message)
         case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
-            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .placement:
+            .servingSeen, .overdueLock, .overdueIntent, .located, .zones:
             return nil
         }
         self.init(core: core, body: own)
@@ -55,6 +58,7 @@ package struct PeerEnvelope: Sendable {
         case .request(let request):
             request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
+        case .placement: .placement
         case .reply, .expire, .clock, .farewell: .first
         }
     }
@@ -98,7 +102,9 @@ package struct PeerEnvelope: Sendable {
                 bytes.appendField(1, varint: reply.number)
                 for outcome in reply.outcomes { PeerOutcomeRecord.append(outcome, 2, to: &bytes) }
                 if let stamp = reply.stamp { ReplicaStampRecord.append(stamp, 3, to: &bytes) }
+                for location in reply.locations { location.append(4, to: &bytes) }
             }
+        case .placement(let message): message.append(10, to: &bytes)
         case .expire(let number): bytes.appendField(7, optionalVarint: number)
         case .farewell(let sentence): bytes.appendField(9, bytes: Bytes(sentence.utf8))
         case .clock(let instant):
@@ -127,6 +133,7 @@ package struct PeerEnvelope: Sendable {
             case 7: body = .expire(try reader.varint(field))
             case 8: body = .clock(Instant(nanoseconds: try reader.fixed64(field)))
             case 9: body = .farewell(try reader.text(field))
+            case 10: body = .placement(try PlacementMessage(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }
@@ -176,6 +183,7 @@ package struct PeerEnvelope: Sendable {
             case 1: reply.number = try reader.varint(field)
             case 2: reply.outcomes.append(try PeerOutcomeRecord.read(reader.message(field)))
             case 3: reply.stamp = try ReplicaStampRecord.read(reader.message(field))
+            case 4: reply.locations.append(try RegionLocation(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }

@@ -36,6 +36,9 @@ package enum RaftEvent: Sendable {
     case setNoRoom(Bool)
     /// Ends hibernation, because the group is needed or the store of a member may have failed.
     case wake
+    /// The group has removed this replica. It follows no leader and never campaigns, provided that
+    /// only `persisted` and `turnEnded` follow.
+    case retire
     /// All events of the current event-loop turn have been passed to `step`.
     case turnEnded
     /// The time `nextDeadline` has been reached.

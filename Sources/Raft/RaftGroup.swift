@@ -77,6 +77,9 @@ package struct RaftGroup: Sendable {
     package var membership: Membership { trail.membership }
     /// This replica has persisted every entry up to this index.
     package var durable: LogIndex { writes.durable }
+    /// Whether a write is due or in progress.
+    package var isWriting: Bool { writes.lastToken != nil }
+
     /// The progress of the other members; empty unless this replica leads.
     package var followers: [Progress] { leadership?.followers ?? [] }
 
@@ -128,6 +131,9 @@ package struct RaftGroup: Sendable {
             // A sleeping leader would not learn that the follower has space again.
             wake(at: now, into: &effects)
         case .wake: wake(at: now, into: &effects)
+        case .retire:
+            becomeFollower(of: nil, in: term, at: now, into: &effects)
+            electionDeadline = nil
         case .turnEnded: endTurn(at: now, into: &effects)
         case .deadlineReached: handleDeadline(at: now, into: &effects)
         }

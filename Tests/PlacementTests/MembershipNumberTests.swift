@@ -5,7 +5,8 @@ import Replication
 import Testing
 
 @Suite struct MembershipNumberTests {
-    let (a, b) = (ReplicaID(on: StoreID(1)), ReplicaID(on: StoreID(2)))
+    let a = ReplicaID(on: StoreID(1))
+    let b = ReplicaID(on: StoreID(2))
 
     @Test func numbersRiseOnlyOnceTheyHaveBegun() throws {
         let plain = try Membership(voters: [a]).applying([.addLearner(b)])

@@ -18,7 +18,8 @@ extension GarbageSearch {
         }
         let search = OutcomeSearch(safePoint: safePoint, ages: ages, scope: scope)
         return try search.step(from: start, over: view, isWanted: isWanted) {
-            () throws(StorageError) in try UnlockedVersions.limit(besides: scope.keys, in: view)
+            () throws(StorageError) in
+            max(scope.unlockedBelow, try UnlockedVersions.limit(besides: scope.keys, in: view))
         }
     }
 }

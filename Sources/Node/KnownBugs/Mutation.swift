@@ -233,4 +233,24 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case inlineWorkIsUnbounded
     /// A read whose reply has found no room is reported with an unknown outcome.
     case readsHaveUnknownOutcome
+    /// A delayed message creates a destroyed replica again.
+    case destroyedReplicaReturns
+    /// A membership from before a replica was added counts as proof of its removal.
+    case outdatedMapDestroys
+    /// A snapshot is admitted for keys that are being erased.
+    case erasureMeetsSnapshot
+    /// A split starts a child whose replica was destroyed before.
+    case splitRevivesChild
+    /// The keys that a region gives up by a snapshot are never erased.
+    case skippedKeysStay
+    /// Reports name no local replicas, so one that has missed its removal stays.
+    case staleReplicasAreNotNamed
+    /// A leader carries out an order that was decided on another membership or range.
+    case ordersAreUnchecked
+    /// Verdicts are deleted without a proof from the regions of other stores.
+    case otherStoresHaveNoLocks
+    /// A leader that has heard no time from its region goes by its own clock.
+    case leaderIgnoresClusterTime
+    /// Compactions keep their time when a region with an earlier one arrives.
+    case arrivalKeepsFilterTime
 }

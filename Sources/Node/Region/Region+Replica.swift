@@ -16,8 +16,15 @@ extension Region {
         if message.message.body.tellsTime, time.clock.isKnown { message.time = now.wall }
         if case .readIndex = message.message.body, reads.needsTime { message.time = now.wall }
         if case .heartbeatReply = message.message.body { message.load = shard.store.loads.own }
+        if case .append = message.message.body, isProbed(message.message.to) {
+            message.probed = descriptor
+        }
         let peer = UnitAddress(core: 0, unit: .shard, store: message.message.to.store)
         shard.send(.raft(message), to: peer)
+    }
+
+    private func isProbed(_ id: ReplicaID) -> Bool {
+        isNumbered && replica?.raft.followers.contains { $0.id == id && $0.match == 0 } == true
     }
 
     /// Tells Raft that messages to that store may have been lost.
@@ -79,6 +86,9 @@ extension Region {
             if standing.hear(leader: report.leader) { shard.counters.leaderChanges += 1 }
             guard report.role == .leader else { return stepDown(at: now, on: &shard) }
             placement.noteMove(at: now.instant)
+            if group != .first {
+                time.begin(at: shard.clusterTime.time(at: now.instant), now.instant)
+            }
             if group == .first { setDrained(false, at: now, on: &shard) }
         case .send(let message): send(message, at: now, on: &shard)
         case .sendFromLog(let message): shard.effects.append(.sendFromLog(group, message))

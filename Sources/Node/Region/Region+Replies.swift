@@ -13,13 +13,20 @@ extension Region {
         on shard: inout ShardState
     ) {
         let isRefused = outcomes.allSatisfy { if case .refused = $0 { true } else { false } }
-        let reply = RegionReply(
+        var reply = RegionReply(
             number: number, outcomes: outcomes,
             stamp: isRefused
                 ? nil
                 : ReplicaStamp(
                     role: role ?? servingRole, version: version,
                     ageMilliseconds: ageMilliseconds))
+        if case .refused(let refusal)? = outcomes.last, let location {
+            reply.locations = [location]
+            // This replica may have been removed without learning it.
+            if refusal == .noLeader, location.leader == nil, requester.store == nil {
+                shard.tellDirectory(.lookUp(descriptor.range.start))
+            }
+        }
         shard.effects.append(
             .send(Envelope(from: shard.address, to: requester, body: .reply(reply))))
     }

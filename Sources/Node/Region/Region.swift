@@ -19,7 +19,7 @@ internal import Replication
 struct Region {
     let settings: ShardSettings
     var slot = RegionTable.firstSlot
-    /// nil on the cores that only read.
+    /// nil on the cores that only read, and in a vacant slot.
     var replica: Replica?
     /// Stored, because a comparison of `replica` with nil copies it.
     let hasReplica: Bool
@@ -38,6 +38,12 @@ struct Region {
     /// Stored for the same reason as `hasReplica`.
     private(set) var hasLeadership = false
     var succession = Succession()
+
+    /// What stays in the slot of a destroyed replica.
+    init(vacating group: GroupID, core: Int, _ settings: ShardSettings) {
+        self.init(nil, own: core, settings: settings)
+        range.adopt(.empty(group))
+    }
 
     init(_ replica: Replica?, own core: Int, settings: ShardSettings) {
         self.settings = settings
@@ -90,8 +96,15 @@ struct Region {
         var epoch = descriptor.route.epoch
         if epoch != old?.epoch, replica?.isRangeChanging == true { epoch = old?.epoch ?? 0 }
         let leader = changes.transferTarget ?? standing.leader
-        return RegionSummary(
+        var summary = RegionSummary(
             epoch: epoch, leader: leader?.store, isCatchingUp: !standing.hasCaughtUp)
+        guard let status = replica?.status, status.membershipNumber > 0 else { return summary }
+        summary.membershipNumber = status.membershipNumber
+        if isServing { summary.termAsLeader = status.term }
+        if summary.isCatchingUp, let id = replica?.raft.id {
+            summary.isCatchingUp = replica?.raft.membership.isVoter(id) == true
+        }
+        return summary
     }
 
     /// It is `mutating` only so that the leadership is read in place, and not copied.

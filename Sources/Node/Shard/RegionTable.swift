@@ -1,8 +1,9 @@
 /// The regions of a shard, with the indexes that keep the cost of an event independent of their
 /// number: by group and by deadline, and the regions that this turn has touched.
 ///
-/// A region keeps its slot until the node stops. Region 1 has the first slot on every core; it is
-/// stepped in every turn, so a shard without splits uses none of the indexes.
+/// A region keeps its slot until its replica is destroyed. Region 1 has the first slot on every
+/// core, with or without a replica. It is stepped in every turn, so a shard without splits uses
+/// none of the indexes.
 internal import Base
 internal import Replication
 
@@ -24,6 +25,9 @@ struct RegionTable {
     var visits: [RegionVisit?] = []
     private var entries: [Entry] = []
     private var slots: [GroupID: RegionSlot] = [:]
+    /// The slots whose replica has retired and is not at rest yet.
+    var retiring: [RegionSlot] = []
+    private var vacant: [RegionSlot] = []
     private(set) var touched: [RegionSlot] = []
 
     /// How many of these regions each store leads.
@@ -35,18 +39,47 @@ struct RegionTable {
 
     @discardableResult
     mutating func add(_ region: consuming Region) -> RegionSlot {
-        let (slot, group) = (regions.count, region.group)
+        let group = region.group
         invariant(slots[group] == nil, "a store has one replica of region \(group)")
-        slots[group] = slot
-        region.slot = slot
-        regions.append(region)
-        entries.append(Entry())
-        visits.append(nil)
-        deadlines.addSlot()
+        let slot = group == .first ? Self.firstSlot : vacant.popLast() ?? regions.count
+        if group != .first { slots[group] = slot }
+        if slot == regions.count {
+            region.slot = slot
+            regions.append(region)
+            entries.append(Entry())
+            visits.append(nil)
+            deadlines.addSlot()
+        } else {
+            replace(slot, by: region)
+        }
         if slot != Self.firstSlot {
             deadlines.set(regions[slot].nextDeadline(hasFailed: false), of: slot)
         }
         return slot
+    }
+
+    var count: Int { regions.count - vacant.count }
+
+    /// Takes a retired replica out of the indexes and totals.
+    mutating func vacate(_ slot: RegionSlot, for empty: consuming Region) {
+        slots[regions[slot].group] = nil
+        retiring.removeAll { $0 == slot }
+        if slot != Self.firstSlot { vacant.append(slot) }
+        if let store = entries[slot].summary?.leader { leaderCounts[store, default: 0] -= 1 }
+        usage = usage - entries[slot].usage
+        entries[slot] = Entry(isTouched: entries[slot].isTouched)
+        deadlines.set(.distantFuture, of: slot)
+        replace(slot, by: empty)
+    }
+
+    private mutating func replace(_ slot: RegionSlot, by region: consuming Region) {
+        region.slot = slot
+        // The first slot also remembers whether the store is drained.
+        if slot == Self.firstSlot {
+            _ = region.preference.setDrained(regions[slot].preference.isDrained)
+        }
+        regions[slot] = region
+        visits[slot] = nil
     }
 
     /// Brings the indexes and totals up to date after a step of that region.

@@ -12,13 +12,17 @@ extension Shard {
     /// (2) store A dies, (3) the child has no leader although B and C are a majority, and only a
     /// leader could send it to C.
     mutating func slot(for message: PeerMessage, at now: Now) -> RegionSlot? {
-        if let slot = table.slot(of: message.group) { return slot }
-        guard table.regions.count < Limits.replicasPerCore else { return nil }
-        return addEmptyRegion(message.group, at: now)
+        if let slot = table.slot(of: message.group), table.regions[slot].hasReplica { return slot }
+        guard table.count < Limits.replicasPerCore else { return nil }
+        return addEmptyRegion(message.group, as: message.message.to, at: now)
     }
 
-    private mutating func addEmptyRegion(_ group: GroupID, at now: Now) -> RegionSlot? {
-        guard let replica = emptyReplica?.makeEmpty(of: group, at: now.instant) else { return nil }
+    private mutating func addEmptyRegion(_ group: GroupID, as id: ReplicaID, at now: Now)
+        -> RegionSlot?
+    {
+        guard let replica = emptyReplica?.makeEmpty(of: group, as: id, at: now.instant) else {
+            return nil
+        }
         var region = Region(replica, own: state.address.core, settings: state.settings)
         if state.store.hasCaughtUp { region.standing.noteCaughtUp() }
         region.placement.takeLosses(state.losses, count: state.lossCount)
@@ -27,9 +31,9 @@ extension Shard {
     }
 
     /// Starts the child of a split that the data includes.
-    mutating func start(_ new: NewRegion, at now: Now) {
+    mutating func start(_ new: NewRegion, as id: ReplicaID, at now: Now) {
         let group = new.descriptor.route.region
-        guard let slot = table.slot(of: group) ?? addEmptyRegion(group, at: now) else {
+        guard let slot = table.slot(of: group) ?? addEmptyRegion(group, as: id, at: now) else {
             return invariant(false, "only a store with replicas applies a split")
         }
         state.counters.splits += 1

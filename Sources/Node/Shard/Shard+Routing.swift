@@ -5,6 +5,7 @@
 internal import Base
 internal import Commands
 internal import DequeModule
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -18,6 +19,9 @@ extension Shard {
         case .oracle(let call): slot = table.slot(of: call.region)
         case .raft(let message): slot = route(message, from: envelope.from, at: now)
         case .shard(let message): return receive(message.content, at: now)
+        case .placement(let message):
+            guard let store = envelope.from.store, state.failure == nil else { return }
+            return receive(message, from: store, at: now)
         default: break
         }
         guard let slot else { return }
@@ -46,17 +50,27 @@ extension Shard {
     }
 
     /// Nothing has happened yet, so the gateway may send the request again by another map.
-    mutating func refuse(misrouted request: RegionRequest, from requester: UnitAddress) {
+    /// A local gateway also learns where the keys are, if this store does not have them.
+    mutating func refuse(misrouted request: RegionRequest, from requester: UnitAddress, at now: Now)
+    {
         var regions: [RegionDescriptor] = []
         for command in request.commands where regions.count < Limits.regionsPerRefusal {
             let room = Limits.regionsPerRefusal - regions.count
             let found = command.storedExtent.map { directory.regions(overlapping: $0, limit: room) }
-            for region in found ?? [first.descriptor] where !regions.contains(region) {
+            for region in found ?? [first.descriptor]
+            where region.isInitialized && !regions.contains(region) {
                 regions.append(region)
             }
         }
         let outcomes = request.commands.map { state.refuse($0, .staleRoute(regions)) }
-        state.send(.reply(RegionReply(number: request.number, outcomes: outcomes)), to: requester)
+        var reply = RegionReply(number: request.number, outcomes: outcomes)
+        reply.locations = regions.compactMap(directory.location)
+        state.send(.reply(reply), to: requester)
+        guard isPlaced, requester.store == nil else { return }
+        if request.route.region == .first { announceFirstRegion() }
+        let extents = request.commands.compactMap(\.storedExtent)
+        let missing = extents.compactMap(directory.firstUnclaimed).first
+        if let key = missing ?? extents.first?.start { lookUp(key, at: now) }
     }
 
     mutating func expire(_ number: RegionRequest.Number, from requester: UnitAddress, at now: Now) {
@@ -98,8 +112,13 @@ extension Shard {
             handle(allocation, from: message.message.from, at: now)
             return false
         }
-        if message.group != .first {
-            guard message.message.to == first.replica?.raft.id else { return false }
+        // Hot path: a store with one region has one replica, which checks the address itself.
+        if state.isSplit || message.group != .first || message.message.to.generation > 0 {
+            guard admit(message, at: now) else {
+                guard case .snapshot(let snapshot, _) = message.message.body else { return false }
+                state.effects.append(.discardSnapshot(message.group, snapshot.position))
+                return false
+            }
             directory.highestGroup = max(directory.highestGroup, message.group)
             state.isSplit = true
         }
@@ -110,14 +129,19 @@ extension Shard {
             let isOwn = message.region.route.region == message.group
             switch isOwn ? directory.admit(snapshotOf: message.region) : .refused {
             case .admitted: return true
-            case .reserved: state.tell(message.group, .firstSnapshot(message))
+            case .reserved:
+                suspendExpiry()
+                state.tell(message.group, .firstSnapshot(message))
             case .refused where isOwn && !first.rules.refusesOverlappingSnapshots: return true
             case .refused: state.effects.append(.discardSnapshot(message.group, snapshot.position))
             }
             return false
-        case .append where state.isSplit && !directory.hasGap && !directory.contains(message.group):
-            // A local region still has these keys and will split. A refusal would make the leader
-            // send a snapshot of data that is already here.
+        case .append where state.isSplit && !directory.contains(message.group):
+            guard message.probed.map(directory.blocks) ?? !(isPlaced || directory.hasGap) else {
+                break
+            }
+            // A local region still has these keys, and will split or be destroyed. A refusal would
+            // make the leader send a snapshot that is not needed, or cannot be installed yet.
             state.tell(message.group, .earlyAppend(message))
             return false
         default: break
@@ -125,10 +149,23 @@ extension Shard {
         return true
     }
 
+    /// History without it: (1) this store compacts at time 5000, (2) it receives a region whose
+    /// recorded time is 1000, and drops a value that expires at 2000, (3) as the leader it reports
+    /// the key as missing, and the next leader returns it.
+    private mutating func suspendExpiry() {
+        guard isPlaced, rules.arrivalsSuspendExpiry else { return }
+        (rounds.expiredEverywhere, rounds.hasChangedRegions) = (WallTime(milliseconds: 0), true)
+        state.tellHost(.suspendExpiry)
+    }
+
     /// Passes a request for a region id to region 1, or a grant to the region that asked.
     /// - Parameter sender: nil for this store.
     mutating func handle(_ allocation: RegionAllocation, from sender: ReplicaID?, at now: Now) {
         guard let child = allocation.granted else {
+            // The map has to see each split, to know which children have not reported yet.
+            guard placement.seat?.director.allowsSplit(of: allocation.parent) != false else {
+                return
+            }
             let highest = directory.highestGroup
             return withFirst(at: now) {
                 $0.allocate(allocation, of: sender, above: highest, at: $1, on: &$2)

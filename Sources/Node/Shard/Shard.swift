@@ -18,9 +18,10 @@ package struct Shard {
     var table = RegionTable()
     var sweep = CoreSweep()
     var campaigns = CampaignQueue()
-    /// Empty on all cores but core 0, like `rounds`.
+    /// Empty on all cores but core 0, like `rounds` and `placement`.
     var directory: RegionDirectory
     var rounds = StoreSweep()
+    var placement: StorePlacement
     /// Whether a region has taken a step since the last end of a turn.
     private var isTurnOpen = false
     /// The deadline of region 1 at the last end of a turn. `RegionTable` has those of the others.
@@ -38,13 +39,25 @@ package struct Shard {
         let core = address.core
         state = ShardState(address: address, engine: engine, settings: settings)
         emptyReplica = replica?.makeEmpty(of: .first, at: .origin)
-        directory = RegionDirectory(
-            core == 0 ? [replica?.region ?? .whole] + others.map(\.region) : [])
-        table.add(Region(core == 0 ? replica : nil, own: core, settings: settings))
+        let isVacant = past.tombstones[.first] != nil
+        let own = core == 0 && !isVacant ? replica : nil
+        let live = core == 0 ? [own].compactMap { $0 } + others : []
+        let regions = live.map(\.region) + (core == 0 && replica == nil ? [.whole] : [])
+        directory = RegionDirectory(regions, mutations: settings.mutations)
+        placement = StorePlacement(live: live, past: core == 0 ? past : .init(), settings: settings)
+        table.add(
+            isVacant
+                ? Region(vacating: .first, core: core, settings)
+                : Region(own, own: core, settings: settings))
         for other in others where other.group.core(of: settings.cores) == core {
             table.add(Region(other, own: core, settings: settings))
         }
-        state.isSplit = first.isSplit || !others.isEmpty
+        state.store.demands.isPlaced = past.isPlaced(with: [replica].compactMap { $0 } + others)
+        if isPlaced {
+            placement.unfinished = core == 0 ? past.unfinished : nil
+            state.clusterTime.awaitsStart = true
+        }
+        state.isSplit = first.isSplit || !others.isEmpty || isPlaced
         state.store.regionCount = others.count + 1
         firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: false)
     }
@@ -53,6 +66,9 @@ package struct Shard {
     var isCoordinator: Bool { state.address.core == 0 }
 
     var ownStore: StoreID? { emptyReplica?.raft.id.store }
+
+    var settings: ShardSettings { _read { yield state.settings } }
+    var rules: RegionRules { RegionRules(mutations: state.settings.mutations) }
 
     /// Region 1.
     var first: Region { _read { yield table.regions[RegionTable.firstSlot] } }
@@ -64,9 +80,10 @@ package struct Shard {
         // History: (1) the end of a turn asks for a timestamp, (2) the grant arrives at once, and
         // the write joins the next batch, (3) only the next heartbeat ends another turn.
         if isTurnOpen { return .origin }
-        var next = min(state.peerDeadline, firstDeadline)
+        var next = min(state.peerDeadline, firstDeadline, placement.deadline)
         if state.isSplit {
-            next = min(next, table.deadlines.earliest, sweepDeadline, campaigns.nextDeadline)
+            let regions = max(table.deadlines.earliest, state.clusterTime.electionsBegin)
+            next = min(next, regions, sweepDeadline, campaigns.nextDeadline)
         }
         return next < .distantFuture ? next : nil
     }
@@ -78,7 +95,7 @@ package struct Shard {
     }
 
     /// Whether reads and, where the replica is, writes are taken.
-    package var takesRequests: Bool { first.takesRequests }
+    package var takesRequests: Bool { first.takesRequests || isPlaced }
 
     /// Whether it has requests of other stores that are not answered.
     package var owesPeers: Bool { state.peerRequestCount > 0 }
@@ -132,12 +149,14 @@ package struct Shard {
         case .peerUnreachable(let store):
             tellOtherCores(.peerUnreachable(store))
             noteUnreachable(store, at: now)
-        case .levels(let levels): state.levels = levels
+        case .levels(let levels):
+            state.levels = levels
+            placement.seat?.conditions = nil
         case .change(let group, let id, let wanted, let stores):
             change(group, id, wanted, keeping: stores, at: now)
         case .snapshotEnded(let group, let id, let index):
             state.tell(group, .snapshotEnded(group, to: id, at: index))
-        case .placement: break
+        case .placement(let event): handle(event, at: now)
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
             .stores, .writable:
@@ -180,7 +199,8 @@ package struct Shard {
         table.touch(slot)
         table.visits[slot] = nil
         guard let summary = table.update(slot, hasFailed: state.failure != nil) else { return }
-        state.tellDirectory(.summary(table.regions[slot].descriptor, summary))
+        let membership = table.regions[slot].location?.membership
+        state.tellDirectory(.summary(table.regions[slot].descriptor, summary, membership))
     }
 
     mutating func stepReplica(of group: GroupID, _ event: ReplicaEvent, at now: Now) {
@@ -212,6 +232,7 @@ package struct Shard {
     private mutating func endTurn(at now: Now) {
         state.conditionBytes = 0
         state.readBytes = 0
+        if isCoordinator, state.failure == nil { endPlacementTurn(at: now) }
         if state.isSplit {
             startWaitingCampaigns(at: now)
             for slot in table.touched {
@@ -223,6 +244,7 @@ package struct Shard {
             table.endTurn()
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        if !table.retiring.isEmpty { vacateRetired() }
         let hasFailed = state.failure != nil
         firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: hasFailed)
         isTurnOpen = false
@@ -256,7 +278,9 @@ package struct Shard {
         expirePeers(at: now)
         withFirst(at: now) { $0.handleDeadline(at: $1, on: &$2) }
         guard state.isSplit else { return }
-        for slot in table.deadlines.takeDue(at: now.instant, limit: Limits.regionDeadlinesPerTurn) {
+        let limit =
+            state.clusterTime.holdsElections(at: now.instant) ? 0 : Limits.regionDeadlinesPerTurn
+        for slot in table.deadlines.takeDue(at: now.instant, limit: limit) {
             queueCampaign(of: slot, at: now.instant)
             withRegion(slot, at: now) { $0.handleDeadline(at: $1, on: &$2) }
         }
@@ -265,6 +289,7 @@ package struct Shard {
 
     private mutating func fail(_ error: StorageError, at now: Now) {
         guard state.failure == nil else { return }
+        (placement.seat, placement.deadline) = (nil, .distantFuture)
         for slot in table.regions.indices {
             withRegion(slot, at: now) { $0.fail(error, at: $1, on: &$2) }
         }
@@ -274,6 +299,7 @@ package struct Shard {
 
     mutating func noteUnreachable(_ store: StoreID, at now: Now) {
         withFirst(at: now) { $0.unreachable(store, at: $1, on: &$2) }
+        if isPlaced, isCoordinator { doubt(store, at: now) }
         state.lossCount += 1
         state.losses[store] = state.lossCount
         rounds.hurry(at: now.instant)

@@ -45,6 +45,10 @@ package struct ShardCounters: Sendable {
     package var leadersBalanced: UInt64 = 0
     /// Splits that this store has applied.
     package var splits: UInt64 = 0
+    /// Replicas that this store has destroyed after their removal.
+    package var replicasDestroyed: UInt64 = 0
+    /// Requests for the locations of regions.
+    package var regionLookups: UInt64 = 0
     /// Regions that sweeps have visited.
     package var regionVisits: UInt64 = 0
     /// Messages with entries that were dropped for lack of space.

@@ -4,14 +4,17 @@
 /// for a region. It passes that on to the region's core. Messages between two cores keep their
 /// order, and the protocol relies on it: a region is started before anything else arrives for it.
 internal import Base
+internal import Placement
 internal import Raft
 package import Replication
 internal import Storage
+internal import Transactions
 
 package struct ShardMessage: Sendable {
     enum Content: Sendable {
         // To core 0.
-        case summary(RegionDescriptor, RegionSummary)
+        /// With the applied membership, once that is numbered.
+        case summary(RegionDescriptor, RegionSummary, Membership?)
         /// The data includes a split.
         case split(NewRegion)
         case reservationEnded(RegionDescriptor, isAccepted: Bool)
@@ -19,9 +22,20 @@ package struct ShardMessage: Sendable {
         case misrouted(RegionRequest, from: UnitAddress)
         case changed(GroupChangeID, GroupChangeResult)
         case swept(PortionReport)
+        /// A retired replica is at rest, and has left its slot.
+        case stopped(GroupID)
+        /// See `LedRegion.unlockedBelow`.
+        case unlocked(GroupID, below: Timestamp)
+        /// A gateway needs to know where the regions from this stored key on are.
+        case lookUp(Key)
+        /// A message of this store to itself.
+        case placement(PlacementMessage)
 
         // From core 0.
-        case start(NewRegion)
+        case start(NewRegion, as: ReplicaID)
+        /// The region has removed this store's replica.
+        case stop(GroupID)
+        case order(MoveOrder)
         /// The first snapshot of a region, whose keys the directory has reserved.
         case firstSnapshot(PeerMessage)
         /// An append for a region that a split is about to create.
@@ -44,13 +58,19 @@ package struct ShardMessage: Sendable {
     /// The kind of the message and its region, for the simulator's trace.
     package var subject: (kind: StaticString, region: GroupID?) {
         switch content {
-        case .summary(let region, _): ("summary", region.route.region)
+        case .summary(let region, _, _): ("summary", region.route.region)
         case .split(let new): ("split", new.descriptor.route.region)
         case .reservationEnded(let region, _): ("reservation ended", region.route.region)
         case .misrouted(let request, _): ("misrouted", request.route.region)
         case .changed: ("changed", nil)
         case .swept: ("swept", nil)
-        case .start(let new): ("start", new.descriptor.route.region)
+        case .stopped(let group): ("stopped", group)
+        case .unlocked(let group, _): ("unlocked", group)
+        case .lookUp: ("look up", nil)
+        case .placement: ("placement", nil)
+        case .start(let new, _): ("start", new.descriptor.route.region)
+        case .stop(let group): ("stop", group)
+        case .order(let order): ("order", order.route.region)
         case .firstSnapshot(let message): ("first snapshot", message.group)
         case .earlyAppend(let message): ("early append", message.group)
         case .change(let group, _, _): ("change", group)
@@ -79,24 +99,35 @@ extension Shard {
     mutating func receive(_ content: ShardMessage.Content, at now: Now) {
         state.isSplit = state.isSplit || !isCoordinator
         switch content {
-        case .summary(let region, let summary): directory.update(region, summary)
-        case .split(let new):
-            directory.split(new.parent, into: new.descriptor)
-            state.tell(new.descriptor.route.region, .start(new))
+        case .summary(let region, let summary, let membership): note(region, summary, membership)
+        case .split(let new): admit(new)
         case .reservationEnded(let region, let isAccepted):
             directory.endReservation(of: region, isAccepted: isAccepted)
-        case .misrouted(let request, let requester): refuse(misrouted: request, from: requester)
+        case .misrouted(let request, let requester):
+            refuse(misrouted: request, from: requester, at: now)
         case .changed(let id, let result): state.report(id, result)
         case .swept(let report): continueSweep(after: report, at: now)
-        case .start(let new): start(new, at: now)
+        case .stopped(let group): destroy(group, hasData: directory.contains(group))
+        case .unlocked(let group, let version):
+            placement.reporter.note(unlockedBelow: version, in: group)
+        case .lookUp(let key): lookUp(key, at: now)
+        case .placement(let message): if let ownStore { receive(message, from: ownStore, at: now) }
+        case .start(let new, let id): start(new, as: id, at: now)
+        case .stop(let group): stop(group, at: now)
+        case .order(let order):
+            guard let slot = table.slot(of: order.route.region) else { return }
+            withRegion(slot, at: now) { $0.obey(order, at: $1, on: &$2) }
         case .firstSnapshot(let message): offerFirstSnapshot(message, at: now)
         case .earlyAppend(let message): keepEarlyAppend(message, at: now)
         case .change(let group, let id, let change):
             changeRegion(group, id, change, keeping: nil, at: now)
         case .snapshotEnded(let group, let id, let index):
+            // The replica that has asked for the snapshot may have been destroyed since.
+            guard table.slot(of: group) != nil else { return }
             stepReplica(of: group, .snapshotEnded(to: id, at: index), at: now)
         case .compact(let group, let index):
             // The flush was of a split, and the message that starts the child is still to come.
+            // Or the replica has been destroyed since.
             guard table.slot(of: group) != nil else { return }
             stepReplica(of: group, .flushed(through: index), at: now)
         case .peerLost(let store): losePeer(store, at: now)

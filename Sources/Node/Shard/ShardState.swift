@@ -55,6 +55,7 @@ struct ShardState {
     var losses: [StoreID: UInt64] = [:]
     /// The whole store; on other cores than core 0, as of the last portion of a sweep.
     var store = StoreView()
+    var clusterTime = ClusterTime()
     var usage = SharedUsage()
     /// What all regions but the current one use, on all cores, because they share the limits.
     var usageOfOthers = WriteUsage()
@@ -178,6 +179,15 @@ struct ShardState {
         store.hasCaughtUp = true
         tellGateways(.caughtUp)
     }
+
+    /// Tells the other units that this store has no replica of the region any more.
+    mutating func announceAbsence(of group: GroupID) {
+        let notice = RegionNotice(descriptor: .empty(group), leader: .unknown)
+        tellGateways(.region(notice))
+        if group == .first { tellOtherShards(.region(notice)) }
+    }
+
+    mutating func tellHost(_ effect: PlacementEffect) { effects.append(.placement(effect)) }
 
     mutating func tellOtherShards(_ body: Envelope.Body) {
         for core in 0..<settings.cores where core != address.core {

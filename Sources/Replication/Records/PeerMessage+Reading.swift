@@ -16,6 +16,7 @@ extension PeerMessage {
         var entries: [Bytes] = []
         var time: WallTime?
         var load: UInt64 = 0
+        var probed: RegionDescriptor?
         var allocation: RegionAllocation?
         while let field = try reader.next() {
             switch field.number {
@@ -27,6 +28,7 @@ extension PeerMessage {
             case Self.timeField: time = WallTime(milliseconds: try reader.varint(field))
             case Self.allocationField:
                 allocation = try RegionAllocation(reading: reader.message(field))
+            case Self.probedField: probed = try RegionDescriptor(decoding: reader.copied(field))
             case Self.loadField: load = try reader.varint(field)
             case Body.append:
                 entries = []
@@ -45,6 +47,7 @@ extension PeerMessage {
             from: ReplicaID(from), to: ReplicaID(to), term: term, body: body)
         self.init(group: GroupID(group), message: message, entries: entries, time: time)
         if let allocation { self.allocation = allocation } else { self.load = load }
+        if let probed { self.probed = probed }
     }
 
     private static func body(

@@ -34,6 +34,13 @@ package struct PeerMessage: Hashable, Sendable {
         get { if case .load(let load)? = attachment { load } else { 0 } }
         set { attachment = newValue == 0 ? nil : .load(newValue) }
     }
+    /// In an append for a replica that has acknowledged nothing yet, the region that it is for. Only
+    /// a region with a numbered membership names it.
+    package var probed: RegionDescriptor? {
+        get { if case .probed(let region)? = attachment { region } else { nil } }
+        set { attachment = newValue.map { .probed($0) } }
+    }
+
     private var attachment: Attachment?
 
     // Indirect: otherwise these rare fields would enlarge every event and effect.
@@ -41,6 +48,7 @@ package struct PeerMessage: Hashable, Sendable {
         case summary(SnapshotSummary)
         case allocation(RegionAllocation)
         case load(UInt64)
+        case probed(RegionDescriptor)
     }
 
     package init(
@@ -72,6 +80,7 @@ package struct PeerMessage: Hashable, Sendable {
     static let timeField: UInt32 = 19
     static let allocationField: UInt32 = 20
     static let loadField: UInt32 = 21
+    static let probedField: UInt32 = 22
 
     enum Answer {
         static let refused: UInt64 = 0
@@ -103,6 +112,7 @@ package struct PeerMessage: Hashable, Sendable {
         bytes.appendField(Self.timeField, optionalVarint: time?.milliseconds)
         allocation?.append(Self.allocationField, to: &bytes)
         bytes.appendField(Self.loadField, varint: load)
+        if let probed { bytes.appendField(Self.probedField, bytes: probed.encoded) }
     }
 
     private func encodeBody(into bytes: inout Bytes) {

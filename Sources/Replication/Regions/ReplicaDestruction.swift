@@ -18,7 +18,13 @@ package struct ReplicaDestruction: Hashable, Sendable {
     package let group: GroupID
     package let replica: ReplicaID
 
-    package init(_ replica: ReplicaID, of group: GroupID) {
+    /// An empty replica deletes nothing. History if it did: (1) the parent's split writes the
+    /// records of this region, (2) they are deleted, (3) the split starts the next replica without
+    /// them.
+    private let hasData: Bool
+
+    package init(_ replica: ReplicaID, of group: GroupID, hasData: Bool = true) {
+        self.hasData = hasData
         self.group = group
         self.replica = replica
     }
@@ -32,12 +38,12 @@ package struct ReplicaDestruction: Hashable, Sendable {
     }
 
     /// The records of the region in the raw family. Those of region 1 can be large.
-    package var spans: [KeySpan] { withoutKeys.dataRanges.map { KeySpan(.raw, $0) } }
+    package var spans: [KeySpan] { hasData ? withoutKeys.dataRanges.map { KeySpan(.raw, $0) } : [] }
 
     package var metadata: WriteBatch {
         var batch = WriteBatch()
         let positions = [AppliedRecord.key(of: group), AppliedRecord.stagedKey(of: group)]
-        for key in withoutKeys.metadataKeys + positions { batch.delete(.meta, key) }
+        for key in withoutKeys.metadataKeys + positions where hasData { batch.delete(.meta, key) }
         return batch
     }
 

@@ -6,15 +6,19 @@ internal import Storage
 
 extension Replica {
     /// Creates an empty replica of another group on the same store. The store must have no log of
-    /// that group.
-    package func makeEmpty(of group: GroupID, at now: Instant) -> Replica {
+    /// that group, or only a tombstone.
+    /// - Parameter id: nil for that of this replica.
+    package func makeEmpty(of group: GroupID, as id: ReplicaID? = nil, at now: Instant) -> Replica {
+        let id = id ?? raft.id
         var settings = raft.settings
         settings.priority = 0
         settings.hasNoRoom = false
         var replica = Replica(
-            group: group, id: raft.id, settings: settings,
+            group: group, id: id, settings: settings,
             recovered: RecoveredState(snapshot: .empty), records: [], logBytesKept: logBytesKept,
-            region: .empty(group), generator: SeededGenerator(seed: seed ^ group.number), at: now)
+            region: .empty(group),
+            generator: SeededGenerator(seed: seed ^ group.number ^ UInt64(id.generation) << 40),
+            at: now)
         replica.hasLog = false
         return replica
     }

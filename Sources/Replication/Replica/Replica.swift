@@ -47,7 +47,10 @@ package struct Replica: Sendable {
         package var isReadable = true
         package var isSettled = true
         package var applied: LogIndex = 0
+        package var term: Term = 0
         package var epoch: UInt64 = 0
+        /// The number of `appliedMembership`.
+        package var membershipNumber: UInt32 = 0
         package var hasFollowers = false
         package var hasLearners = false
         /// See `Replica.leaseEnd`.
@@ -128,6 +131,7 @@ package struct Replica: Sendable {
     /// The batch that is being proposed to the core.
     var proposed: (command: Bytes, batch: WriteBatch)?
     var raftEffects: RaftEffects = []
+    package internal(set) var isRetired = false
 
     /// - Parameters:
     ///   - records: the records of the entries that are not applied yet, in order.
@@ -198,6 +202,7 @@ package struct Replica: Sendable {
     package mutating func step(
         _ event: consuming ReplicaEvent, at now: Instant, into effects: inout [ReplicaEffect]
     ) {
+        if isRetired, !event.concernsRetired { return }
         switch consume event {
         case .propose(let id, var batch):
             let isSplit = batch.isSplit
@@ -232,10 +237,14 @@ package struct Replica: Sendable {
         case .campaign: raft.step(.campaign, at: now, into: &raftEffects)
         case .announceCommit: raft.step(.announceCommit, at: now, into: &raftEffects)
         case .wake: raft.step(.wake, at: now, into: &raftEffects)
+        case .retire:
+            isRetired = true
+            raft.step(.retire, at: now, into: &raftEffects)
         case .turnEnded: raft.step(.turnEnded, at: now, into: &raftEffects)
         case .deadlineReached: raft.step(.deadlineReached, at: now, into: &raftEffects)
         }
         executeRaftEffects(into: &effects)
+        if isRetired { giveUpProposalsWhenAtRest(into: &effects) }
         cacheStatus()
     }
 
@@ -252,7 +261,8 @@ package struct Replica: Sendable {
             isLeader: raft.role == .leader, isServing: isServing,
             isHandingOver: raft.isHandingOver, isCurrent: isCurrent,
             isReadable: isReadable, isSettled: isSettled, applied: applied,
-            epoch: region.route.epoch,
+            term: raft.term, epoch: region.route.epoch,
+            membershipNumber: raft.membership.number == 0 ? 0 : appliedMembership.number,
             hasFollowers: raft.hasFollowers,
             hasLearners: !raft.membership.learners.isEmpty, leaseEnd: leaseEnd,
             nextDeadline: nextDeadline)

@@ -23,7 +23,7 @@ package enum ReplicaEvent: Sendable {
     /// Initializes an empty replica from the `split` effect of its parent.
     indirect case adoptSplit(RegionDescriptor, SnapshotIdentity)
     /// See `RaftEvent`.
-    case campaign, announceCommit, wake
+    case campaign, announceCommit, wake, retire
     /// Messages to that replica may be lost, and it may have stopped.
     case unreachable(ReplicaID)
     /// See `RaftEvent`.
@@ -100,7 +100,7 @@ package enum ProposalFate: Hashable, Sendable {
     case applied(LogIndex)
     /// Lost: the log has another entry at its position.
     case superseded
-    /// Unknown, because a snapshot has replaced its position in the log.
+    /// Unknown, because a snapshot has replaced its position in the log, or the replica has retired.
     case unknown
     /// The proposal was refused and is in no log.
     case refused(RaftRefusal)

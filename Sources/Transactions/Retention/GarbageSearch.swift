@@ -22,6 +22,9 @@ package struct GarbageSearch {
         package var visitLimit = Limits.garbageVisitsPerStep
         /// The step looks at outcomes and verdicts of this age, and not at versions.
         package var outcomes: OutcomeSearch.Ages?
+        /// What all regions have reported to region 1: none has a lock of a transaction that was
+        /// decided below it. A store that lacks a region cannot prove that from its own data.
+        package var unlockedBelow = Timestamp.zero
 
         package init() {}
     }

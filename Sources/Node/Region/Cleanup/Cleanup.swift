@@ -174,10 +174,12 @@ package struct Cleanup: Sendable {
     // MARK: Passes
 
     /// The next step for a reader thread, if one is due. Its result goes to `take` or `fail`.
-    /// - Parameter last: the last timestamp of the region.
-    package mutating func nextSearch(of keys: KeyRange, last: Timestamp, at now: Instant)
-        -> EngineRead?
-    {
+    /// - Parameters:
+    ///   - last: the last timestamp of the region.
+    ///   - unlockedBelow: see `GarbageSearch.Scope`.
+    package mutating func nextSearch(
+        of keys: KeyRange, last: Timestamp, unlockedBelow: Timestamp = .zero, at now: Instant
+    ) -> EngineRead? {
         guard passes.isBetweenSteps else { return nil }
         if let time = rounds.takeRecordedRound() {
             let outcomes = rules.mayPassOverOutcomes(ledFor: now.since(rounds.ledAt), settings)
@@ -185,7 +187,9 @@ package struct Cleanup: Sendable {
         }
         guard let search = passes.nextSearch(of: keys, at: now) else { return nil }
         let limit = rules.removedBelow(rounds.recordedSafePoint, last: last)
-        return .garbage(limit, from: search.start, search.scope)
+        var scope = search.scope
+        scope.unlockedBelow = unlockedBelow
+        return .garbage(limit, from: search.start, scope)
     }
 
     /// Whether the finding of the search in flight may be deleted from these keys.

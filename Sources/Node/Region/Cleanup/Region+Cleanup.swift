@@ -21,7 +21,7 @@ extension Region {
         hasVersions: Bool, on shard: borrowing ShardState
     ) throws(StorageError) -> Cleanup.Stored {
         var stored = Cleanup.Stored()
-        if !range.keys.versioned.isEmpty {
+        if isOracle || !range.keys.versioned.isEmpty {
             let records = group.records
             stored.safePoint =
                 try SafePoint.read(shard.readRecord(.raw, records.safePoint)) ?? .zero
@@ -118,7 +118,10 @@ extension Region {
         }
         guard cleansUp else { return }
         let (keys, last) = (range.keys.versioned, time.last)
-        guard let search = leadership?.cleanup.nextSearch(of: keys, last: last, at: now.instant)
+        let unlocked = shard.store.unlockedBelow
+        guard
+            let search = leadership?.cleanup.nextSearch(
+                of: keys, last: last, unlockedBelow: unlocked, at: now.instant)
         else { return }
         readElsewhere(search, .collect(slot), at: now, on: &shard)
     }

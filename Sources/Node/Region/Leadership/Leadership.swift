@@ -5,6 +5,7 @@
 /// survives by mistake: `Succession` names the little that the next one needs of it.
 internal import Base
 internal import Replication
+internal import Transactions
 
 struct Leadership: Sendable {
     var time: RecordedTime
@@ -17,6 +18,8 @@ struct Leadership: Sendable {
     var split: SplitRequest?
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
+    /// The last safe point that region 1 was told of.
+    var reportedSafePoint = Timestamp.zero
 
     /// See `Region.nextDeadline`.
     mutating func deadline(

@@ -128,14 +128,17 @@ extension Region {
         status.isServing = status.isServing && hasLeadership
         let hasMoved = standing.update(rules.trusted(status))
         if isServing { caughtUp(on: &shard) }
+        guard !range.isClosed else { return }
         let place = standing.place
-        if isSplit, standing.notice(epoch: range.descriptor.route.epoch) || hasMoved {
+        let isNoticed = isSplit && (standing.notice(epoch: descriptor.route.epoch) || hasMoved)
+        if isNoticed {
             let notice = Envelope.Body.region(RegionNotice(descriptor: descriptor, leader: place))
             shard.tellGateways(notice)
             if group == .first { shard.tellOtherShards(notice) }
         }
-        guard group == .first else { return }
-        if hasMoved {
+        guard group == .first, descriptor.isInitialized else { return }
+        // A replica that has just received region 1 has known its leader for longer.
+        if hasMoved || isNoticed && isNumbered {
             if replica?.isAlone == false { shard.effects.append(.ledBy(place)) }
             shard.tellGateways(.leader(place))
         }

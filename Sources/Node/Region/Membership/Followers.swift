@@ -55,6 +55,14 @@ extension RaftGroup {
         }.map(\.id)
     }
 
+    /// The voters and learners that have answered just now, and are nearly up to date.
+    func readyFollowers(at now: Instant) -> [Progress] {
+        followers.filter {
+            $0.state == .replicating && isHeard($0, at: now)
+                && $0.match + Limits.entriesLackingOfVoter >= commit
+        }
+    }
+
     /// Whether the other voters have a responsive majority.
     func hasMajority(without member: ReplicaID, at now: Instant) -> Bool {
         let responsive = 1 + responsiveVoters(at: now).count { $0.id != member }

@@ -1,8 +1,9 @@
 /// Carries out the `GroupChanges` of a region: those of an operator, and those by which it follows
 /// the members of region 1.
 ///
-/// Every store has a replica of every region. The leader of a region adds the members of region 1
-/// as learners, and removes the stores that region 1 has recorded as leaving.
+/// Until the cluster is active, every store has a replica of every region. The leader of a region
+/// adds the members of region 1 as learners, and removes the stores that region 1 has recorded as
+/// leaving. `Region+Moves` has what happens afterwards.
 internal import Base
 internal import Raft
 internal import Replication
@@ -71,18 +72,16 @@ extension Region {
     private mutating func keeps(
         _ table: StoreTable, at now: Now, on shard: inout ShardState
     ) -> Bool {
-        guard isServing, shard.failure == nil else { return false }
-        // Earlier writes of this turn get an entry of their own.
-        proposeNext(at: now, on: &shard)
-        proposals.add { $0.put(.meta, StoreTable.key, table.encoded) }
-        return proposeNext(at: now, on: &shard) != nil
+        var batch = WriteBatch()
+        batch.put(.meta, StoreTable.key, table.encoded)
+        return proposeAlone(batch, at: now, on: &shard) != nil
     }
 
     /// Promotes all learners that have nearly caught up in one change, because two voters are less
     /// available than one or three.
     mutating func promoteLearners(at now: Now, on shard: inout ShardState) {
         guard isServing, changes.isIdle, replica?.status.hasLearners == true,
-            let raft = replica?.raft, !raft.membership.isJoint
+            let raft = replica?.raft, !raft.membership.isJoint, raft.membership.number == 0
         else { return }
         let ready = raft.readyLearners.filter { !shard.store.demands.leaving.contains($0.store) }
         guard !ready.isEmpty else { return }
@@ -109,6 +108,9 @@ extension Region {
     /// - Returns: whether the region should be visited again soon.
     mutating func follow(_ members: [ReplicaID], at now: Now, on shard: inout ShardState) -> Bool {
         guard canChange, let own = replica?.raft.membership else { return false }
+        guard own.number == 0, !shard.store.demands.isPlaced else {
+            return preference.isDrained && leadsOtherVoters && moveLeaderAway(at: now, on: &shard)
+        }
         let missing = members.filter {
             !own.contains($0) && !shard.store.demands.leaving.contains($0.store)
         }

@@ -115,6 +115,7 @@ extension Region {
 
     /// A sleeping leader does not know which followers are alive. It wakes now, and decides in the
     /// next sweep.
+    @discardableResult
     mutating func wakeIfAsleep(at now: Now, on shard: inout ShardState) -> Bool {
         guard replica?.raft.isAsleep == true else { return false }
         placement.stayAwake(from: now.instant)

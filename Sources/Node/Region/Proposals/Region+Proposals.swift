@@ -47,6 +47,17 @@ extension Region {
         return proposals.contains(id) ? id : nil
     }
 
+    /// Proposes records that no client waits for. Earlier writes of this turn get an entry of their
+    /// own.
+    mutating func proposeAlone(
+        _ records: WriteBatch, at now: Now, on shard: inout ShardState
+    ) -> ProposalID? {
+        guard isServing, shard.failure == nil else { return nil }
+        proposeNext(at: now, on: &shard)
+        proposals.add { $0.append(records) }
+        return proposeNext(at: now, on: &shard)
+    }
+
     /// Discards the next batch and refuses its writes.
     mutating func refuseNext(_ refusal: Refusal, at now: Now, on shard: inout ShardState) {
         guard hasNext else { return }
@@ -65,7 +76,7 @@ extension Region {
             switch fate {
             case .applied: nil
             case .superseded: .noLeader
-            case .unknown: .outcomeUnknown("a snapshot from the new leader replaced the entry")
+            case .unknown: .outcomeUnknown("a new leader has taken over the entry")
             case .refused(let refusal): Refusal(refusal)
             }
         if refusal == nil {

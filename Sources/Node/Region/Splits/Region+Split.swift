@@ -79,7 +79,7 @@ extension Region {
             return .impossible("a disk is full; free some space first")
         }
         // After the first split, stores with older programs are refused.
-        guard !isSplit else { return nil }
+        guard !isSplit, !shard.store.demands.isPlaced else { return nil }
         switch shard.levels.obstacle(to: .regions, among: raft.membership, from: raft.id) {
         case nil: return nil
         case .outdated(let store):

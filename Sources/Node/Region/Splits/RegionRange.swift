@@ -18,6 +18,8 @@ package struct RegionRange: Sendable {
     /// Stored, because every step asks.
     private var hasVersionedKeys: Bool
     private(set) var hasAllVersions: Bool
+    /// Whether the replica has retired, and takes no request any more.
+    private(set) var isClosed = false
     /// The leader's probe, if it arrived before the split that initializes this replica.
     private var earlyAppend: PeerMessage?
 
@@ -49,7 +51,9 @@ package struct RegionRange: Sendable {
     /// keys that the region still has, because ranges only shrink.
     // Hot path: every command.
     package func accepts(_ command: Command, by route: RegionRoute) -> Bool {
-        guard route.epoch <= descriptor.route.epoch, descriptor.isInitialized else { return false }
+        guard route.epoch <= descriptor.route.epoch, descriptor.isInitialized, !isClosed else {
+            return false
+        }
         return owns(command)
     }
 
@@ -106,6 +110,8 @@ package struct RegionRange: Sendable {
         keys = RegionKeys(of: new)
         (hasVersionedKeys, hasAllVersions) = (!keys.versioned.isEmpty, keys.versioned == .all)
     }
+
+    mutating func close() { isClosed = true }
 
     mutating func keep(earlyAppend message: PeerMessage) { earlyAppend = message }
 

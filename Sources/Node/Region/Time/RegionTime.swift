@@ -48,6 +48,12 @@ package struct RegionTime: Sendable {
 
     mutating func raiseClock(to time: WallTime) { clock.raise(to: time) }
 
+    /// A new leader that has heard no time from its region continues that of region 1.
+    mutating func begin(at clusterTime: WallTime?, _ now: Instant) {
+        guard let clusterTime, !clock.isKnown, rules.startsAtClusterTime else { return }
+        clock.hear(clusterTime, leading: nil, at: now)
+    }
+
     /// The child of a split continues the clock of its parent.
     mutating func inherit(_ parent: GroupClock) { if !clock.isKnown { clock = parent } }
 

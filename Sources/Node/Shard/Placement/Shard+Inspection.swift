@@ -5,15 +5,19 @@ package import Replication
 
 extension Shard {
     /// The store's copy; nil until it knows that its cluster is active.
-    package var clusterState: ClusterState? { nil }
+    package var clusterState: ClusterState? { placement.contact.state }
 
     /// Whether the leaders were drained from this store.
     package var isDrained: Bool { first.preference.isDrained }
 
     /// Whether no other local replica has keys of this region, so that its snapshot is of use.
-    package func admits(snapshotOf region: RegionDescriptor) -> Bool { true }
+    package func admits(snapshotOf region: RegionDescriptor) -> Bool {
+        !directory.blocks(region)
+    }
 
     /// Whether that store is a member of a local region. Its connection has to stay open, because
     /// a broken one is what wakes a sleeping region.
-    package func sharesRegion(with store: StoreID) -> Bool { true }
+    package func sharesRegion(with store: StoreID) -> Bool {
+        !isPlaced || directory.sharesRegion(with: store)
+    }
 }

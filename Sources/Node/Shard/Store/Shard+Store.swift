@@ -4,12 +4,13 @@
 /// One core at a time visits a portion of its regions. So the cores together wake no more regions
 /// than one would, and each decides on leaders with the moves of the others in its counts.
 ///
-/// A store leaves in three steps: region 1 records it as leaving, the other regions remove it, and
+/// Until the cluster is active, a store leaves in three steps: region 1 records it as leaving, the other regions remove it, and
 /// region 1 removes it last. History of the opposite order: (1) region 1 removes one of two stores,
 /// whose connections are refused from then on, (2) that store led another region, (3) the remaining
 /// store is no majority there, and that region never has a leader again.
 internal import Base
 internal import DequeModule
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -19,11 +20,30 @@ extension Shard {
         isCoordinator && state.failure == nil ? rounds.nextAt ?? .distantFuture : .distantFuture
     }
 
-    private var isLeaving: Bool { state.store.demands.leaving.contains { $0 == ownStore } }
+    private var isLeaving: Bool {
+        guard let store = ownStore else { return false }
+        return isPlaced ? !takesLeaders(store) : state.store.demands.leaving.contains(store)
+    }
+
+    /// Takes the summary of a region, and has it reported if this store leads it.
+    mutating func note(
+        _ region: RegionDescriptor, _ summary: RegionSummary, _ membership: Membership?
+    ) {
+        directory.update(region, summary)
+        guard let membership else { return }
+        let group = region.route.region
+        directory.update(membership, of: group)
+        guard let term = summary.termAsLeader else { return placement.reporter.forget(group) }
+        guard !membership.isJoint, summary.epoch == region.route.epoch else { return }
+        placement.reporter.note(leading: RegionLocation(region, membership: membership), in: term)
+        placement.deadline = .origin
+    }
 
     /// Derives the state of the whole store from its regions, after each step.
     mutating func noteStoreState(at now: Now) {
-        if !state.store.hasCaughtUp, directory.catchingUpCount == 0, !directory.hasGap {
+        if !state.store.hasCaughtUp, directory.catchingUpCount == 0,
+            isPlaced ? placement.contact.state != nil : !directory.hasGap
+        {
             state.reportCaughtUp()
         }
         // Not through `first`, which would copy the region in every step.
@@ -44,6 +64,7 @@ extension Shard {
             return state.report(id, .impossible("the limit is \(Limits.regionsPerStore) regions"))
         case .split, .transfer:
             guard group == .first else { return state.tell(group, .change(group, id, change)) }
+        case .add where isPlanned, .remove where isPlanned: return state.report(id, .underWay)
         case .add, .remove, .yield:
             invariant(group == .first, "the stores of the cluster are the members of region 1")
             rounds.hurry(at: now.instant)
@@ -56,6 +77,9 @@ extension Shard {
         }
         changeRegion(group, id, change, keeping: stores, at: now)
     }
+
+    /// Whether stores join and leave through the `Director`, or are about to.
+    private var isPlanned: Bool { isPlaced || placement.seat?.director.isActive == true }
 
     mutating func changeRegion(
         _ group: GroupID, _ id: GroupChangeID, _ change: GroupChange, keeping stores: StoreTable?,
@@ -79,6 +103,13 @@ extension Shard {
         rounds.cores = Deque(0..<state.settings.cores)
         rounds.findings = SweepFindings()
         rounds.coreLoads = Array(repeating: 0, count: state.settings.cores)
+        rounds.hasChangedRegions = false
+        guard !isPlaced else {
+            let stores = directory.neighbours.filter(takesLeaders)
+            state.store.demands.members = stores.map { ReplicaID(on: $0) }
+            state.store.demands.leaving = []
+            return
+        }
         // After a restart the data may be older than a removal that this store has carried out.
         guard first.standing.hasCaughtUp, let replica = first.replica, replica.isReadable,
             let registry = state.storedRegistry()
@@ -90,8 +121,8 @@ extension Shard {
     private mutating func requestPortion() {
         guard let core = rounds.cores.popFirst() else { return }
         rounds.nextAt = nil
-        state.store.regionCount = directory.count
-        state.store.leaderCounts = directory.leaderCounts
+        state.store.regionCount = max(directory.count, 1)
+        state.store.leaderCounts = isPlaced ? leaderCountsOfCluster : directory.leaderCounts
         state.tell(core: core, .sweep(state.store, room: rounds.room))
     }
 
@@ -117,7 +148,8 @@ extension Shard {
         let findings = rounds.findings
         // A core reports a split before its findings. So a child that this round has missed is in
         // the directory, if its parent was visited after the split.
-        let isComplete = !directory.hasGap && findings.regionCount == directory.count
+        let hasAll = isPlaced ? !rounds.hasChangedRegions && directory.count > 0 : !directory.hasGap
+        let isComplete = hasAll && findings.regionCount == directory.count
         if isComplete { rounds.expiredEverywhere = findings.expired }
         rounds.term = findings.term
         state.store.demands.latestExpiry = max(
@@ -125,7 +157,7 @@ extension Shard {
         state.store.demands.slowSince = findings.slowSince
         (state.store.loads.own, state.store.loads.cores) = (findings.load, rounds.coreLoads)
         let left = state.store.demands.leaving.filter { !findings.remaining.contains($0) }
-        continueRemovals(of: isComplete ? left : [], at: now)
+        if !isPlaced { continueRemovals(of: isComplete ? left : [], at: now) }
         continueDrains(remaining: findings.leadingCount, at: now)
         let isBusy =
             rounds.isBusy || findings.isBusy || rounds.removal != nil || !state.drains.isEmpty

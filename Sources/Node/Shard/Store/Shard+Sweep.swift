@@ -11,6 +11,7 @@ extension Shard {
     /// - Parameter room: the most regions to visit.
     mutating func sweepPortion(_ view: StoreView, room: Int, at now: Now) {
         if !isCoordinator { state.store = view }
+        if view.clusterTime.isKnown { state.clusterTime = view.clusterTime }
         forgetOutdatedVisits()
         var (visitedCount, movesLeft) = (0, Limits.leadersMovedPerPortion)
         while sweep.nextSlot < table.regions.count, visitedCount < room {
@@ -59,9 +60,13 @@ extension Shard {
             region.recordTime(ifBefore: demands.latestExpiry, at: now)
             region.placement.endWindowWhenDue(at: now.instant, settings: state.settings)
             region.shedLoad(at: now, on: &state)
+            if demands.isPlaced { isBusy = region.prepareForMoves(at: now, on: &state) }
+            if let version = region.takeProofOfNoLocks(on: &state) {
+                state.tellDirectory(.unlocked(region.group, below: version))
+            }
             guard slot != RegionTable.firstSlot else { return }
             region.updatePreference(at: now, on: &state)
-            isBusy = region.follow(demands.members, at: now, on: &state)
+            isBusy = region.follow(demands.members, at: now, on: &state) || isBusy
             if !isBusy, movesLeft > 0, region.balance(among: counts, at: now, on: &state) {
                 movesLeft -= 1
             }

@@ -4,12 +4,16 @@ internal import Base
 internal import DequeModule
 internal import Raft
 internal import Replication
+internal import Transactions
 
 /// The state of the whole store. Core 0 keeps it, and sends it with each portion of a sweep.
 struct StoreView: Sendable {
     /// What every region has to follow. A change makes the sweep visit idle regions too.
     struct Demands: Equatable, Sendable {
-        /// The members of region 1; empty until its replica has caught up after the start.
+        /// Whether the planner decides where the replicas are. It is never reset.
+        var isPlaced = false
+        /// The members of region 1; empty until its replica has caught up after the start. In an
+        /// active cluster, the stores to which leaders may go.
         var members: [ReplicaID] = []
         /// `RegionRegistry.leaving` at the start of the round.
         var leaving: [StoreID] = []
@@ -28,6 +32,9 @@ struct StoreView: Sendable {
     /// How many regions each store leads.
     var leaderCounts: [StoreID: Int] = [:]
     var loads = StoreLoads()
+    var clusterTime = ClusterTime()
+    /// See `GarbageSearch.Scope`.
+    var unlockedBelow = Timestamp.zero
 
     /// A difference of one would only be reversed by a transfer.
     func leadsClearlyMore(than other: StoreID, as own: StoreID?) -> Bool {
@@ -119,6 +126,8 @@ struct StoreSweep: Sendable {
 
     /// The earliest recorded time of all regions, as of the last complete round.
     var expiredEverywhere: WallTime?
+    /// Whether a region has arrived or left in this round, so that its count proves nothing.
+    var hasChangedRegions = false
     /// The highest term of any region in the last round.
     var term: Term = 0
 

@@ -1,0 +1,69 @@
+/// The parts with which the shard of core 0 takes part in placement. The extensions of `Shard` in
+/// this folder connect them.
+///
+///     Reporter, AdminCalls ─▶ ClusterContact ─▶ Director, on the leader of region 1
+///     RecentLookups ────────────────┘              │ orders        │ removals
+///                                                  ▼               ▼
+///                                        leader of a region   ReplicaRegister ─▶ host
+///
+/// Until the cluster is active they send nothing but the requests of operators.
+
+internal import Base
+internal import Placement
+internal import Raft
+internal import Replication
+
+struct StorePlacement: Sendable {
+    var register: ReplicaRegister
+    var contact: ClusterContact
+    var reporter: Reporter
+    var calls: AdminCalls
+    var lookups = RecentLookups()
+    /// Present while this store leads region 1.
+    var seat: DirectorSeat?
+    /// How many regions other stores lead, from the replies to reports.
+    var leaderCounts: [StoreID: Int] = [:]
+    /// What the first step has to take up; nil afterwards, and in a cluster that is not active.
+    var unfinished: [GroupID]?
+    /// The earliest deadline of the parts, as of the last end of a turn.
+    var deadline = Instant.distantFuture
+    private var lastNumber: UInt64 = 0
+
+    init(live: [Replica], past: StorePast, settings: ShardSettings) {
+        register = ReplicaRegister(
+            live: live.map { ($0.group, $0.raft.id) }, tombstones: past.tombstones,
+            mutations: settings.mutations)
+        contact = ClusterContact(past.cluster)
+        reporter = Reporter(pause: settings.placement.reportPause)
+        calls = AdminCalls(repeatingAfter: settings.placement.reportPause / 4)
+    }
+
+    /// A number for a report or a request. It begins at the clocks, so that a late answer from
+    /// before a restart matches none.
+    mutating func nextNumber(at now: Now) -> UInt64 {
+        if lastNumber == 0 { lastNumber = now.wall.milliseconds << 20 ^ now.instant.nanoseconds }
+        lastNumber &+= 1
+        return lastNumber
+    }
+}
+
+/// The `Director` of one term of region 1, and what it has been told.
+struct DirectorSeat: Sendable {
+    /// What decides whether there is a director, and when its surroundings have changed.
+    struct Conditions: Equatable, Sendable {
+        var term: Term
+        var membershipNumber: UInt32
+        var isIdle: Bool
+    }
+
+    enum Write: Sendable {
+        case inFlight(ProposalID)
+        case refused
+    }
+
+    var director: Director
+    let term: Term
+    /// nil if the director has to look at its surroundings again.
+    var conditions: Conditions?
+    var write: Write?
+}
