@@ -25,6 +25,10 @@ struct Run: ParsableCommand {
     var minutes: Int?
     @Option(help: "Simulated seconds under faults.") var seconds: Int = 2
     @Option(help: "The number of nodes in the cluster.") var nodes: Int = 1
+    @Option(help: "In place of --nodes: so many stores, with each region on some of them.")
+    var stores: Int?
+    @Flag(help: "With --stores: moves are the only disturbance, and no request may fail.")
+    var calm = false
     @Option(help: "Failpoints, in the syntax of MARTLET_FAILPOINTS; random by default.")
     var failpoints: String?
     @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
@@ -46,6 +50,13 @@ struct Run: ParsableCommand {
     func validate() throws {
         guard partKeys ?? 1 > 0 else { throw ValidationError("--part-keys is at least 1") }
         guard steady || load == nil else { throw ValidationError("--load needs --steady") }
+        guard (4...9).contains(stores ?? 4) else {
+            throw ValidationError("--stores is from 4 to 9")
+        }
+        guard stores == nil || nodes == 1 && !steady else {
+            throw ValidationError("--stores excludes --nodes and --steady")
+        }
+        guard stores != nil || !calm else { throw ValidationError("--calm needs --stores") }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
 
@@ -63,7 +74,7 @@ struct Run: ParsableCommand {
             versionedClients.map { " --versioned-clients \($0)" },
             partKeys.map { " --part-keys \($0)" }, splits.map { " --splits \($0)" },
             versionedSplits.map { " --versioned-splits \($0)" },
-            load.map { " --load \($0)" },
+            load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
             bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
@@ -74,7 +85,8 @@ struct Run: ParsableCommand {
         var next = seed
         while end.map({ ContinuousClock.now < $0 }) ?? (next - seed < seeds) {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
-            options.nodes = nodes
+            options.nodes = stores ?? nodes
+            (options.hasPlacement, options.isCalm) = (stores != nil, calm ? true : nil)
             (options.isSteady, options.load) = (steady, load)
             options.versionedSplits = versionedSplits.map(Int.init)
             options.splits = splits.map(Int.init)
@@ -105,13 +117,20 @@ struct Sweep: ParsableCommand {
     @Option(help: "The seed of its delays.") var seed: UInt64 = 1
     @Flag(help: "Split regions during the workload.") var splits = false
 
+    @Flag(help: "Crash at every step of the destruction of replicas instead.") var moves = false
+
     func run() throws {
-        let result = CrashSweep.run(seed: seed, hasSplits: splits)
-        let replay = "martlet-sim sweep --seed \(seed)" + (splits ? " --splits" : "")
+        let result =
+            moves
+            ? CrashSweep.runDestruction(seed: seed) : CrashSweep.run(seed: seed, hasSplits: splits)
+        let replay =
+            "martlet-sim sweep --seed \(seed)" + (moves ? " --moves" : splits ? " --splits" : "")
         for report in result.bad { print(report.text(replay: replay)) }
-        print(
-            "\(result.worlds) worlds: \(result.syncs) syncs, each crashed before, during, torn "
-                + "and after; \(result.bad.count) bad")
+        let crashes =
+            moves
+            ? "\(result.clearSteps) steps, each crashed with and without the unflushed data"
+            : "\(result.syncs) syncs, each crashed before, during, torn and after"
+        print("\(result.worlds) worlds: \(crashes); \(result.bad.count) bad")
         print("trace hash: \(result.traceHash.hex)")
         if !result.bad.isEmpty { throw ExitCode(1) }
     }

@@ -10,6 +10,8 @@ package struct CrashSweep: Sendable {
     package struct Result: Sendable {
         /// Syncs of the workload when nothing crashes.
         package var syncs = 0
+        /// The steps of its destructions and erasures.
+        package var clearSteps = 0
         package var worlds = 0
         /// Writes that were acknowledged, in all worlds together.
         package var acknowledgedWrites = 0
@@ -46,6 +48,53 @@ package struct CrashSweep: Sendable {
         }
         return result
     }
+
+    /// Crashes a store after each step of the destruction of its replicas, once with all unflushed
+    /// writes and once without any.
+    package static func runDestruction(seed: UInt64, bug: KnownBug? = nil) -> Result {
+        var result = Result()
+        let text = "set seed \(seed)\n" + moves
+        guard let whole = Scenario.report(of: text, bug: bug, crash: nil) else { return result }
+        result.clearSteps = whole.clearSteps
+        result.add(whole, crashes: 0)
+        for step in 1...max(1, whole.clearSteps) {
+            for losesUnflushed in [true, false] {
+                let crash = ClearCrash(step: step, losesUnflushed: losesUnflushed)
+                guard let report = Scenario.report(of: text, bug: bug, crash: crash) else {
+                    continue
+                }
+                result.add(report, crashes: 1)
+            }
+        }
+        return result
+    }
+
+    /// Store 1 keeps the child of a split that it has not flushed, gives the parent away and gets it
+    /// back, and then loses region 1.
+    private static let moves = """
+        set replicas 3
+        set cores 2
+        cluster 3 spare 1
+        write a=1 at 1
+        write z=1 at 2
+        txn then k=1 at 3
+        await answers
+        join 4
+        await placed
+        split m
+        await splits
+        write b=1 at 2
+        await answers
+        move z from 1 to 4
+        await placed
+        write z=2 at 3
+        await answers
+        move z from 2 to 1
+        await placed
+        move system from 1 to 4
+        await placed
+        read a b z at 1
+        """
 
     private static var shape: Shape {
         var shape = Shape()

@@ -26,6 +26,13 @@ package struct CrashPoint: Hashable, Sendable {
     }
 }
 
+/// Crash after the k-th step of a destruction or an erasure, for the exhaustive sweep.
+struct ClearCrash: Sendable {
+    var step: Int
+    /// Whether the data goes back to its last flush. Otherwise it keeps every write.
+    var losesUnflushed: Bool
+}
+
 extension World {
     func scheduleNext(_ fault: Fault) {
         guard let next = faults.drawNext(fault, after: events.now) else { return }
@@ -68,16 +75,7 @@ extension World {
             events.schedule(
                 .diskHasRoom(node: node.id, incarnation: node.incarnation), after: length)
         case .diskFailure: node.disk.failsNext = faults.drawFailingPart()
-        case .compaction:
-            guard let wall = node.cores.first?.timeOfExpiry(at: node.clock.now(at: events.now))
-            else { return }
-            note(node.id, .named("disk"), "drops what expired before \(wall.milliseconds)")
-            guard node.disk.failure == nil, node.disk.failsNext == nil else { return }
-            do throws(StorageError) {
-                try node.disk.compact { RawRecord.isExpired($0, at: wall) }
-            } catch {
-                note(node.id, .named("disk"), "cannot compact: \(error)")
-            }
+        case .compaction: compact(node)
         }
     }
 
@@ -102,6 +100,7 @@ extension World {
         faults.cutPower(of: node, tail: tail, at: events.now)
         time.noteCrash(of: node.id, at: events.now)
         operation.noteCrash(of: node.id)
+        admin.noteCrash(of: node.id)
         connectionsBreak(node)
         breakConnections(of: node)
         announceLevels()

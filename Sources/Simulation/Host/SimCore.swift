@@ -36,6 +36,7 @@ final class SimCore {
         var stoppedSnapshots: [GroupID] = []
         var discarded: [(group: GroupID, position: LogPosition)] = []
         var changed: [(id: GroupChangeID, result: GroupChangeResult)] = []
+        var placement: [PlacementEffect] = []
         var responses: [(exchange: ExchangeID, response: Response)] = []
     }
 
@@ -127,7 +128,7 @@ final class SimCore {
 
     private func execute(_ effect: Effect, _ output: inout Output) {
         switch effect {
-        case .placement: invariant(false, "not built")
+        case .placement(let effect): output.placement.append(effect)
         case .send(let envelope):
             if envelope.to.store == nil, envelope.to.core == index {
                 queue.append((envelope.to.unit, .received(envelope)))

@@ -8,6 +8,7 @@
 internal import Base
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -16,17 +17,20 @@ struct SimDisk {
     enum LogItem: Sendable {
         case append(core: Int, LogAppend)
         case compact(GroupID, GroupBase)
+        case clear(ClearStep)
     }
 
     enum DataItem: Sendable {
         case apply(core: Int, LogApply)
         /// A staged snapshot, and the log write that follows its installation.
         case install(SnapshotStage, core: Int, LogAppend)
+        case clear(ClearStep)
 
         var batch: WriteBatch {
             switch self {
             case .apply(_, let apply): apply.batch
             case .install(let stage, _, _): stage.batch
+            case .clear(let step): step.batch
             }
         }
     }
@@ -56,6 +60,8 @@ struct SimDisk {
     private(set) var failure: StorageError?
     /// The device refuses all writes, even if a known bug ignores the error.
     private var isBroken = false
+    /// The file with the cluster's state, which a crash leaves as it is.
+    var cluster: ClusterState?
     var space = SimSpace()
     /// Makes the next write to this part fail permanently.
     var failsNext: Part?
@@ -81,6 +87,10 @@ struct SimDisk {
             switch item {
             case .append(_, let append): batch.add(append)
             case .compact(let group, let base): batch.setBase(base, of: group)
+            case .clear(let step):
+                if case .tombstone(let old) = step.action {
+                    batch.destroy(old.replica, of: old.group)
+                }
             }
         }
         return batch
@@ -125,6 +135,7 @@ struct SimDisk {
             switch item {
             case .append(_, let append): (append.group, append.write.snapshot)
             case .compact(let group, _): (group, nil)
+            case .clear(let step): (step.group ?? .first, nil)
             }
         }
         var data: [DataItem] = []
@@ -149,6 +160,22 @@ struct SimDisk {
         incoming[group, default: IncomingSnapshots(of: group)].step(event, at: now, into: &effects)
         for case .remove(let number) in effects { stages[group]?[number] = nil }
         return effects
+    }
+
+    /// Drops the incoming snapshots of a region whose replica is destroyed.
+    mutating func forget(_ group: GroupID) {
+        incoming[group] = nil
+        stages[group] = nil
+    }
+
+    /// The steps of destructions and erasures in the current batch of a worker.
+    func clearSteps(of part: Part) -> [ClearStep] {
+        switch part {
+        case .log:
+            logQueue.underWay.compactMap { if case .clear(let step) = $0 { step } else { nil } }
+        case .data:
+            dataQueue.underWay.compactMap { if case .clear(let step) = $0 { step } else { nil } }
+        }
     }
 
     /// Stores a chunk. Returns nil if it is refused.
@@ -179,9 +206,13 @@ struct SimDisk {
         for item in items { batch.append(rules.exactBatch(of: item)) }
         rules.releaseView(beforeWriteTo: engine)
         let installs = items.contains { if case .install = $0 { true } else { false } }
+        let flushes = clearSteps(of: .data).contains {
+            if case .flush = $0.action { true } else { false }
+        }
         attempt(.data, batch.byteCount) { disk throws(StorageError) in
             try disk.engine.write(batch, sync: false)
             if installs { disk.rules.flushInstalledSnapshot(in: disk.engine) }
+            if flushes { disk.engine.flush() }
         }
         dataQueue.isDone = true
     }
@@ -198,6 +229,7 @@ struct SimDisk {
             switch item {
             case .apply(let core, let apply):
                 told.append((core, .applied(apply.group, through: apply.through)))
+            case .clear: break
             case .install(let stage, let core, let append):
                 stepIncoming(.installed(stage.snapshot), of: append.group, at: now)
                 log +=

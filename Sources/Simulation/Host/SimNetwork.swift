@@ -37,6 +37,8 @@ package struct Link: Hashable, Sendable {
 enum Payload: Sendable {
     /// An encoded Raft message, so that the encoding is tested too.
     case raft(Bytes)
+    /// An encoded `PeerEnvelope`. It has the fate of a Raft message.
+    case placement(Bytes, from: StoreID, to: StoreID)
     /// A request that the node `asker` forwards over this connection.
     case request(Envelope, asker: Int, connection: UInt32, timeLeft: Duration)
     case answer(Envelope, asker: Int, connection: UInt32)
@@ -108,7 +110,11 @@ struct SimNetwork {
 
     /// Queues the payload and returns true if its link is stalled.
     mutating func holds(_ payload: Payload, _ link: Link) -> Bool {
-        guard stalled.contains(link), case .raft = payload else { return false }
+        guard stalled.contains(link) else { return false }
+        switch payload {
+        case .request, .answer: return false
+        case .raft, .placement: break
+        }
         waiting.append((payload, link))
         return true
     }

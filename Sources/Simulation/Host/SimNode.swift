@@ -32,6 +32,10 @@ final class SimNode {
     private(set) var replicas = [ReplicaWatch(of: .first)]
     /// The level that its program announces.
     var level = ProgramLevel.current
+    /// The number of destructions and erasures in progress.
+    var clearingCount = 0
+    /// Up to this time compactions drop expired values, in a world with placement.
+    var timeOfExpiry: WallTime?
     var hasFailed = false
     /// The size of the entries submitted since the start and not yet applied.
     var unappliedBytes = 0
@@ -75,7 +79,12 @@ final class SimNode {
     /// Small enough that batches of a few operations are deferred to the next turn.
     private static let turnWeightLimit = 2
 
-    /// The status of its replica of region 1; nil after a crash.
+    /// The number of a machine whose directory is empty, and which cannot start before it joins.
+    static let noStore = StoreID(0)
+
+    var hasStore: Bool { store != Self.noStore }
+
+    /// The status of its replica of region 1; nil after a crash, and if it has none.
     var status: GroupStatus? { replicas[0].status }
 
     subscript(group: GroupID) -> ReplicaWatch {
@@ -116,7 +125,8 @@ final class SimNode {
         if incarnation > 1 { try disk.rules.keepExpiryTimes(in: disk.engine) }
         let recovered = try openStore()
         for found in try disk.log.recover() { try self[found.group].read(found, from: disk.log) }
-        let started = recovered.map {
+        let past = StorePast(recovered, cluster: disk.cluster)
+        let started = recovered.replicas.map {
             $0.start(
                 raft, logBytesKept: logBytesKept, generator: generator.split(),
                 at: clock.now(at: instant).instant)
@@ -133,7 +143,7 @@ final class SimNode {
                 generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
-                replica: started[0], others: Array(started[1...]), settings: settings)
+                replica: started[0], others: Array(started[1...]), past: past, settings: settings)
             cores.append(
                 SimCore(
                     index: index, incarnation: incarnation,
@@ -141,12 +151,13 @@ final class SimNode {
         }
     }
 
-    private func openStore() throws(StorageError) -> [RecoveredReplica] {
+    private func openStore() throws(StorageError) -> RecoveredStore {
         if isNew {
             isNew = false
             try RecoveredReplica.begin(
                 .first, disk.log, replica: replica, membership: membership)
         }
+        try disk.rules.foundOnlyWhenNew(disk)
         return try disk.rules.recoverWholeLog(of: disk, isRestart: incarnation > 1)
     }
 
@@ -156,6 +167,7 @@ final class SimNode {
         crashesAtSync = nil
         for replica in replicas { replica.crash() }
         disk.crash(&generator, tail: tail)
+        (clearingCount, timeOfExpiry) = (0, nil)
         hasFailed = false
         unappliedBytes = 0
         isListening = false
@@ -184,6 +196,13 @@ final class SimNode {
         for replica in replicas { replica.entries = [:] }
     }
 
+    /// Gives a founder the table of stores that its joins would have left in a real cluster.
+    func preload(_ table: StoreTable) throws(StorageError) {
+        var batch = WriteBatch()
+        batch.put(.meta, StoreTable.key, table.encoded)
+        try disk.engine.write(batch, sync: true)
+    }
+
     /// Whether nothing is under way anywhere in the node.
     var isIdle: Bool { work == nil }
 
@@ -203,7 +222,7 @@ final class SimNode {
             if !core.units.shard.isIdle { return "shard \(core.index) has requests or proposals" }
             if core.units.shard.isChanging { return "shard \(core.index) changes a group" }
         }
-        if !disk.isIdle { return "the disk writes" }
+        if !disk.isIdle || clearingCount > 0 { return "the disk writes" }
         if readsOut != 0 { return "\(readsOut) reads are at the disk" }
         // After a restart, a cluster node may apply entries without submitting any.
         guard isSolo, let behind = replicas.first(where: { $0.logged != $0.applied }) else {

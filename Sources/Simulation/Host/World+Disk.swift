@@ -10,12 +10,16 @@ extension World {
     func note(_ items: [SimDisk.LogItem], _ node: SimNode) {
         for case .append(_, let append) in items {
             let replica = node[append.group]
+            report(members.check(append.replica, of: append.group, does: "writes to its log"))
             for (offset, record) in append.records.enumerated() {
                 let index = append.write.firstIndex + LogIndex(offset)
                 replica.logged = index
                 replica.firstLogged = min(replica.firstLogged, index)
                 report(groups.log(record, at: index, of: append.group, on: node))
-                guard let batch = batch(record, index) else { continue }
+                guard let batch = batch(record, index) else {
+                    if replica.status?.role == .leader { targetStepOfMove(on: node) }
+                    continue
+                }
                 node.unappliedBytes += batch.byteCount
                 if splits.hasBegun { noteLogged(batch, of: append.group, node) }
             }
@@ -79,6 +83,7 @@ extension World {
             return false
         }
         node.disk.writeLog()
+        if node.disk.failure == nil { checkTombstones(of: node) }
         note(node.id, .named("disk"), "sync \(tally.syncs) is done")
         if isThePoint { crash(node) }
         return !isThePoint
@@ -99,6 +104,7 @@ extension World {
 
     func reports(_ part: SimDisk.Part, _ node: SimNode, _ incarnation: Int) {
         guard node.isUp, node.incarnation == incarnation else { return }
+        let cleared = node.disk.failure == nil ? node.disk.clearSteps(of: part) : []
         var told: [(core: Int, event: Event)]
         switch part {
         case .log: told = rules.reportAfterSync(node.disk.reportLog())
@@ -115,6 +121,7 @@ extension World {
         let goesOn = part == .log ? node.disk.takeNextLog() : node.disk.takeNextData()
         if goesOn { scheduleWrite(part, node) }
         stops(node)
+        for step in cleared { finish(step, on: node) }
     }
 
     private func noteApplied(_ end: LogIndex, _ replica: ReplicaWatch, _ node: SimNode) {

@@ -2,6 +2,7 @@
 internal import Base
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -20,7 +21,7 @@ extension World {
         }
         let link = Link(from: node.id, to: target)
         switch envelope.body {
-        case .placement, .located, .zones: invariant(false, "not built")
+        case .placement(let message): shipPlacement(message, link)
         case .raft(let message): shipRaft(message, link)
         case .request(let request):
             let timeLeft = request.deadline.since(node.clock.now(at: events.now).instant)
@@ -41,7 +42,7 @@ extension World {
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
         case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock,
-            .overdueIntent, .oracle, .region, .shard:
+            .overdueIntent, .oracle, .region, .shard, .located, .zones:
             invariant(false, "\(envelope.body) does not leave a node")
         }
     }
@@ -90,6 +91,33 @@ extension World {
         }
     }
 
+    private func shipPlacement(_ message: PlacementMessage, _ link: Link) {
+        if case .order = message { targetStepOfMove(on: nodes[link.from]) }
+        var bytes = Bytes()
+        message.append(1, to: &bytes)
+        let payload = Payload.placement(
+            bytes, from: nodes[link.from].store, to: nodes[link.to].store)
+        for _ in 0..<(network.isDoubled() ? 2 : 1) {
+            let delay = network.delay()
+            guard network.passes(link), !network.isLost() else { continue }
+            events.schedule(.carries(payload, link), after: delay)
+        }
+    }
+
+    private func deliverPlacement(_ bytes: Bytes, from store: StoreID, to node: SimNode) {
+        do throws(DecodeError) {
+            var reader = WireReader(bytes)
+            guard let field = try reader.next() else { return }
+            let message = try PlacementMessage(reading: reader.message(field))
+            let envelope = Envelope(
+                from: UnitAddress(core: 0, unit: .shard, store: store),
+                to: UnitAddress(core: 0, unit: .shard), body: .placement(message))
+            arrives(node.place(0), .shard, .received(envelope))
+        } catch {
+            violate(.answers, "a message of placement cannot be read: \(error)")
+        }
+    }
+
     func mayResend(_ link: Link) {
         groups.noteLoss(between: nodes[link.from].replica, and: nodes[link.to].replica)
     }
@@ -108,11 +136,17 @@ extension World {
         if network.holds(payload, link) { return }
         let node = nodes[link.to]
         switch payload {
+        case .placement(let bytes, let sender, let receiver):
+            guard node.store == receiver, network.passes(link) else { return }
+            deliverPlacement(bytes, from: sender, to: node)
         case .raft(let bytes):
             guard node.isUp, network.passes(link) else { return mayResend(link) }
             do throws(DecodeError) {
                 let message = try PeerMessage(decoding: bytes)
                 guard passes(message.group, link) else { return mayResend(link) }
+                // A connection ends with the store at its other end.
+                guard shape.placement == nil || message.message.from.store == nodes[link.from].store
+                else { return }
                 let envelope = Envelope(
                     from: UnitAddress(core: 0, unit: .shard, store: nodes[link.from].store),
                     to: UnitAddress(core: 0, unit: .shard), body: .raft(message))
@@ -125,8 +159,9 @@ extension World {
             let way = Link(from: asker, to: link.to)
             guard network.connection(way) == connection else { return }
             // The connection is refused.
-            guard node.isUp else {
-                return noteLoss(of: node.store, to: nodes[asker], isAsker: true)
+            guard node.isUp, shape.placement == nil || node.store == envelope.to.store else {
+                let store = shape.placement == nil ? nil : envelope.to.store
+                return noteLoss(of: store ?? node.store, to: nodes[asker], isAsker: true)
             }
             var arrived = envelope
             arrived.to.store = nil
@@ -177,7 +212,7 @@ extension World {
     }
 
     func breakConnections(of node: SimNode) {
-        for peer in nodes.indices where peer != node.id {
+        for peer in nodes.indices where peer != node.id && nodes[peer].hasStore {
             breakConnection(Link(from: node.id, to: peer))
             breakConnection(Link(from: peer, to: node.id))
         }

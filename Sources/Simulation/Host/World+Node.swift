@@ -17,6 +17,7 @@ extension World {
     private static let overdueTurnsMax = 2_000
 
     func start(_ node: SimNode) {
+        guard node.hasStore else { return }
         var settings = ShardSettings(
             cores: shape.cores, unsyncedBytesLimit: shape.unsyncedBytesLimit,
             readsWaitingLimit: shape.readsWaitingLimit,
@@ -25,6 +26,11 @@ extension World {
         settings.mutations = options.mutations
         settings.lockTimeToLive = shape.commits.lockTimeToLive
         settings.leaderTenure = shape.splits.leaderTenure
+        if let placement = shape.placement {
+            let isFounder = node.store.number <= shape.nodes
+            settings.placement = placement.options(ofNode: node.id, isFounder: isFounder)
+            settings.sweepPause = min(settings.sweepPause, placement.reportPause * 4)
+        }
         // Five regions stand for thousands.
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
@@ -53,6 +59,7 @@ extension World {
         events.schedule(
             .looksAtSpace(node: node.id, incarnation: node.incarnation), after: 1_000)
         scheduleFlush(node)
+        if shape.placement != nil { schedule(.measure, on: node, after: 1_000) }
         announceLevels()
     }
 
@@ -125,6 +132,7 @@ extension World {
         for group in output.stoppedSnapshots { transfers.stop(group, from: node.id) }
         for wanted in output.snapshots { beginTransfer(wanted, node) }
         for (id, result) in output.changed { changed(id, result) }
+        for effect in output.placement { execute(effect, on: node) }
         if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
         for read in output.reads {
             node.count(read, by: 1)
@@ -136,13 +144,13 @@ extension World {
             events.schedule(.reads(place, read), after: delay)
         }
         for (group, message) in output.fromLog {
-            report(groups.create(message, of: group))
+            check(message, of: group)
             readLater(message, of: group, node)
         }
         for envelope in output.envelopes {
             guard envelope.to.store == nil else {
                 if case .raft(let message) = envelope.body {
-                    report(groups.create(message.message, of: message.group))
+                    check(message.message, of: message.group)
                 }
                 ship(envelope, from: node)
                 continue
@@ -153,6 +161,7 @@ extension World {
         }
         for (exchange, response) in output.responses {
             responded(exchange, node)
+            checkIsServed(exchange, response)
             events.schedule(
                 .answered(
                     exchange, response, node: node.id, incarnation: node.incarnation),

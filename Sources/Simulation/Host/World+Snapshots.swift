@@ -59,7 +59,7 @@ extension World {
     private func reaches(_ route: SnapshotTransfers.Route) -> Bool {
         let receiver = nodes[route.link.to]
         return network.passes(route.link) && !network.isLost() && receiver.isUp
-            && receiver.replica == route.wanted.to && passes(route.wanted.group, route.link)
+            && receiver.store == route.wanted.to.store && passes(route.wanted.group, route.link)
     }
 
     /// Delivers a chunk and returns the reply; nil if either is lost.
@@ -67,6 +67,7 @@ extension World {
         guard reaches(route) else { return nil }
         do throws(DecodeError) {
             let chunk = try SnapshotChunk(decoding: chunk.encoded)
+            guard try isAdmitted(chunk, on: nodes[route.link.to]) else { return nil }
             let answer = try nodes[route.link.to].disk.take(chunk, at: events.now)
             return network.isLost() ? nil : answer
         } catch {
@@ -75,20 +76,30 @@ extension World {
         }
     }
 
+    /// The receiver asks its shard before it stores the first chunk.
+    private func isAdmitted(_ chunk: SnapshotChunk, on node: SimNode) throws(DecodeError) -> Bool {
+        guard chunk.number == 0, shape.placement != nil else { return true }
+        var arrival = SnapshotArrival(of: chunk.group, chunk.snapshot, origin: chunk.origin)
+        _ = try arrival.take(chunk)
+        return node.cores[0].units.shard.admits(snapshotOf: arrival.region)
+    }
+
     /// Delivers the Raft snapshot message, if the receiver still has the complete snapshot.
     private func announce(_ identity: SnapshotIdentity, _ route: SnapshotTransfers.Route) {
         let (sender, receiver) = (nodes[route.link.from], nodes[route.link.to])
-        guard reaches(route) else { return }
+        guard reaches(route), let from = sender[route.wanted.group].status?.replica else { return }
         let effects = receiver.disk.stepIncoming(
             .told(identity), of: route.wanted.group, at: events.now)
         guard case .tell(let summary)? = effects.first else { return }
         let message = RaftMessage(
-            from: sender.replica, to: receiver.replica, term: route.wanted.term,
+            from: from, to: route.wanted.to, term: route.wanted.term,
             body: .snapshot(identity, route.wanted.beat))
         let shard = UnitAddress(core: 0, unit: .shard)
         var peer = PeerMessage(group: route.wanted.group, message: message)
         peer.summary = summary
-        let envelope = Envelope(from: shard, to: shard, body: .raft(peer))
+        var source = shard
+        if shape.placement != nil { source.store = sender.store }
+        let envelope = Envelope(from: source, to: shard, body: .raft(peer))
         arrives(receiver.place(0), .shard, .received(envelope))
     }
 }

@@ -181,16 +181,28 @@ struct DiskRules {
     /// A restart recovers the whole log, including the entries that are not applied (docs/bugs.md
     /// row 73).
     func recoverWholeLog(of disk: SimDisk, isRestart: Bool) throws(StorageError)
-        -> [RecoveredReplica]
+        -> RecoveredStore
     {
-        let store = try RecoveredReplica.all(log: disk.log, data: disk.engine)
+        let store = try RecoveredStore(log: disk.log, data: disk.engine)
         guard bug == .logIsForgotten, isRestart,
             let applied = try RecoveredReplica.applied(of: .first, in: disk.engine)
         else { return store }
         var batch = LogBatch()
         batch.cut(.first, from: applied.snapshot.position.index + 1)
         try disk.log.write(batch)
-        return try RecoveredReplica.all(log: disk.log, data: disk.engine)
+        return try RecoveredStore(log: disk.log, data: disk.engine)
+    }
+
+    /// Only a directory that was just created founds region 1.
+    func foundOnlyWhenNew(_ disk: SimDisk) throws(StorageError) {
+        guard bug == .firstRegionIsFoundedAgain, replica.store.number == 1,
+            try disk.log.recover().first?.base.isDestroyed == true,
+            try RecoveredReplica.applied(of: .first, in: disk.engine) == nil
+        else { return }
+        let start = SnapshotIdentity(position: .start, membership: Membership(voters: [replica]))
+        var batch = LogBatch()
+        batch.setBase(GroupBase(replica: replica, snapshot: start), of: .first)
+        try disk.log.write(batch)
     }
 
     /// A restart leaves the expiry time of every value as it is.

@@ -63,6 +63,20 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case unknownRegionIsIgnored
     /// A member is reported with the current level although its program is older.
     case levelIsAssumed
+    /// The log of a removed replica is deleted before the data with its splits is flushed.
+    case destructionSkipsFlush
+    /// An erasure leaves out the last of its spans.
+    case erasureEndsEarly
+    /// Store 1 founds region 1 again after its replica has moved away.
+    case firstRegionIsFoundedAgain
+    /// Compactions keep their time when a region with an earlier one arrives.
+    case expiryIsNotSuspended
+
+    /// The bugs that need a replica to move.
+    static let ofPlacement: [HostBug] = [
+        .destructionSkipsFlush, .erasureEndsEarly, .firstRegionIsFoundedAgain,
+        .expiryIsNotSuspended,
+    ]
 
     /// The bugs that need several nodes and a split.
     static let ofRegions: [HostBug] = [
@@ -76,7 +90,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .stagedCountsAsRestored,
             .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
             .probesOvertake,
-        ] + ofRegions
+        ] + ofRegions + ofPlacement
 
     /// Single-node bugs that replication could hide or spread.
     static let alsoInClusters: [HostBug] = [
@@ -110,7 +124,8 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
         case .levelIsAssumed, .mergeLosesLast, .longReadsTakeAllThreads, .mergeReversed,
             .expiryStartsAnew,
             .tagChangesAtRestart,
-            .probesOvertake, .respondedTwice, .snapshotLacksTime:
+            .probesOvertake, .respondedTwice, .snapshotLacksTime, .destructionSkipsFlush,
+            .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended:
             nil
         }
     }

@@ -59,6 +59,23 @@ struct HostRules: Sendable {
         bug != .unknownRegionIsIgnored || node[group].status != nil
     }
 
+    // MARK: Placement
+
+    /// The steps of `ReplicaDestruction` in their order, or one deletion for each span of a range.
+    func actions(of job: ClearStep.Job) -> [ClearStep.Action] {
+        switch job {
+        case .erase(let range):
+            let spans = RegionDescriptor.spansOfKeys(in: range)
+            return spans.dropLast(bug == .erasureEndsEarly ? 1 : 0).map { .delete($0) }
+        case .destroy(let old):
+            return (bug == .destructionSkipsFlush ? [] : [.flush]) + [.tombstone(old)]
+                + old.spans.map { .delete($0) } + [.deleteMetadata(old), .flush]
+        }
+    }
+
+    /// Compactions drop nothing while a region with an earlier time may arrive.
+    var suspendsExpiry: Bool { bug != .expiryIsNotSuspended }
+
     // MARK: Stores
 
     /// A node announces the level of its own program.

@@ -65,6 +65,14 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether the bug needs a replica to move.
+    package var isOfPlacement: Bool {
+        switch self {
+        case .hostOfCluster(let bug): HostBug.ofPlacement.contains(bug)
+        case .node, .raft, .host: false
+        }
+    }
+
     private var needsTwoPhases: Bool {
         if case .node(let mutation) = self { mutation.needsTwoPhases } else { false }
     }
@@ -103,6 +111,10 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         options.splits = isOfRegions ? SplitShape.countMax : 0
         options.versionedSplits = isOfVersions ? SplitShape.countMax : 0
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
+        if isOfPlacement {
+            (options.hasPlacement, options.nodes) = (true, 4 + Int(seed % 3))
+            (options.splits, options.versionedSplits) = (nil, nil)
+        }
         if let steadyLoad {
             (options.isSteady, options.load) = (true, steadyLoad)
             options.nodes = isOfCluster ? 3 : 1
@@ -148,7 +160,7 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
-        if bug.isOfCluster, bug.steadyLoad == nil {
+        if bug.isOfCluster, bug.steadyLoad == nil, !bug.isOfPlacement {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
                 let scenario =
                     bug.isOfRegions

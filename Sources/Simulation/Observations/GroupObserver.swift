@@ -22,6 +22,8 @@ struct GroupObserver {
         /// The last index that `takeCommitted` has returned, and when.
         var taken: LogIndex = 0
         var takenAt = Instant.origin
+        /// The entry that has created the region.
+        var split: (record: Bytes, parent: GroupID)?
     }
 
     /// The groups in the order of their appearance, so region 1 is the first.
@@ -42,6 +44,14 @@ struct GroupObserver {
         ids.firstIndex(of: id).map { groups[$0].takenAt } ?? .origin
     }
 
+    /// The last entry that any replica has applied; that of its split for a new region, with the
+    /// region in whose log it is.
+    func lastCommitted(of id: GroupID) -> (record: Bytes, index: LogIndex, group: GroupID)? {
+        guard let group = ids.firstIndex(of: id).map({ groups[$0] }) else { return nil }
+        if let record = group.committed.records[group.taken] { return (record, group.taken, id) }
+        return group.split.map { ($0.record, group.taken, $0.parent) }
+    }
+
     /// Adds the group if it is new, and returns its place.
     @discardableResult
     mutating func notice(_ id: GroupID) -> Int {
@@ -55,6 +65,7 @@ struct GroupObserver {
     mutating func noteSplit(of parent: GroupID, child: GroupID) {
         let (old, new) = (notice(parent), notice(child))
         groups[new].taken = groups[old].taken
+        groups[new].split = groups[old].committed.records[groups[old].taken].map { ($0, parent) }
     }
 
     // MARK: Messages
@@ -151,7 +162,7 @@ struct GroupObserver {
         let found = possible.map { membership in
             Commitment().commits(index, as: membership) { replica in
                 // The content of a wiped disk is unknown.
-                guard let holder = nodes.first(where: { $0.replica == replica }) else {
+                guard let holder = nodes.first(where: { $0.store == replica.store }) else {
                     return true
                 }
                 return holder.disk.log.wouldKeep(record, at: index, of: group)
@@ -168,7 +179,7 @@ struct GroupObserver {
         _ status: GroupStatus, on node: SimNode
     ) -> (violation: Violation?, isNewLeader: Bool) {
         let replica = node[status.group]
-        let before = replica.status
+        let before = replica.status?.replica == status.replica ? replica.status : nil
         replica.status = status
         if status.region.isInitialized, replica.memberships.last != status.membership {
             replica.memberships.append(status.membership)

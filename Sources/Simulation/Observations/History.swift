@@ -188,6 +188,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case monotonicProgress, commitment, resends, determinism
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
     case progress, cleanupProgress, retention
+    case placement, destruction, claims, availability, expectation
 }
 
 /// A property that does not hold.

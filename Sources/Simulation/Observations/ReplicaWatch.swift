@@ -35,6 +35,12 @@ final class ReplicaWatch {
         for (index, record) in zip(first..., records) { entries[index] = record }
     }
 
+    /// The replica is destroyed. A later one of this region begins with a snapshot.
+    func forget() {
+        crash()
+        entries = [:]
+    }
+
     func crash() {
         status = nil
         memberships = []

@@ -104,6 +104,13 @@ package struct TimeObserver {
         }
     }
 
+    /// The replica has stopped for good.
+    mutating func noteEnd(of group: GroupID, on node: Int, at now: Instant) {
+        var new = Replica(history: replicas[node][group]?.history ?? GroupTime())
+        new.history.stop(at: now)
+        replicas[node][group] = new
+    }
+
     /// Compares the time of a leader with its last sample, and that of a new leader with the log.
     /// - Parameter isLatestLeader: whether no replica leads in a later term.
     package mutating func check(

@@ -29,6 +29,8 @@ extension World {
             }
         }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
+        for request in admin.requests { found.append("no result for \(request.content.shown)") }
+        if shape.placement != nil, let misplacement { found.append(misplacement) }
         if locks.count > 0 { found.append("\(locks.count) parts are locked") }
         for asked in operation.askedInRegions {
             found.append("the operator got no result for \(asked)")
@@ -102,10 +104,16 @@ extension World {
 
     /// Checks the stored data of a node that has restarted.
     func checkRestart(_ node: SimNode, crashedAt: Instant?) {
+        checkStored(crashedAt: crashedAt) { _ in node }
+    }
+
+    /// - Parameter holder: the node on which a stored key is read.
+    func checkStored(crashedAt: Instant?, holder: (Key) -> SimNode) {
         var stored: [Key: Bytes] = [:]
         for key in SimKeys.sorted where !regions.isDeleting(key) {
             do {
-                let record = try node.disk.engine.get(.raw, RawSpace.key(key), tier: .disk)
+                let engine = holder(RawSpace.key(key)).disk.engine
+                let record = try engine.get(.raw, RawSpace.key(key), tier: .disk)
                 guard case .found(let bytes) = record else { continue }
                 stored[key] = try RawRecord.value(of: bytes, at: WallTime(milliseconds: 0))?.value
             } catch {

@@ -23,11 +23,15 @@ extension World {
         for item in items {
             switch item {
             case .install(let stage, _, _): noteInstalled(stage, node)
+            case .clear(let step): checkDeletion(step, on: node)
             case .apply(_, let apply):
                 report(
                     groups.apply(through: apply.through, of: apply.group, on: node, among: nodes))
                 while let entry = groups.takeCommitted(of: apply.group, at: events.now) {
-                    guard let batch = batch(entry.record, entry.index) else { continue }
+                    guard let batch = batch(entry.record, entry.index) else {
+                        noteMembership(in: entry.record, of: apply.group)
+                        continue
+                    }
                     noteCommitted(batch, of: apply.group)
                 }
                 // Neither the data nor the log of the new region is on disk yet.
@@ -64,7 +68,15 @@ extension World {
     /// Runs after each turn of a core.
     func checkReplicas(of core: SimCore, _ node: SimNode, touched: [GroupID]) {
         var hasNewRange = false
-        for group in core.units.shard.groups {
+        let present = core.units.shard.groups
+        for replica in node.replicas
+        where replica.status != nil && node.core(of: replica.group) === core
+            && !present.contains(replica.group)
+        {
+            replica.status = nil
+            time.noteEnd(of: replica.group, on: node.id, at: events.now)
+        }
+        for group in present {
             guard let status = core.units.shard.status(of: group) else { continue }
             let replica = node[group]
             if replica.status?.region.route != status.region.route { hasNewRange = true }
@@ -96,6 +108,7 @@ extension World {
     /// Whether every replica has applied everything, under one leader.
     var hasConverged: Bool {
         guard nodes.count > 1 else { return true }
+        guard shape.placement == nil else { return network.underWay == 0 && misplacement == nil }
         return network.underWay == 0 && groups.ids.allSatisfy { hasConverged($0) }
     }
 
@@ -120,6 +133,7 @@ extension World {
         where call.settledAt == nil && (call.answer == nil || call.answer?.isUnknown == true) {
             history.settle(call.id, at: events.now)
         }
+        guard shape.placement == nil else { return checkCopies() }
         do throws(StorageError) {
             if let found = try ReplicasEqual.difference(nodes.map(\.disk.engine)) {
                 violate(.replicasEqual, found)

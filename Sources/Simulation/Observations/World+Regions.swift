@@ -36,6 +36,7 @@ extension World {
         guard !halves.isEmpty else { return }
         for half in halves where half.route.region != group {
             groups.noteSplit(of: group, child: half.route.region)
+            members.noteSplit(of: group, child: half.route.region)
             time.noteSplit(of: group, child: half.route.region)
             report(versions.noteSplit(batch, child: half.route.region))
             if half.versionedRange.isEmpty, let border = half.rawRange.end {

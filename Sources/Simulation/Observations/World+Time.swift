@@ -18,7 +18,8 @@ extension World {
     @discardableResult
     func noteTime(of replica: ReplicaWatch, _ node: SimNode) -> WallTime? {
         guard let core = node.core(of: replica.group), node.isUp,
-            replica.group == .first || replica.status?.region.isInitialized == true
+            replica.group == .first && shape.placement == nil
+                || replica.status?.region.isInitialized == true
         else { return nil }
         let now = node.clock.now(at: events.now)
         let known = core.time(of: replica.group, at: now)
@@ -42,11 +43,14 @@ extension World {
     /// Checks that converged nodes agree on the group's time.
     /// A scenario has waited for a heartbeat, so a node without that time uses its wall clock.
     func checkTimesAgree(of members: [SimNode]) {
-        // The followers of a sleeping group do not hear how its leader adjusts the time.
+        // The followers of a sleeping group do not hear how its leader adjusts the time, and their
+        // clocks drift until it wakes. The clocks of a scenario do not drift.
+        let isExact = options.script != nil && groups.count == 1
         for group in groups.ids {
             let sleepsAt = groups.lastCommitTime(of: group) + TimeObserver.recordedEvery
-            if groups.count == 1 || events.now < sleepsAt {
-                checkTimesAgree(of: members, in: group)
+            if isExact || events.now < sleepsAt {
+                let holders = members.filter { shape.placement == nil || $0[group].status != nil }
+                checkTimesAgree(of: holders, in: group)
             }
         }
     }

@@ -15,7 +15,7 @@ extension World {
 
     /// The leader of the latest term, if its whole log is committed, so that its membership is
     /// current.
-    private func stableLeader(of group: GroupID) -> SimNode? {
+    func stableLeader(of group: GroupID) -> SimNode? {
         nodes.first { node in
             guard let status = node[group].status, status.isServing else { return false }
             return status.term == groups.lastTerm(of: group) && status.commit == status.last
@@ -43,11 +43,11 @@ extension World {
     }
 
     /// Requests a change of one region from its leader.
-    func ask(_ change: GroupChange, in group: GroupID) {
+    func ask(_ change: GroupChange, in group: GroupID, keeping stores: StoreTable? = nil) {
         guard let node = leader(of: group) else { return }
         let id = operation.beginInRegion(change, of: node.id, at: events.now)
         note(-1, .named("operator"), "asks node \(node.id): \(change)" + group.suffix)
-        arrives(node.place(0), .shard, .change(group, id, change, nil))
+        arrives(node.place(0), .shard, .change(group, id, change, stores))
     }
 
     func changed(_ id: GroupChangeID, _ result: GroupChangeResult) {

@@ -15,6 +15,7 @@ package struct Report: Sendable {
     package var crashes: Int
     package var failpointHits: [Failpoint: Int]
     package var syncs: Int
+    package var clearSteps: Int
     package var acknowledgedWrites: Int
     package var undecided: Int
     package var twoPhaseCommits: Int
@@ -43,6 +44,7 @@ package struct Report: Sendable {
         crashes = world.tally.crashes
         failpointHits = world.tally.failpointHits
         syncs = world.tally.syncs
+        clearSteps = world.tally.clearSteps
         acknowledgedWrites =
             world.history.calls.filter { $0.isAcknowledged && $0.mayHaveWritten }.count
         undecided = world.tally.undecided

@@ -7,6 +7,8 @@ struct Tally {
     var crashes = 0
     /// The syncs of all logs together. A `CrashPoint` refers to this number.
     var syncs = 0
+    /// The steps of all destructions and erasures. A `ClearCrash` refers to this number.
+    var clearSteps = 0
     /// The snapshots that were installed.
     var snapshots = 0
     /// The number of keys whose linearizability search reached its step limit.

@@ -7,6 +7,7 @@ internal import API
 internal import Base
 internal import Commands
 internal import Node
+internal import Placement
 internal import Raft
 internal import Raw
 internal import Replication
@@ -132,7 +133,7 @@ struct TraceHash {
 
     mutating func mix(_ event: Event) {
         switch event {
-        case .placement: break
+        case .placement: mix(100)
         case .received(let envelope): mix(envelope)
         case .logged(_, let token): mix(1, token.number)
         case .applied(_, let index): mix(2, index)
@@ -169,7 +170,7 @@ struct TraceHash {
 
     mutating func mix(_ effect: Effect) {
         switch effect {
-        case .placement: break
+        case .placement: mix(101)
         case .append(let append):
             mix(20, append.write.token.number)
             for record in append.records { mix(record) }
@@ -213,7 +214,12 @@ struct TraceHash {
         mix(UInt64(envelope.from.core) << 16 | UInt64(envelope.to.core))
         mix(UInt64(envelope.from.store?.number ?? 0) << 32 | UInt64(envelope.to.store?.number ?? 0))
         switch envelope.body {
-        case .placement, .located, .zones: break
+        case .placement(let message):
+            var bytes = Bytes()
+            message.append(1, to: &bytes)
+            mix(bytes)
+        case .located(let locations): mix(102, UInt64(locations.count))
+        case .zones(let zones): mix(103, UInt64(zones.count))
         case .request(let request):
             mix(30, request.number)
             mix(UInt64(request.commands.count))

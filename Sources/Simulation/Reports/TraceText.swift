@@ -12,7 +12,7 @@ internal import Transactions
 extension Event {
     var shown: String {
         switch self {
-        case .placement: ""
+        case .placement(let event): event.shown
         case .received(let envelope): "← \(envelope.shown)"
         case .logged(let group, let token): "logged \(token)\(group.suffix)"
         case .applied(let group, let index): "applied up to entry \(index)\(group.suffix)"
@@ -51,7 +51,7 @@ extension Event {
 extension Effect {
     var shown: String {
         switch self {
-        case .placement: ""
+        case .placement(let effect): effect.shown
         case .append(let append):
             "append \(append.write.token): \(append.records.count) entries "
                 + "from \(append.write.firstIndex) on\(append.group.suffix)"
@@ -130,7 +130,9 @@ extension Envelope {
     var shown: String {
         let route = "\(from.shown)→\(to.shown)"
         switch body {
-        case .placement, .located, .zones: return ""
+        case .placement(let message): return "\(route) \(message.shown)"
+        case .located(let locations): return "\(route) located \(locations.shown)"
+        case .zones(let zones): return "\(route) zones of \(zones.count) stores"
         case .request(let request):
             let commands = request.commands.map(\.shown).joined(separator: "; ")
             return

@@ -36,7 +36,7 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     status                 a line for each node
 ///
-/// `World+RegionScenario` has the commands for regions.
+/// `World+RegionScenario` and `World+PlacementScenario` have further commands.
 ///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
@@ -51,6 +51,7 @@ package struct Scenario {
     private var world: World?
     private var lines: [String] = []
     private var trace: ((String) -> Void)?
+    private var clearCrash: ClearCrash?
     private let bug: KnownBug?
     private let sink: ((CheckerName) -> Void)?
     /// The checkers that reported a violation.
@@ -93,17 +94,27 @@ package struct Scenario {
     ) -> (text: String, checkers: Set<CheckerName>) {
         var scenario = Scenario(bug: bug, sink: sink)
         scenario.trace = trace
+        scenario.play(text)
+        return (scenario.lines.joined(separator: "\n"), scenario.checkers)
+    }
+
+    /// Runs a scenario in which a node crashes at that step; nil if it has no cluster.
+    static func report(of text: String, bug: KnownBug?, crash: ClearCrash?) -> Report? {
+        var scenario = Scenario(bug: bug, sink: nil)
+        scenario.clearCrash = crash
+        scenario.play(text)
+        return scenario.world.map { Report(of: $0) }
+    }
+
+    private mutating func play(_ text: String) {
         for line in text.split(separator: "\n") where !line.hasPrefix(" ") {
-            scenario.lines.append(String(line))
+            lines.append(String(line))
             let words = line.split(separator: " ").map(String.init)
             guard !line.hasPrefix("#") else { continue }
-            if !scenario.play(words[0], Array(words.dropFirst())) {
-                scenario.lines.append("  no such command")
-            }
-            scenario.collect()
+            if !play(words[0], Array(words.dropFirst())) { lines.append("  no such command") }
+            collect()
         }
-        scenario.end()
-        return (scenario.lines.joined(separator: "\n"), scenario.checkers)
+        end()
     }
 
     // MARK: Commands
@@ -124,7 +135,8 @@ package struct Scenario {
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
-            return world.playRegions(verb, words) || play(verb, words, in: world)
+            return world.playPlacement(verb, words) || world.playRegions(verb, words)
+                || play(verb, words, in: world)
         default: return false
         }
     }
@@ -141,6 +153,12 @@ package struct Scenario {
         case "apply": shape.applyMicroseconds = UInt64(value)
         case "targeted-faults": shape.targetedFaultsOfTen = UInt64(value)
         case "part-keys": shape.commits.keysPerPart = value
+        case "replicas":
+            shape.placement = PlacementShape()
+            shape.placement?.replicas = value
+        case "zones": shape.placement?.zones = value
+        case "replace-after": shape.placement?.replaceAfterSeconds = UInt64(value)
+        case "balance": shape.placement?.balances = value != 0
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)
         case "network": shape.networkMicroseconds = UInt64(value)
@@ -155,6 +173,7 @@ package struct Scenario {
         options.shape = shape
         options.script = Array(repeating: [], count: 9)
         options.failpoints = []
+        options.clearCrash = clearCrash
         let world = World(options)
         world.recorder.begin()
         world.violationSink = sink

@@ -10,11 +10,19 @@ struct ScenarioRecorder {
     /// Whether a follower has received a split since a command began to wait.
     private(set) var hasSplitAtFollower = false
 
+    /// The last line of the output, also after it was taken.
+    private(set) var lastLine = ""
+    /// The nanoseconds before each step of a destruction or erasure; nil: drawn.
+    var hostDelay: UInt64?
+
     mutating func begin() { isRecording = true }
 
-    mutating func end() { isRecording = false }
+    mutating func end() { (isRecording, hostDelay) = (false, nil) }
 
-    mutating func add(_ line: String) { lines.append(line) }
+    mutating func add(_ line: String) {
+        lines.append(line)
+        lastLine = line
+    }
 
     /// Removes and returns the output so far.
     mutating func takeLines() -> [String] {

@@ -55,7 +55,9 @@ enum ScenarioSyntax {
 
     static func status(_ node: SimNode) -> String {
         let name = "\(node.id + 1)"
-        guard node.isUp, let status = node.status else { return name + " is down" }
+        guard node.isUp, let status = node.status else {
+            return name + (node.isUp ? " has no replica of region 1" : " is down")
+        }
         let role =
             switch (status.role, status.leader) {
             case (.leader, _): "leads"

@@ -22,7 +22,7 @@ extension World {
     func playRegions(_ verb: String, _ words: [String]) -> Bool {
         let node = nodes.first { words.first == "\($0.id + 1)" }
         let named =
-            words.count == 3 && words[1] == "of" ? regions.owner(ofStored: border(words[2])) : nil
+            words.count == 3 && words[1] == "of" ? region(named: words[2]) : nil
         switch (verb, node, named) {
         case ("split", _, _) where words.count == 1: split(border: border(words[0]))
         case ("await", _, _) where words == ["splits"]:
@@ -49,6 +49,10 @@ extension World {
         default: return false
         }
         return true
+    }
+
+    func region(named word: String) -> GroupID {
+        word == "system" ? .first : regions.owner(ofStored: border(word))
     }
 
     private func border(_ word: String) -> Key {

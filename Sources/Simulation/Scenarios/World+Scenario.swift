@@ -155,11 +155,12 @@ extension World {
                 resumes(node.place(core.index))
             }
         }
+        guard shape.placement == nil else { return finishPlacementScenario() }
         let end = events.now + Self.waitLimit
         while !hasSettled, let next = events.nextInstant, next < end { runNextEvent() }
         if !hasSettled { violate(.liveness, "the members do not converge: \(unfinishedWork)") }
         checkCleanup()
-        let members = self.members
+        let members = memberNodes
         do throws(StorageError) {
             if hasSettled, let found = try ReplicasEqual.difference(members.map(\.disk.engine)) {
                 violate(.replicasEqual, found)
@@ -168,11 +169,11 @@ extension World {
             violate(.replicasEqual, "the data cannot be read: \(error)")
         }
         advance(UInt64(shape.electionMilliseconds) * 1_000_000)
-        if hasSettled { checkTimesAgree(of: self.members) }
+        if hasSettled { checkTimesAgree(of: memberNodes) }
         report(checkHistory() + checkVersions())
     }
 
-    private var members: [SimNode] {
+    private var memberNodes: [SimNode] {
         guard let membership = presentLeader?.status?.membership else { return [] }
         return nodes.filter { membership.contains($0.replica) }
     }
@@ -183,7 +184,7 @@ extension World {
         guard asked.allSatisfy({ operation.hasAskedToRemove($0) }), regions.closedRangeCount == 0,
             network.underWay == 0, clients.areDone, versioned.isIdle, locks.count == 0
         else { return false }
-        let members = self.members
+        let members = memberNodes
         return groups.ids.allSatisfy { group in
             guard let leader = leader(of: group)?[group].status, leader.isServing else {
                 return false

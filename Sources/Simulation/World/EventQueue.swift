@@ -62,6 +62,11 @@ enum WorldEvent: Sendable {
     /// Advances the clock to the end of a scenario's `run` command.
     case goesOn
     case looksAtSpace(node: Int, incarnation: Int)
+    indirect case host(HostTask, node: Int, incarnation: Int)
+    /// The operator of a cluster with placement repeats its requests, and may think of a new one.
+    case adminLooks
+    /// The operator wipes a machine whose store is removed.
+    case retires(node: Int)
     case steady(SteadyEvent)
     /// An event that a failpoint delayed.
     indirect case delayed(WorldEvent)

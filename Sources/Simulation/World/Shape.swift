@@ -142,6 +142,8 @@ package struct Shape: Sendable {
     package var failpoints: [FailpointSetting] = []
     package var commits = CommitShape()
     package var splits = SplitShape()
+    /// nil: every store has every region.
+    package var placement: PlacementShape?
 
     package init() {}
 
@@ -275,7 +277,8 @@ package struct Shape: Sendable {
 
     /// Whether an operator is needed to bring all stores into the group at the end.
     var hasOperator: Bool {
-        spares > 0 || faults.contains { $0.fault == .membership || $0.fault == .wipe }
+        guard placement == nil else { return false }
+        return spares > 0 || faults.contains { $0.fault == .membership || $0.fault == .wipe }
     }
 
     /// A one-line description for reports.
@@ -288,7 +291,7 @@ package struct Shape: Sendable {
             doubled \(doubledOfThousand)/1000, drift \(driftPartsPerMillion) ppm, \
             election \(electionMilliseconds) ms, targeted faults \(targetedFaultsOfTen)/10,
             """
-        return (nodes + spares > 1 ? network + " " : "") + """
+        return (placement?.summary ?? "") + (nodes + spares > 1 ? network + " " : "") + """
             \(cores) cores, \(clients) clients, \(keys) keys, sync \(syncMicroseconds) µs, \
             cold \(coldOfTen)/10, ttl \(timeToLiveOfTen)/10, \
             short time-outs 1/\(shortTimeoutEvery), leaves 1/\(leavesEvery), \

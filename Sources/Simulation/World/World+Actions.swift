@@ -29,6 +29,7 @@ extension World {
         case .moveLeader(let group, let node): ask(.transfer(to: nodes[node].store), in: group)
         case .split(let border): split(border: border)
         case .wipe(let node): wipe(nodes[node])
+        case .retire(let node): retire(nodes[node])
         case .upgrade(let node): upgrade(nodes[node])
         }
     }

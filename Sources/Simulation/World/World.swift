@@ -51,12 +51,14 @@ package final class World {
     var coordinatorStops: CoordinatorStops
     var operation: SimOperator
     var splits: SplitSchedule
+    var admin: PlacementOperator
 
     // The observers.
     var history = History()
     var effectOrder = EffectOrder()
     var groups = GroupObserver()
     var regions = RegionObserver()
+    var members = MemberObserver()
     var time: TimeObserver
     var versions = VersionObserver()
     var locks: LockObserver
@@ -99,6 +101,7 @@ package final class World {
         targeted = TargetedFaults(shape: shape, generator: targetStream)
         coordinatorStops = CoordinatorStops(shape: shape, generator: stopStream)
         operation = SimOperator(shape: shape, generator: root.split())
+        admin = PlacementOperator(shape: shape, generator: root.split())
         splits = SplitSchedule(shape: shape, generator: splitStream)
         time = TimeObserver(nodeCount: shape.nodeCount)
         locks = LockObserver(timeToLive: shape.commits.lockTimeToLive)
@@ -127,6 +130,7 @@ package final class World {
 
     func begin() {
         beginSplits()
+        beginPlacement()
         for node in nodes { start(node) }
         for client in 0..<clients.count {
             events.schedule(.clientActs(client), after: hostStream.next() % 1_000_000)
@@ -158,6 +162,7 @@ package final class World {
             drain()
         }
         checkCleanup()
+        checkPlacementRests()
         drain()
         checkAnswered()
         checkNothingIsLeft()
@@ -170,7 +175,9 @@ package final class World {
     private func drain() {
         // A cluster must converge within this time. It includes the 30 seconds after which a
         // request times out whose reply was dropped.
-        let limit = events.now + shape.duration + .seconds(nodes.count > 1 ? 45 : 120)
+        let limit =
+            events.now + shape.duration + .seconds(nodes.count > 1 ? 45 : 120)
+            + (shape.placement?.settlingTime ?? .zero)
         while let next = events.nextInstant, next < limit, violations.count < 20, !isAtRest {
             runNextEvent()
         }
@@ -189,7 +196,7 @@ package final class World {
         return clients.areDone && bank.isIdle && !bank.hasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
             && operation.asked == nil && areSplitsDone && regions.closedRangeCount == 0
-            && locks.count == 0
+            && locks.count == 0 && admin.isIdle
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.
@@ -262,6 +269,10 @@ package final class World {
         case .cuts(let links, let length, let other):
             cutTargeted(links, for: length, restarts: other)
         case .operatorLooks: operatorLooks()
+        case .retires(let node): retire(nodes[node])
+        case .adminLooks: adminLooks()
+        case .host(let task, let node, let life):
+            if nodes[node].incarnation == life, nodes[node].isUp { run(task, on: nodes[node]) }
         case .regionsChange: changeRegions()
         case .heals: healAll()
         case .goesOn: break

@@ -33,6 +33,8 @@ package enum WorldAction: Hashable, Sendable {
     case split(border: Key)
     /// The node loses its disk, and comes back as a new store.
     case wipe(node: Int)
+    /// The node stops and loses its disk. It stays an empty machine until it joins again.
+    case retire(node: Int)
     /// The node restarts with the current program.
     case upgrade(node: Int)
 }

@@ -8,6 +8,10 @@ package struct WorldOptions: Sendable {
     package var seed: UInt64
     package var duration: Duration
     package var nodes = 1
+    /// Whether regions are placed on a subset of the nodes, some of which join later.
+    package var hasPlacement = false
+    /// Whether moves are the only disturbance of such a world; nil: drawn.
+    package var isCalm: Bool?
     /// Whether it is a steady world, which ignores the duration and the shape.
     package var isSteady = false
     /// The only load of a steady world; nil: the seed selects three.
@@ -16,6 +20,7 @@ package struct WorldOptions: Sendable {
     package var shape: Shape?
     package var script: [[ScriptStep]]?
     package var crashPoint: CrashPoint?
+    var clearCrash: ClearCrash?
     /// nil: drawn with the shape.
     package var failpoints: [FailpointSetting]?
     package var hostBug: HostBug?
@@ -50,14 +55,18 @@ package struct WorldOptions: Sendable {
         let ofStops = generator.split()
         var ofSplits = generator.split()
         if shape == nil {
-            drawn.splits = SplitShape(for: drawn, count: splits, from: &ofSplits)
+            let splitCount = splits ?? (hasPlacement ? Int(ofSplits.next() % 5) : nil)
+            drawn.splits = SplitShape(for: drawn, count: splitCount, from: &ofSplits)
             drawn.splits.drawVersionedKeys(count: versionedSplits, from: &ofSplits)
             // The borders alone cut transactions into parts then.
             if !drawn.splits.versionedKeys.isEmpty, ofSplits.chance(2, in: 3) {
                 drawn.commits.keysPerPart = keysPerPart ?? Limits.keysPerPart
             }
         }
-        if !drawn.splits.keys.isEmpty {
+        if shape == nil, hasPlacement {
+            drawn.drawPlacement(on: nodes, isCalm: isCalm, from: &ofSplits)
+        }
+        if !drawn.splits.keys.isEmpty || drawn.placement != nil {
             // As in production, a single count must not exceed the limit.
             drawn.readsWaitingLimit = max(drawn.readsWaitingLimit, 2 * Limits.regionsCountedAtOnce)
         }

@@ -2,17 +2,20 @@
 /// that expire.
 internal import Base
 internal import Raw
+package import Replication
 package import Storage
 
 package struct ReplicasEqual {
     /// Describes a difference between the first engine and any other; nil if all are equal.
+    /// - Parameter spans: the keys to compare; nil for all.
     package static func difference(
-        _ engines: [any KeyValueEngine]
+        _ engines: [any KeyValueEngine], in spans: [KeySpan]? = nil
     ) throws(StorageError) -> String? {
         guard let first = engines.first else { return nil }
-        let wanted = try content(of: first)
+        let spans = spans ?? ColumnFamily.allCases.map { KeySpan($0, .all) }
+        let wanted = try content(of: first, in: spans)
         for (number, engine) in engines.enumerated().dropFirst() {
-            let found = try content(of: engine)
+            let found = try content(of: engine, in: spans)
             if found == wanted { continue }
             let keys = Set(wanted.keys).union(found.keys).sorted { $0 < $1 }
             let differing = keys.filter { wanted[$0] != found[$0] }.map(\.shown)
@@ -21,13 +24,14 @@ package struct ReplicasEqual {
         return nil
     }
 
-    private static func content(
-        of engine: any KeyValueEngine
+    static func content(
+        of engine: any KeyValueEngine, in spans: [KeySpan]
     ) throws(StorageError) -> [Key: Bytes] {
         var content: [Key: Bytes] = [:]
-        for family in ColumnFamily.allCases {
+        for span in spans {
+            let (family, range) = (span.family, span.range)
             let name = Bytes("\(family) ".utf8)
-            _ = try engine.view().scan(family, .all, reverse: false, tier: .disk) { key, value in
+            _ = try engine.view().scan(family, range, reverse: false, tier: .disk) { key, value in
                 // A replica that installed a snapshot keeps this marker until its next apply.
                 if family == .meta, key.starts(with: Bytes("staged/".utf8)) { return .more }
                 // Replicas drop expired values at different times.

@@ -93,6 +93,8 @@ private struct RequestDraw {
         let isAccepted = !isRaw && !request.isRead && request.path != "/v1/batch"
         if generator.chance(isAccepted ? 8 : 1, in: 16) {
             request.headers.append((.idempotencyKey, name))
+            // A transaction with a key writes its outcome, even if its operations only read.
+            if request.path == "/v1/txn" { request.isRead = false }
         }
         if generator.chance(1, in: 8) { request.timeout = .milliseconds(generator.pick(1...10)) }
         return request

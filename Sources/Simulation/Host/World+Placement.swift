@@ -1,0 +1,130 @@
+/// The host's part of placement: destruction and erasure, the file with the cluster's state, the
+/// sizes of regions, and the time that compactions use.
+internal import Base
+internal import Node
+internal import Placement
+internal import Raft
+internal import Raw
+internal import Replication
+internal import Storage
+
+/// What a host does for placement after a delay.
+enum HostTask: Sendable {
+    /// The step enters the queue of the log or the data.
+    case clear(ClearStep)
+    /// The state reaches its file.
+    case keep(ClusterState)
+    case measure
+}
+
+extension World {
+    /// A stored byte counts as this many, so that the few keys of a world are worth balancing.
+    private static let sizeScale: UInt64 = 1 << 14
+
+    func execute(_ effect: PlacementEffect, on node: SimNode) {
+        switch effect {
+        case .destroy(let destruction): begin(.destroy(destruction), on: node)
+        case .erase(let range): begin(.erase(range), on: node)
+        case .keep(let state): schedule(.keep(state), on: node, after: drawHostDelay())
+        case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
+        case .answer(let number, let answer): answered(number, answer)
+        case .note: break  // the trace has it
+        }
+    }
+
+    func run(_ task: HostTask, on node: SimNode) {
+        switch task {
+        case .clear(let step):
+            if case .tombstone = step.action {
+                if node.disk.submit([SimDisk.LogItem.clear(step)]) { scheduleWrite(.log, node) }
+            } else if node.disk.submit([SimDisk.DataItem.clear(step)]) {
+                scheduleWrite(.data, node)
+            }
+        case .keep(let state):
+            if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
+        case .measure: measure(node)
+        }
+    }
+
+    func schedule(_ task: HostTask, on node: SimNode, after delay: UInt64) {
+        events.schedule(.host(task, node: node.id, incarnation: node.incarnation), after: delay)
+    }
+
+    /// Usually short. Some delays let a whole move pass.
+    private func drawHostDelay() -> UInt64 {
+        if let fixed = recorder.hostDelay { return fixed }
+        let isSlow = options.script == nil && events.now < healsAt && diskStream.chance(1, in: 20)
+        return diskStream.next() % (isSlow ? shape.electionNanoseconds : shape.hopNanoseconds)
+    }
+
+    // MARK: Destruction and erasure
+
+    private func begin(_ job: ClearStep.Job, on node: SimNode) {
+        node.clearingCount += 1
+        proceed(to: ClearStep(rules.actions(of: job)[...], of: job), of: job, on: node)
+    }
+
+    /// A worker of the disk has reported the step as done.
+    func finish(_ step: ClearStep, on node: SimNode) {
+        guard node.isUp else { return }
+        tally.clearSteps += 1
+        note(node.id, .named("disk"), "has done the \(step.shown)")
+        recorder.noteStep("\(step.action.name) \(node.id + 1)")
+        if let point = options.clearCrash, point.step == tally.clearSteps {
+            if point.losesUnflushed { node.disk.engine.crash() }
+            let tail: SimDisk.Tail = point.losesUnflushed ? .lost : .kept
+            return crash(node, tail: tail, downNanoseconds: shape.quickRestartNanoseconds)
+        }
+        targetStepOfMove(on: node)
+        proceed(to: step.next, of: step.job, on: node)
+    }
+
+    private func proceed(to step: ClearStep?, of job: ClearStep.Job, on node: SimNode) {
+        if let step { return schedule(.clear(step), on: node, after: drawHostDelay()) }
+        node.clearingCount -= 1
+        let event: PlacementEvent
+        switch job {
+        case .destroy(let destruction):
+            node.disk.forget(destruction.group)
+            node[destruction.group].forget()
+            tally.countChange("destroyed")
+            event = .destroyed(destruction.group)
+        case .erase(let range): event = .erased(range)
+        }
+        post(.placement(event), to: node.place(0), .shard, from: -1, delay: 0)
+    }
+
+    // MARK: Periodic work
+
+    /// Like a real host, it hands the time to the compactions only now and then.
+    private func measure(_ node: SimNode) {
+        guard let pause = shape.placement?.reportPause else { return }
+        schedule(.measure, on: node, after: 3 * pause.wholeNanoseconds)
+        node.timeOfExpiry = node.cores[0].timeOfExpiry(at: node.clock.now(at: events.now))
+        var sizes: [GroupID: UInt64] = [:]
+        for status in node.replicas.compactMap(\.status) where status.role == .leader {
+            do throws(StorageError) {
+                let content = try ReplicasEqual.content(
+                    of: node.disk.engine, in: RegionDescriptor.spansOfKeys(in: status.region.range))
+                let byteCount = content.reduce(0) { $0 + $1.key.bytes.count + $1.value.count }
+                sizes[status.group] = UInt64(byteCount) * Self.sizeScale
+            } catch {
+                violate(.durability, "region \(status.group) cannot be measured: \(error)")
+            }
+        }
+        if !sizes.isEmpty { arrives(node.place(0), .shard, .placement(.measured(sizes))) }
+    }
+
+    /// The engine drops the values that have expired for all local regions.
+    func compact(_ node: SimNode) {
+        let present = node.cores.first?.timeOfExpiry(at: node.clock.now(at: events.now))
+        guard let wall = shape.placement == nil ? present : node.timeOfExpiry else { return }
+        note(node.id, .named("disk"), "drops what expired before \(wall.milliseconds)")
+        guard node.disk.failure == nil, node.disk.failsNext == nil else { return }
+        do throws(StorageError) {
+            try node.disk.compact { RawRecord.isExpired($0, at: wall) }
+        } catch {
+            note(node.id, .named("disk"), "cannot compact: \(error)")
+        }
+    }
+}

@@ -1,0 +1,214 @@
+/// The checks of placement: while replicas move, and when the cluster has come to rest.
+internal import API
+internal import Base
+internal import Node
+internal import Placement
+internal import Raft
+internal import Replication
+internal import Storage
+
+extension World {
+    /// The voters of region 1 in a cluster with enough stores.
+    private static let systemVoters = 5
+    /// The report pauses without a move that count as rest. A store that has returned becomes a
+    /// target after 60.
+    private static let quietPauses = 70
+
+    // MARK: While replicas move
+
+    /// Checks a Raft message when it is created.
+    func check(_ message: RaftMessage, of group: GroupID) {
+        report(groups.create(message, of: group))
+        // A request for a region id comes from the store, and not from one of its replicas.
+        if case .wakeUp = message.body, message.term == 0 { return }
+        report(members.check(message.from, of: group, does: "sends a message"))
+    }
+
+    /// Sees each committed entry without a command.
+    func noteMembership(in record: Bytes, of group: GroupID) {
+        guard shape.placement != nil else { return }
+        do throws(DecodeError) {
+            guard case .membership(let new) = try EntryRecord.decode(record).entry.content else {
+                return
+            }
+            let old = members.membership(of: group)?.voters.ids ?? []
+            if new.number > 0, !new.voters.ids.allSatisfy(old.contains) {
+                tally.countChange("promoted")
+            }
+            note(-1, .named("regions"), "region \(group) has \(new)")
+            report(members.commit(new, of: group, at: events.now))
+        } catch {
+            violate(.atomicity, "an entry cannot be read: \(error)")
+        }
+    }
+
+    /// Runs after each sync of a log.
+    func checkTombstones(of node: SimNode) {
+        for step in node.disk.clearSteps(of: .log) {
+            guard case .tombstone(let old) = step.action else { continue }
+            report(members.noteTombstone(of: old.replica, in: old.group))
+            for (group, membership) in members.regions { checkMajority(of: group, membership) }
+        }
+    }
+
+    /// A majority of the voters has the last committed entry on disk, and so all earlier ones. The
+    /// entry may have been committed under a membership that is not committed itself yet.
+    private func checkMajority(of group: GroupID, _ committed: Membership) {
+        guard let last = groups.lastCommitted(of: group) else { return }
+        let pending = nodes.compactMap { $0[group].status?.membership }
+            .filter { $0.number > committed.number }
+        let found = ([committed] + pending).map { membership in
+            Commitment().commits(last.index, as: membership) { replica in
+                // The content of a lost disk is unknown.
+                guard let holder = node(of: replica.store).map({ nodes[$0] }) else { return true }
+                let log = holder.disk.log
+                if log.wouldKeep(last.record, at: last.index, of: group) { return true }
+                // A new region is still in the data or in the log of its parent.
+                return last.group != group
+                    && (storedRegions(of: holder).contains { $0.route.region == group }
+                        || holder[last.group].entries[last.index] != nil
+                            && log.wouldKeep(last.record, at: last.index, of: last.group))
+            }
+        }
+        if !found.contains(nil) {
+            report(Violation(.commitment, found[0].map { $0 + group.suffix }))
+        }
+    }
+
+    /// The regions in the data of a node, whether their replicas run or not.
+    private func storedRegions(of node: SimNode) -> [RegionDescriptor] {
+        var found: [RegionDescriptor] = []
+        do throws(StorageError) {
+            let engine = node.disk.engine
+            for group in try RecoveredReplica.storedGroups(in: engine) {
+                guard try RecoveredReplica.applied(of: group, in: engine) != nil,
+                    let region = try RegionDescriptor.stored(of: group, in: engine.view())
+                else { continue }
+                found.append(region)
+            }
+        } catch {
+            violate(.durability, "the regions of node \(node.id) cannot be read: \(error)")
+        }
+        return found
+    }
+
+    func checkDeletion(_ step: ClearStep, on node: SimNode) {
+        let running = node.replicas.compactMap(\.status).filter { $0.applied > 0 }.map(\.region)
+        // The metadata of a replica outlives its tombstone.
+        let stored = storedRegions(of: node).filter { region in
+            members.membership(of: region.route.region)?.member(on: node.store) != nil
+                && node[region.route.region].status != nil
+        }
+        let others = (running + stored).filter { $0.isInitialized && $0.route.region != step.group }
+        let found = Claims.check(deletion: step.batch, beside: others)
+        report(Violation(.claims, found.map { "node \(node.id) \($0)" }))
+    }
+
+    /// No request fails because a region moves.
+    func checkIsServed(_ exchange: ExchangeID, _ response: Response) {
+        guard shape.placement?.isCalm == true, response.status >= 500 else { return }
+        let body = String(decoding: response.body, as: UTF8.self)
+        violate(.availability, "without a fault, \(exchange.shown) got \(body)")
+    }
+
+    // MARK: At rest
+
+    /// Describes a region that does not have its replicas yet; nil if all have, and are idle.
+    var misplacement: String? {
+        guard let state = clusterState else {
+            // Up to `replicas` stores, a cluster has no reason to become active.
+            let count = nodes.count(where: \.hasStore)
+            guard count <= shape.placement?.replicas ?? 0 else { return "no leader is active" }
+            return members.regions.lazy.compactMap { self.lag(of: $0.group, $0.membership) }.first
+        }
+        let serving = state.stores.filter { $0.value.intent == .serve }.keys
+            .filter { node(of: $0).map { nodes[$0].isUp } == true }
+        let replicas = state.settings.replicas ?? serving.count
+        for (group, membership) in members.regions {
+            if let lag = lag(of: group, membership) { return lag }
+            let voters = membership.voters.ids
+            let most = group == .first ? max(replicas, Self.systemVoters) : replicas
+            let wanted = min(serving.count >= most ? most : replicas, serving.count)
+            let placed = voters.count { serving.contains($0.store) }
+            guard membership.number > 0, placed >= wanted, voters.count <= most,
+                placed == voters.count || serving.count < replicas
+            else { return "region \(group) has \(membership), and needs \(wanted) voters" }
+        }
+        return regions.current.last?.isSystem == true ? nil : "region 1 has keys of users"
+    }
+
+    /// Exactly the voters have a replica, and each has applied everything under one leader.
+    private func lag(of group: GroupID, _ membership: Membership) -> String? {
+        let all = nodes.compactMap { $0[group].status }
+        guard all.map(\.replica).sorted() == membership.voters.ids.sorted(),
+            membership.everyone.count == all.count
+        else { return "region \(group) has \(membership), and runs on \(all.map(\.replica))" }
+        guard let leader = all.first(where: \.isServing),
+            all.allSatisfy({
+                $0.last == leader.last && $0.applied == leader.last && $0.term == leader.term
+                    && $0.leader == leader.replica
+            })
+        else { return "region \(group) has not converged" }
+        return nil
+    }
+
+    /// The copies of each region are equal and have every write, and no store has other keys.
+    func checkCopies() {
+        do throws(StorageError) {
+            for region in regions.current {
+                let group = region.route.region
+                let holders = nodes.filter { $0[group].status != nil }
+                let found = try ReplicasEqual.difference(
+                    holders.map(\.disk.engine), in: region.spans)
+                let among = " among the nodes \(holders.map(\.id))" + group.suffix
+                report(Violation(.replicasEqual, found.map { $0 + among }))
+            }
+            for node in nodes where node.isUp {
+                let own = node.replicas.compactMap(\.status?.region)
+                let key = try Claims.unclaimedKey(in: node.disk.engine, beside: own)
+                let message = key.map { "node \(node.id) keeps \($0.shown) without its region" }
+                report(Violation(.claims, message))
+            }
+        } catch {
+            violate(.replicasEqual, "the data cannot be read: \(error)")
+        }
+        checkStored(crashedAt: nil) { leader(of: regions.owner(ofStored: $0)) ?? nodes[0] }
+        checkTimesAgree(of: nodes)
+    }
+
+    /// After the faults, the moves end, and the map then equals the regions.
+    func checkPlacementRests() {
+        guard let placement = shape.placement, violations.isEmpty, clusterState != nil else {
+            return
+        }
+        let (begin, quiet) = (events.now, placement.reportPause * Self.quietPauses)
+        while events.now < max(members.changedAt, begin) + quiet, violations.isEmpty {
+            guard events.now < begin + placement.settlingTime else {
+                return violate(.placement, "replicas move without end")
+            }
+            advance(placement.reportPause.wholeNanoseconds)
+        }
+        guard case .regions(let listed)? = ask(.regions(from: .least, limit: 100)),
+            case .overview(let overview)? = ask(.overview)
+        else {
+            return violate(.liveness, "the operator got \(admin.lastAnswer?.shown ?? "nothing")")
+        }
+        let real = regions.current.map {
+            MapRecord($0, membership: members.membership(of: $0.route.region) ?? Membership()).shown
+        }
+        if listed.map(\.record.shown) != real {
+            let map = AdminAnswer.regions(listed).shown
+            violate(.placement, "the map has \(map), and the regions are \(real)")
+        }
+        if !overview.moves.isEmpty {
+            violate(.placement, "at rest, the planner has \(AdminAnswer.overview(overview).shown)")
+        }
+    }
+
+    /// Waits for the final answer to a request.
+    private func ask(_ request: AdminRequest) -> AdminAnswer? {
+        admin.add(request)
+        waitFor("answer") { admin.isIdle }
+        return admin.isIdle ? admin.lastAnswer : nil
+    }
+}

@@ -1,0 +1,205 @@
+/// The operator of a cluster with placement: adds, empties and removes stores, moves replicas by
+/// hand, and lets stores die.
+///
+/// Like the command line, it sends each request to any node, and repeats it until the answer is
+/// final. It keeps enough stores for all replicas, and loses only one disk at a time. It has its own
+/// random stream.
+internal import Base
+internal import Placement
+internal import Raft
+internal import Replication
+
+struct PlacementOperator {
+    /// The cluster at one instant.
+    struct View {
+        /// For each node its store; nil for an empty machine.
+        var stores: [StoreID?]
+        /// The state on the leader of region 1; nil without one, and before the activation.
+        var state: ClusterState?
+        /// The committed membership of each region.
+        var regions: [(group: GroupID, membership: Membership)]
+    }
+
+    struct Request {
+        var content: AdminRequest
+        /// The machine that joins.
+        var joiner: Int?
+        /// The attempt whose answer is outstanding.
+        fileprivate var attempt: (number: UInt64, node: Int)?
+    }
+
+    private let shape: Shape
+    private var generator: SeededGenerator
+    private(set) var requests: [Request] = []
+    /// The stores that are asked to leave, or have lost their disk, until their removal is done.
+    private var leaving: [StoreID] = []
+    private var nextWishAt = Instant.origin
+    private var lastNumber: UInt64 = 0
+    private var joinCount = 0
+    /// Whether `replicas` is set or requested.
+    private var isConfigured: Bool
+    /// The answer that has ended the last request.
+    private(set) var lastAnswer: AdminAnswer?
+
+    init(shape: Shape, generator: SeededGenerator) {
+        self.shape = shape
+        self.generator = generator
+        isConfigured = shape.placement?.isFounded != false
+    }
+
+    var isIdle: Bool { requests.isEmpty }
+
+    // MARK: Requests and answers
+
+    mutating func add(_ content: AdminRequest) { requests.append(Request(content: content)) }
+
+    mutating func join(_ node: Int) {
+        joinCount += 1
+        let content = AdminRequest.join(address: "sim-\(joinCount):1", nonce: "join \(joinCount)")
+        requests.append(Request(content: content, joiner: node))
+    }
+
+    /// Begins an attempt for each request that has none.
+    /// - Parameter nodes: those that accept connections.
+    mutating func takeAttempts(
+        among nodes: [Int]
+    ) -> [(number: UInt64, content: AdminRequest, node: Int)] {
+        var attempts: [(number: UInt64, content: AdminRequest, node: Int)] = []
+        for place in requests.indices where requests[place].attempt == nil {
+            guard let node = nodes.randomElement(using: &generator) else { break }
+            lastNumber += 1
+            requests[place].attempt = (lastNumber, node)
+            attempts.append((lastNumber, requests[place].content, node))
+        }
+        return attempts
+    }
+
+    /// Ends an attempt. Returns nil if none with this number is outstanding.
+    mutating func finish(
+        _ number: UInt64, with answer: AdminAnswer, at now: Instant
+    ) -> (request: Request, isFinal: Bool)? {
+        guard let place = requests.firstIndex(where: { $0.attempt?.number == number }) else {
+            return nil
+        }
+        requests[place].attempt = nil
+        let request = requests[place]
+        var isFinal = true
+        switch answer {
+        case .inProgress, .unanswered, .refused(.busy, _), .refused(.tooManyJoining, _),
+            .refused(.outdated, _):
+            // The planner may undo a move before the operator sees it done.
+            if case .move = request.content {
+                isFinal = now >= shape.healsAt
+            } else {
+                isFinal = false
+            }
+        case .notActive: isFinal = request.joiner == nil
+        case .done, .joined, .settings, .overview, .regions, .refused: break
+        }
+        guard isFinal else { return (request, false) }
+        if case .remove(let store) = request.content { leaving.removeAll { $0 == store } }
+        requests.remove(at: place)
+        lastAnswer = answer
+        return (request, true)
+    }
+
+    /// Ends a join that region 1 has carried out before the activation.
+    mutating func finishJoin(of node: Int) { requests.removeAll { $0.joiner == node } }
+
+    /// The attempts at this node will get no answer.
+    mutating func noteCrash(of node: Int) {
+        for place in requests.indices where requests[place].attempt?.node == node {
+            requests[place].attempt = nil
+        }
+    }
+
+    // MARK: Decisions
+
+    /// Adds requests, and returns the faults that go with them. After the faults have ended, it
+    /// only completes the cluster.
+    mutating func decide(in view: View, at now: Instant) -> [WorldAction] {
+        guard let placement = shape.placement, now >= nextWishAt else { return [] }
+        let pause = placement.everyMilliseconds * 2_000_000
+        nextWishAt = now + .nanoseconds(generator.next() % pause)
+        let isOver = now >= shape.healsAt
+        if !isConfigured, isOver || generator.chance(1, in: 2) {
+            isConfigured = true
+            add(.configure(placement.change))
+        }
+        if let empty = view.stores.firstIndex(of: nil), requests.allSatisfy({ $0.joiner == nil }),
+            isOver || generator.chance(1, in: 2)
+        {
+            join(empty)
+        }
+        guard !isOver, let state = view.state, requests.count < 4,
+            let wish = placement.wishes.randomElement(using: &generator)
+        else { return [] }
+        return begin(wish, in: view, state)
+    }
+
+    private mutating func begin(
+        _ wish: PlacementShape.Wish, in view: View, _ state: ClusterState
+    ) -> [WorldAction] {
+        let serving = view.stores.compactMap { $0 }.filter {
+            state.stores[$0]?.intent == .serve && !leaving.contains($0)
+        }
+        guard let store = serving.randomElement(using: &generator),
+            let node = view.stores.firstIndex(of: store)
+        else { return [] }
+        let replicas = state.settings.replicas ?? serving.count
+        let isSettled = leaving.isEmpty && requests.allSatisfy(\.content.keepsStores)
+        let hasSpare = isSettled && serving.count > replicas
+        switch wish {
+        case .move:
+            guard let region = view.regions.randomElement(using: &generator),
+                region.membership.member(on: store) == nil,
+                let voter = region.membership.voters.ids.randomElement(using: &generator)
+            else { break }
+            add(.move(region.group, from: voter.store, to: store))
+        case .empty where isSettled:
+            if let empty = state.stores.filter({ $0.value.intent == .empty }).keys.min() {
+                add(.setEmptying(empty, false))
+            } else if hasSpare {
+                add(.setEmptying(store, true))
+            }
+        case .remove where hasSpare:
+            leaving.append(store)
+            add(.remove(store))
+        case .configure where isSettled && serving.count > 3:
+            var change = PlacementSettings.Change()
+            change.replicas = Int.random(in: 3...min(5, serving.count), using: &generator)
+            add(.configure(change))
+        case .outage:
+            let pause = shape.placement?.reportPause.wholeNanoseconds ?? 0
+            let limit = 3 * state.settings.replaceAfterSeconds * pause
+            return [.crash(node: node, downNanoseconds: limit)]
+        case .loss where hasSpare && replicas >= 3:
+            guard view.regions.allSatisfy({ $0.membership.voters.ids.count >= 3 }),
+                view.regions.allSatisfy({ !$0.membership.isJoint })
+            else { break }
+            leaving.append(store)
+            add(.remove(store))
+            return [.retire(node: node)]
+        case .empty, .remove, .configure, .loss: break
+        }
+        return []
+    }
+
+    /// Sometimes returns a targeted fault for a node that takes a step of a move or a destruction.
+    mutating func drawFault(on node: Int) -> WorldAction? {
+        guard let every = shape.placement?.targetedEvery, every > 0, generator.chance(1, in: every)
+        else { return nil }
+        let kinds = generator.chance(1, in: 2) ? TargetedFault.writing : TargetedFault.usual
+        return .target(node: node, among: kinds, after: generator.next() % shape.hopNanoseconds)
+    }
+}
+
+extension AdminRequest {
+    /// Whether the request leaves as many stores for as many replicas as before.
+    fileprivate var keepsStores: Bool {
+        switch self {
+        case .remove, .setEmptying, .configure: false
+        case .join, .move, .overview, .regions, .region: true
+        }
+    }
+}

@@ -1,0 +1,93 @@
+/// The messages, events and effects of placement in a few words, for traces and scenarios.
+internal import Base
+internal import Node
+internal import Placement
+internal import Raft
+internal import Replication
+
+extension PlacementEvent {
+    var shown: String {
+        switch self {
+        case .destroyed(let group): "destroyed region \(group)"
+        case .erased(let range): "erased \(range.shown)"
+        case .measured(let sizes): "measured \(sizes.count) regions"
+        case .asked(let number, let request): "asked \(number): \(request.shown)"
+        case .undrained: "undrained"
+        }
+    }
+}
+
+extension PlacementEffect {
+    var shown: String {
+        switch self {
+        case .destroy(let old): "destroy replica \(old.replica) of region \(old.group)"
+        case .erase(let range): "erase \(range.shown)"
+        case .keep(let state): "keep revision \(state.revision)"
+        case .suspendExpiry: "suspend expiry"
+        case .answer(let number, let answer): "answer \(number): \(answer.shown)"
+        case .note(let note): "note: \(note.text)"
+        }
+    }
+}
+
+extension PlacementMessage {
+    var shown: String {
+        switch self {
+        case .report(let report):
+            "report at revision \(report.revision): "
+                + report.regions.map(\.record.shown).joined(separator: ", ")
+        case .ask(let number, let request): "ask \(number): \(request.shown)"
+        case .reply(let reply): "reply in term \(reply.term), recorded: \(reply.isRecorded)"
+        case .answer(let number, let answer): "answer \(number): \(answer.shown)"
+        case .order(let order):
+            "order for \(order.route) at \(order.membershipNumber): \(order.step)"
+        case .removed(let proofs): "removed from \(proofs.keys.sorted())"
+        case .state(let state): "state \(state.revision), region 1 has \(state.system)"
+        case .notLeader(let leader): "not the leader; try \(leader?.description ?? "another")"
+        case .lookUp(let key): "look up \(key.shown)"
+        case .located(_, let locations): "located \(locations.shown)"
+        }
+    }
+}
+
+extension AdminRequest {
+    var shown: String {
+        switch self {
+        case .join(let address, _): "join \(address)"
+        case .remove(let store): "remove \(store)"
+        case .setEmptying(let store, let isOn): "\(isOn ? "empty" : "fill") \(store)"
+        case .move(let group, let from, let to): "move region \(group) from \(from) to \(to)"
+        case .configure(let change): "replicas \(change.replicas ?? 0)"
+        case .overview: "overview"
+        case .regions: "regions"
+        case .region(let group): "region \(group)"
+        }
+    }
+}
+
+extension AdminAnswer {
+    var shown: String {
+        switch self {
+        case .notActive: "not active"
+        case .done, .settings: "done"
+        case .inProgress(let reason): "in progress: \(reason)"
+        case .joined(let store): "store \(store)"
+        case .overview(let overview):
+            "moves: \(overview.moves.map(\.reason)), blocked: \(overview.blocked.map(\.reason))"
+        case .regions(let listed): listed.map(\.record.shown).joined(separator: ", ")
+        case .refused(let refusal, let text): "\(refusal): \(text)"
+        case .unanswered: "unanswered"
+        }
+    }
+}
+
+extension MapRecord {
+    var shown: String { "\(isRemainder ? "remainder of " : "")\(region.shown) on \(membership)" }
+}
+
+extension [RegionLocation] {
+    var shown: String {
+        map { "\($0.region.route) on \($0.membership), led by \($0.leader?.number ?? 0)" }
+            .joined(separator: "; ")
+    }
+}
