@@ -1,4 +1,5 @@
-/// The failpoints of snapshots, membership changes and the connections between stores.
+/// The failpoints of snapshots, removed replicas, membership changes and the connections between
+/// stores.
 
 extension Failpoint {
     var snapshotFacts: Facts? {
@@ -35,6 +36,48 @@ extension Failpoint {
                 "snapshot.taken", "after the new tables are added, before their index is recorded",
                 .thread,
                 [.ioError]
+            )
+        default: nil
+        }
+    }
+
+    var removalFacts: Facts? {
+        switch self {
+        case .destroyBegin:
+            (
+                "destroy.begin",
+                "after a removed replica has stopped, before the data is flushed",
+                .thread, [.ioError]
+            )
+        case .destroyFlushed:
+            (
+                "destroy.flushed",
+                "after the data is flushed, before the tombstone replaces the log",
+                .thread, [.ioError]
+            )
+        case .destroyMarked:
+            (
+                "destroy.marked",
+                "after the tombstone is synced, before the region's records are deleted",
+                .thread, [.ioError]
+            )
+        case .destroyCleared:
+            (
+                "destroy.cleared",
+                "after these records are deleted, before the descriptor is deleted",
+                .thread, [.ioError]
+            )
+        case .destroyDone:
+            (
+                "destroy.done",
+                "after the deletions are flushed, before that is reported",
+                .thread, [.ioError]
+            )
+        case .eraseStep:
+            (
+                "erase.step",
+                "before a portion of the keys of no local region is deleted",
+                .thread, [.ioError]
             )
         default: nil
         }

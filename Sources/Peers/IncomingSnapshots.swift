@@ -31,6 +31,8 @@ package struct IncomingSnapshots: Hashable, Sendable {
         /// The replica accepts the snapshot.
         case taken(SnapshotIdentity)
         case installed(SnapshotIdentity)
+        /// The replica is destroyed, and decides nothing any more.
+        case abandoned
         case deadlineReached
     }
 
@@ -96,6 +98,9 @@ package struct IncomingSnapshots: Hashable, Sendable {
 
     package init(of group: GroupID) { self.group = group }
 
+    /// Whether no snapshot is here, not even in part.
+    package var isEmpty: Bool { arriving == nil && staged.isEmpty && installing == nil }
+
     package var nextDeadline: Instant? {
         var deadlines = staged.filter { $0.told == 0 }.map(\.goesAt)
         if let arriving, !arriving.isBeingWritten { deadlines.append(arriving.goesAt) }
@@ -117,6 +122,7 @@ package struct IncomingSnapshots: Hashable, Sendable {
         case .discarded(let position): discarded(position, into: &effects)
         case .taken(let identity): take(identity, into: &effects)
         case .installed(let identity): installed(identity, into: &effects)
+        case .abandoned: remove(where: { _ in true }, into: &effects)
         case .deadlineReached: expire(at: now, into: &effects)
         }
     }

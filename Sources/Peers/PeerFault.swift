@@ -25,6 +25,8 @@ package enum PeerFault: Error, Hashable, Sendable {
     case version(own: UInt64, theirs: UInt64)
     /// The cluster has several regions, and the program of the other store supports only one.
     case outdated(StoreID)
+    /// The cluster places regions on some of its stores, which that program does not support.
+    case lacksPlacement(StoreID)
     /// The clock rates differ by more than a leader's lease allows: the two durations passed at the
     /// same time.
     case clocks(own: Duration, theirs: Duration)
@@ -44,7 +46,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .wrongStore: "wrong_store"
         case .itself: "itself"
         case .duplicate: "store_conflict"
-        case .version, .outdated: "peer_version"
+        case .version, .outdated, .lacksPlacement: "peer_version"
         case .clocks: "clocks_differ"
         case .unauthenticated: "unauthenticated"
         case .malformed: "malformed"
@@ -57,7 +59,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         switch self {
         case .leftBehind(let store, _, _), .removed(let store), .damaged(let store, _),
             .otherHistory(let store, _), .itself(let store), .duplicate(let store),
-            .outdated(let store):
+            .outdated(let store), .lacksPlacement(let store):
             store
         case .wrongCluster, .wrongStore, .version, .clocks, .unauthenticated, .malformed, .silent:
             nil
@@ -103,6 +105,10 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .outdated(let store):
             "Store \(store) runs a version without regions, and this cluster has been split. "
                 + "Restart that node with the version of the other nodes."
+        case .lacksPlacement(let store):
+            "Store \(store) runs a version that keeps every region on every store, and this "
+                + "cluster spreads its regions. Restart that node with the version of the other "
+                + "nodes."
         case .clocks(let own, let theirs):
             "The clock rates differ too much: \(own) passed here while \(theirs) passed there."
         case .unauthenticated(let reason): "This peer is not trusted: \(reason)."

@@ -63,6 +63,16 @@ package struct PeerLink: Sendable {
 
     package var isOpen: Bool { state == .open }
 
+    package var isAttempting: Bool {
+        switch state {
+        case .connecting, .greeting: true
+        case .idle, .open, .resting: false
+        }
+    }
+
+    /// The host has closed the connection for good.
+    package mutating func stop() { state = .idle }
+
     package var nextDeadline: Instant? {
         switch state {
         case .idle, .connecting: nil

@@ -21,6 +21,10 @@ package struct PeerTable: Sendable {
 
     private struct Stream: Sendable {
         var store: StoreID
+        var place: Place
+    }
+
+    private struct Place: Hashable, Sendable {
         var connection: UInt32
         var lane: PeerLane
     }
@@ -31,6 +35,9 @@ package struct PeerTable: Sendable {
     /// Stores of a lower level are refused.
     package var levelMin = ProgramLevel.first
     private var streams: [StreamID: Stream] = [:]
+    /// The streams of each store that has any, oldest first: at most one for each lane.
+    private var streamsByStore: [StoreID: [StreamID]] = [:]
+    private var streamsByPlace: [Place: StreamID] = [:]
     /// Stores with differing clocks or logs, which are refused until the given time.
     private var heldBack: [StoreID: (fault: PeerFault, until: Instant)] = [:]
     /// The incarnation of each store that was accepted last.
@@ -62,18 +69,22 @@ package struct PeerTable: Sendable {
             return .refused(.wrongStore(own: own.store, meant: hello.addressee))
         }
         guard !isRemoved else { return .refused(.removed(hello.store)) }
-        guard hello.level >= levelMin else { return .refused(.outdated(hello.store)) }
+        guard hello.level >= levelMin else {
+            let isPlaced = levelMin >= .placement
+            return .refused(isPlaced ? .lacksPlacement(hello.store) : .outdated(hello.store))
+        }
         if let fault { return .refused(fault) }
         if let held = heldBack[hello.store], now < held.until { return .refused(held.fault) }
         heldBack[hello.store] = nil
         if let fault = heard(of: hello.store, hello.incarnation) { return .refused(fault) }
-        let ending = streams.filter {
-            $0.value.store == hello.store
-                && ($0.value.connection != connection || $0.value.lane == hello.lane)
-        }.map(\.key).sorted { $0.number < $1.number }
-        for old in ending { streams[old] = nil }
-        streams[stream] = Stream(
-            store: hello.store, connection: connection, lane: hello.lane)
+        let ending = streams(of: hello.store).filter {
+            streams[$0]?.place.connection != connection || streams[$0]?.place.lane == hello.lane
+        }
+        for old in ending { _ = close(old) }
+        let place = Place(connection: connection, lane: hello.lane)
+        streams[stream] = Stream(store: hello.store, place: place)
+        streamsByStore[hello.store, default: []].append(stream)
+        streamsByPlace[place] = stream
         return .welcome(ending: ending)
     }
 
@@ -83,7 +94,7 @@ package struct PeerTable: Sendable {
         switch fault {
         case .clocks, .otherHistory: heldBack[store] = (fault, now + Limits.peerDifferenceHold)
         case .wrongCluster, .leftBehind, .removed, .damaged, .wrongStore, .itself, .duplicate,
-            .version, .outdated, .unauthenticated, .malformed, .silent:
+            .version, .outdated, .lacksPlacement, .unauthenticated, .malformed, .silent:
             break
         }
     }
@@ -95,9 +106,7 @@ package struct PeerTable: Sendable {
     /// there was no leader.
     private mutating func heard(of store: StoreID, _ incarnation: UInt64) -> PeerFault? {
         guard processes[store] != incarnation else { return nil }
-        guard !streams.values.contains(where: { $0.store == store }) else {
-            return .duplicate(store)
-        }
+        guard streamsByStore[store] == nil else { return .duplicate(store) }
         processes[store] = incarnation
         return nil
     }
@@ -108,17 +117,23 @@ package struct PeerTable: Sendable {
     /// Removes a stream and returns the store that can no longer be reached by it; nil if the
     /// stream was no longer registered, or was for a snapshot.
     package mutating func close(_ stream: StreamID) -> StoreID? {
-        guard let closed = streams.removeValue(forKey: stream), closed.lane != .snapshot else {
-            return nil
-        }
-        return closed.store
+        guard let closed = streams.removeValue(forKey: stream) else { return nil }
+        let others = streams(of: closed.store).filter { $0 != stream }
+        streamsByStore[closed.store] = others.isEmpty ? nil : others
+        if streamsByPlace[closed.place] == stream { streamsByPlace[closed.place] = nil }
+        return closed.place.lane == .snapshot ? nil : closed.store
     }
+
+    /// The stores that have a stream.
+    package var connected: some Collection<StoreID> { streamsByStore.keys }
+
+    package func streams(of store: StoreID) -> [StreamID] { streamsByStore[store] ?? [] }
 
     /// The stream for responses on a connection; nil if the connection has ended.
     package func stream(of connection: UInt32, _ lane: PeerLane) -> StreamID? {
-        streams.first { $0.value.connection == connection && $0.value.lane == lane }?.key
+        streamsByPlace[Place(connection: connection, lane: lane)]
     }
 
     /// The number of streams, without those of snapshots.
-    package var streamCount: Int { streams.values.count { $0.lane != .snapshot } }
+    package var streamCount: Int { streams.values.count { $0.place.lane != .snapshot } }
 }

@@ -10,6 +10,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import RocksStorage
@@ -28,11 +29,12 @@ struct NodeParts {
     let peers: PeerHub
     let stores: StoreDirectory
     let splits: SplitChecker
+    let cluster: KeptCluster
     let logger: Logger
 
     init(
         _ settings: NodeSettings, directory: DataDirectory, store: Store,
-        recovered: [RecoveredReplica], tls: TLSAcceptor?, clock: CompactionClock,
+        beginning: StoreBeginning, tls: TLSAcceptor?, clock: CompactionClock,
         failpoints: FailpointRegistry, logger: Logger,
         storeFailed: @escaping @Sendable (StorageError) -> Void
     ) {
@@ -49,16 +51,14 @@ struct NodeParts {
             failpoints: failpoints, logger: logger)
         let switchboard = switchboard
         let applied = AppliedStores(engine)
+        cluster = KeptCluster(beginning.past.cluster, in: directory, logger: logger)
         let workers = StoreWorkers(
-            log: store.log, engine: engine, stores: applied, directory: directory,
-            logBytes: recovered.reduce(0) { $0 + $1.logBytes }, receiver: receiver,
+            log: store.log, engine: engine, stores: applied, cluster: cluster, directory: directory,
+            logBytes: beginning.replicas.reduce(0) { $0 + $1.logBytes }, receiver: receiver,
             threads: threads, failpoints: failpoints,
-            report: { core, events in
-                switchboard.post(core, events.map { Delivery(to: .shard, $0) })
-            },
+            report: { switchboard.post($0, $1.map { Delivery(to: .shard, $0) }) },
             failed: { error in
-                if case .truncated = error { Self.noteLoss(store.log, logger) }
-                Self.tell(error, to: switchboard.all, logger)
+                Self.tell(error, store.log, to: switchboard.all, logger)
                 storeFailed(error)
             })
         self.workers = workers
@@ -68,42 +68,43 @@ struct NodeParts {
             logLinesDropped: settings.logLinesDropped, tls: tls, failpoints: failpoints)
         var generator = SeededGenerator(seed: .random(in: 0 ... .max))
         peers = Self.peers(
-            settings, directory, engine, applied, group, switchboard, logger, receiver, threads,
-            failpoints,
-            tls, using: &generator)
+            settings, directory, engine, applied, cluster, group, switchboard, logger, receiver,
+            threads, failpoints, tls, using: &generator)
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard)
         splits = SplitChecker(
-            regionBytes: settings.regionBytes, engine: engine, thread: threads.upkeep, peers: peers)
+            regionBytes: settings.regionBytes, isFounder: beginning.placement.founding != nil,
+            engine: engine, thread: threads.upkeep, peers: peers)
         let services = Core.Services(
             append: workers.append, apply: workers.apply, damaged: workers.fail,
-            applyAtOnce: workers.applyAtOnce,
-            refusedForSpace: { engine.noteRefusal() },
+            applyAtOnce: workers.applyAtOnce, refusedForSpace: { engine.noteRefusal() },
             readers: ReaderPool(threads: threads.readers, engine: engine, failpoints: failpoints),
-            parserThread: threads.parser,
-            coreCount: coreCount, clock: clock, failpoints: failpoints,
+            parserThread: threads.parser, coreCount: coreCount, clock: clock,
+            failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
             scrape: scraper.scrape, peers: peers, stores: stores, splits: splits,
             outbox: PeerOutbox(log: store.log, thread: threads.catchUp, peers: peers))
         let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)
-        let replicas = recovered.map {
+        let replicas = beginning.replicas.map {
             $0.start(Self.raftSettings, generator: generator.split(), at: Clocks.monotonic())
         }
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }
             return Self.core(
-                index, loop, frontSettings, info, engine, replicas,
-                coreCount: coreCount, services, logger, using: &generator)
+                index, loop, frontSettings, info, engine, replicas, beginning, services, logger,
+                using: &generator)
         }
         switchboard.connect(cores)
     }
 
     private static func core(
         _ index: Int, _ loop: any EventLoop, _ front: FrontSettings, _ info: NodeInfo,
-        _ engine: RocksEngine, _ replicas: [Replica], coreCount: Int, _ services: Core.Services,
-        _ logger: Logger, using generator: inout SeededGenerator
+        _ engine: RocksEngine, _ replicas: [Replica], _ beginning: StoreBeginning,
+        _ services: Core.Services, _ logger: Logger, using generator: inout SeededGenerator
     ) -> Core {
+        var settings = ShardSettings(cores: services.coreCount)
+        settings.placement = beginning.placement
         let core = Core(
             index: index, loop: loop,
             front: Front(
@@ -111,11 +112,11 @@ struct NodeParts {
                 logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
-                cores: coreCount, info: info, generator: &generator),
+                cores: services.coreCount, info: info, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: replicas.first, others: Array(replicas.dropFirst()),
-                settings: ShardSettings(cores: coreCount)),
+                past: beginning.past, settings: settings),
             services: services)
         core.front.serving = core
         return core
@@ -124,19 +125,23 @@ struct NodeParts {
     /// Creates the hub on the event loop of core 0.
     private static func peers(
         _ settings: NodeSettings, _ directory: DataDirectory, _ engine: RocksEngine,
-        _ applied: AppliedStores,
+        _ applied: AppliedStores, _ cluster: KeptCluster,
         _ group: MultiThreadedEventLoopGroup, _ switchboard: Switchboard, _ logger: Logger,
         _ receiver: SnapshotReceiver, _ threads: NodeThreads, _ failpoints: FailpointRegistry,
         _ tls: TLSAcceptor?, using generator: inout SeededGenerator
     ) -> PeerHub {
         let identity = directory.identity
         let addresses = PeerAddresses(
-            directory, applied, told: settings.peers, logger: logger)
+            directory, applied, cluster, told: settings.peers, logger: logger)
         let peerSettings = PeerHub.Settings(
             identity: PeerIdentity(
                 cluster: identity.cluster, store: StoreID(UInt32(clamping: identity.store)),
                 incarnation: generator.next(), former: identity.former),
-            created: identity.created, isSplit: { directory.allowsRegions },
+            created: identity.created,
+            levelMin: {
+                if directory.allowsPlacement || cluster.state != nil { return .placement }
+                return directory.allowsRegions ? .regions : .first
+            },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
             openView: engine.view, snapshotThread: threads.snapshots, failpoints: failpoints)
         var loops = group.makeIterator()
@@ -194,7 +199,10 @@ struct NodeParts {
         }
     }
 
-    private static func tell(_ error: StorageError, to cores: [Core], _ logger: Logger) {
+    private static func tell(
+        _ error: StorageError, _ log: RocksLog, to cores: [Core], _ logger: Logger
+    ) {
+        if case .truncated = error { noteLoss(log, logger) }
         let fact =
             if case .truncated = error {
                 "this store has lost acknowledged entries, so the node stops"
@@ -230,6 +238,7 @@ struct NodeParts {
         switchboard.disconnect()
         peers.end()
         try await group.shutdownGracefully()
+        await cluster.finish()
     }
 }
 

@@ -12,6 +12,8 @@ struct NodeThreads: Sendable {
     let catchUp = NIOThreadPool(numberOfThreads: 1)
     let log = NIOThreadPool(numberOfThreads: 1)
     let data = NIOThreadPool(numberOfThreads: 1)
+    /// Installs snapshots, destroys replicas and erases their keys, while other regions write.
+    let regions = NIOThreadPool(numberOfThreads: 1)
     /// Flushes and compactions that a long log or a full disk requires.
     let upkeep = NIOThreadPool(numberOfThreads: 1)
     /// Compactions that return the space of deleted and expired values.
@@ -23,7 +25,7 @@ struct NodeThreads: Sendable {
 
     init(cores: Int) {
         readers = NIOThreadPool(numberOfThreads: ReaderPool.threadCount(cores: cores))
-        for pool in [readers, catchUp, log, data, upkeep, garbage, snapshots, parser] {
+        for pool in [readers, catchUp, log, data, regions, upkeep, garbage, snapshots, parser] {
             pool.start()
         }
         for pool in [log, data] {
@@ -31,9 +33,10 @@ struct NodeThreads: Sendable {
         }
     }
 
-    /// Shuts down the pools in an order in which none passes work to a stopped one.
+    /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops
+    /// is repeated at the next start.
     func shutDown() async throws {
-        for pool in [parser, upkeep, garbage, snapshots, catchUp, log, data, readers] {
+        for pool in [parser, upkeep, garbage, snapshots, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
         }
     }

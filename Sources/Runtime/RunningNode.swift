@@ -56,10 +56,12 @@ package final class RunningNode: Sendable {
         let (store, recovered) = try Store.open(
             directory,
             Self.options(
-                settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock))
-        try Self.refuseUnprovable(recovered[0], settings.tls)
+                settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock),
+            replicas: settings.replicas)
+        let beginning = try StoreBeginning(recovered, in: directory, labels: settings.labels)
+        try Self.refuseUnprovable(beginning, settings.tls)
         let parts = NodeParts(
-            settings, directory: directory, store: store, recovered: recovered, tls: tls,
+            settings, directory: directory, store: store, beginning: beginning, tls: tls,
             clock: clock, failpoints: failpoints, logger: logger,
             storeFailed: { failed(.store($0)) })
         let watch = DiskWatch(
@@ -103,10 +105,9 @@ package final class RunningNode: Sendable {
     /// Refuses to start a store of a larger cluster that has TLS but no authorities, because it
     /// could not verify other stores.
     private static func refuseUnprovable(
-        _ recovered: RecoveredReplica, _ tls: ServeSettings.TLSFiles?
+        _ beginning: StoreBeginning, _ tls: ServeSettings.TLSFiles?
     ) throws(StartError) {
-        guard let tls, tls.peerAuthorities == nil, recovered.membership.everyone != [recovered.id]
-        else { return }
+        guard let tls, tls.peerAuthorities == nil, !beginning.isAlone else { return }
         throw .peersUnprovable(command: nil)
     }
 

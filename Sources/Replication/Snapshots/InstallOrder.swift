@@ -43,6 +43,10 @@ package struct InstallOrder<Item: Sendable>: Sendable {
         return (log, installs)
     }
 
+    /// The group's replica is destroyed, after all of its writes have ended. A later one may
+    /// receive the same snapshot again.
+    package mutating func forget(_ group: GroupID) { installed[group] = nil }
+
     /// The snapshot is installed. Returns the items that have waited; one with another snapshot has
     /// to wait again.
     package mutating func finish(_ snapshot: SnapshotIdentity, of group: GroupID) -> [Item] {

@@ -4,6 +4,8 @@
 ///     LOCK      locked while a process uses the directory; contains its pid
 ///     IDENTITY  format, cluster, store: see StoreIdentity
 ///     STORES    the last known addresses of the other stores
+///     FOUNDED, CLUSTER  the settings of a new cluster, and the store's copy of the cluster state:
+///               see DataDirectory+Placement
 ///     JOINING   the nonce of a store that joins: see DataDirectory+Joining
 ///     log/      the Raft logs: a RocksDB whose write-ahead log is synced
 ///     db/       the data: a RocksDB without a write-ahead log
@@ -135,7 +137,8 @@ package final class DataDirectory: Sendable {
             case .olderFormat(let found):
                 throw .olderFormat(path: path, found: found, supported: StoreIdentity.firstFormat)
             case .newerFormat(let found):
-                throw .newerFormat(path: path, found: found, supported: StoreIdentity.regionsFormat)
+                throw .newerFormat(
+                    path: path, found: found, supported: StoreIdentity.placementFormat)
             case .corrupt(let detail):
                 throw .corrupt(path: path + "/" + name, detail: detail)
             }
@@ -191,11 +194,25 @@ package final class DataDirectory: Sendable {
 
     /// Raises the format, which has to precede the first write of a split or of a second region. An
     /// earlier program would serve all keys from region 1. Blocks; can be called from any thread.
-    package func allowRegions() throws(StorageError) {
+    package func allowRegions() throws(StorageError) { try raise(to: StoreIdentity.regionsFormat) }
+
+    /// Whether the directory may lack regions of its cluster.
+    package var allowsPlacement: Bool { identity.format >= StoreIdentity.placementFormat }
+
+    /// Raises the format, which has to precede the first write of a cluster state, a tombstone, a
+    /// numbered membership or a generation. An earlier program would ignore them, and could vote
+    /// twice. Blocks; can be called from any thread.
+    package func allowPlacement() throws(StorageError) {
+        try raise(to: StoreIdentity.placementFormat)
+    }
+
+    /// Does nothing if the directory has that format or a later one.
+    package func raise(to format: UInt64) throws(StorageError) {
+        guard current.withLock({ $0.format }) < format else { return }
         try formatChange.withLock { _ throws(StorageError) in
-            guard !allowsRegions else { return }
             var raised = identity
-            raised.format = StoreIdentity.regionsFormat
+            guard raised.format < format else { return }
+            raised.format = format
             try replaceIdentity(by: raised)
         }
     }
@@ -240,10 +257,13 @@ package final class DataDirectory: Sendable {
     // MARK: The other stores
 
     /// The last known addresses of the other stores; nil if there were never any.
-    package func readStores() throws(StorageError) -> Bytes? {
+    package func readStores() throws(StorageError) -> Bytes? { try read(Self.storesName) }
+
+    /// Returns nil if there is no such file.
+    func read(_ name: String) throws(StorageError) -> Bytes? {
         try naming { () throws(SystemFailure) in
-            guard try SystemFiles.names(in: path).contains(Self.storesName) else { return nil }
-            return try SystemFiles.read(path + "/" + Self.storesName)
+            guard try SystemFiles.names(in: path).contains(name) else { return nil }
+            return try SystemFiles.read(path + "/" + name)
         }
     }
 
@@ -255,11 +275,7 @@ package final class DataDirectory: Sendable {
 
     /// Why the cluster has permanently removed this store; nil if it has not, as far as is known.
     package func readRemoval() throws(StorageError) -> String? {
-        try naming { () throws(SystemFailure) in
-            guard try SystemFiles.names(in: path).contains(Self.removalName) else { return nil }
-            let bytes = try SystemFiles.read(path + "/" + Self.removalName)
-            return String(decoding: bytes, as: UTF8.self)
-        }
+        try read(Self.removalName).map { String(decoding: $0, as: UTF8.self) }
     }
 
     package func writeRemoval(_ reason: String) throws(StorageError) {

@@ -1,6 +1,6 @@
 /// The owner of a data directory: the file `IDENTITY`. It is written when the directory is created,
-/// when its databases are created, before the first split, and when a recovery moves the store to a
-/// new cluster.
+/// when its databases are created, before the first split, before placement begins, and when a
+/// recovery moves the store to a new cluster.
 ///
 /// It is text, so that operators can read it. Three lines are frozen for all future formats: the
 /// first line, `format:` as the second, and `checksum:` as the last, over everything before it. Any
@@ -10,8 +10,11 @@ package import Base
 package struct StoreIdentity: Hashable, Sendable {
     /// The format of a directory with one region, which the first release can read.
     package static let firstFormat: UInt64 = 2
-    /// The format of a directory that may contain several regions, and the newest one.
+    /// The format of a directory that may contain several regions.
     package static let regionsFormat: UInt64 = 3
+    /// The format of a directory that may have only some regions of its cluster, and the newest
+    /// one.
+    package static let placementFormat: UInt64 = 4
 
     /// The format of all files in the directory.
     package var format = firstFormat
@@ -51,10 +54,15 @@ package struct StoreIdentity: Hashable, Sendable {
     /// The identity after a recovery: the same store with the same data in a new cluster. Stores of
     /// the old cluster no longer accept it.
     package func parted(using generator: inout some RandomNumberGenerator) -> StoreIdentity {
+        let words = [generator.next(), generator.next()] as [UInt64]
+        return parted(as: words.map(\.hex).joined())
+    }
+
+    /// The same with the id on which several surviving stores have agreed.
+    package func parted(as id: String) -> StoreIdentity {
         var parted = self
         parted.former.append(cluster)
-        let words = [generator.next(), generator.next()] as [UInt64]
-        parted.cluster = words.map(\.hex).joined()
+        parted.cluster = id
         return parted
     }
 
@@ -100,7 +108,7 @@ package struct StoreIdentity: Hashable, Sendable {
         }
         var fields = Fields(lines: lines.dropFirst().dropLast())
         format = try fields.number("format")
-        guard format <= Self.regionsFormat else { throw .newerFormat(format) }
+        guard format <= Self.placementFormat else { throw .newerFormat(format) }
         guard format >= Self.firstFormat else { throw .olderFormat(format) }
         cluster = try fields.text("cluster")
         clusterName = try fields.text("name")

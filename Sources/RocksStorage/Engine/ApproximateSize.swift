@@ -1,6 +1,7 @@
 /// Estimates the size of a key range from the indexes of the tables, without reading its data.
 package import Base
 private import CRocksDB
+package import Replication
 package import Storage
 
 extension RocksEngine {
@@ -8,6 +9,30 @@ extension RocksEngine {
     /// that are not compacted yet. Memtables are not counted. May block.
     package func approximateBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
         try approximateSize(database.pointer, database.handle(of: .raw), range)
+    }
+
+    /// Estimates the size of a region, in tables and memtables. May block.
+    package func bytes(of region: RegionDescriptor) throws(StorageError) -> UInt64 {
+        var byteCount: UInt64 = 0
+        for range in region.dataRanges {
+            byteCount += try approximateBytes(of: range) + unflushedBytes(of: range)
+        }
+        return byteCount
+    }
+
+    /// The bytes of the keys and values that the memtables have in a range of the raw family. It
+    /// visits all of them, because the error of RocksDB's estimate is a share of the whole memtable.
+    private func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
+        guard !range.isEmpty else { return 0 }
+        let options = makeReadOptions(.disk)
+        defer { rocksdb_readoptions_destroy(options) }
+        rocksdb_readoptions_set_read_tier(options, Int32(3))  // kMemtableTier
+        var byteCount = 0
+        _ = try database.scan(.raw, range, false, options, .unlimited) { key, value in
+            byteCount += key.count + value.count
+            return .more
+        }
+        return UInt64(byteCount)
     }
 }
 

@@ -18,6 +18,9 @@ package struct FlushedPositions: Sendable {
     /// Whether no position has been returned yet.
     package var isEmpty: Bool { reported.isEmpty }
 
+    /// The store has destroyed its replica of the region.
+    package mutating func forget(_ group: GroupID) { reported[group] = nil }
+
     /// Returns the positions that have advanced since the last successful call. Blocks.
     package mutating func advance(
         in engine: RocksEngine

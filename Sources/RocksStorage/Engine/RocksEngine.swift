@@ -144,6 +144,14 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         }
     }
 
+    /// Runs a change that bypasses `write` while no other write runs. `writeAtOnce` declines
+    /// meanwhile, instead of waiting inside RocksDB.
+    func excludingWrites(_ body: () throws(StorageError) -> Void) throws(StorageError) {
+        try writer.withLock { writer throws(StorageError) in
+            try writing(&writer) { _ throws(StorageError) in try body() }
+        }
+    }
+
     /// Stops all writes after an error outside of `writing`.
     func end(_ error: StorageError) {
         writer.withLock { $0.refusal = $0.refusal ?? error }

@@ -132,13 +132,21 @@ final class LogDatabase: @unchecked Sendable {
         return found
     }
 
-    func recover() throws(StorageError) -> LogRecovery {
+    /// - Returns: the logs, and the entries behind tombstones, as the garbage of their groups.
+    func recover() throws(StorageError) -> (recovery: LogRecovery, remains: [GroupID: LogExtent]) {
         var recovery = LogRecovery()
+        var remains: [GroupID: LogExtent] = [:]
         var fault: StorageError?
         try scan(.all) { key, value in
             do throws(StorageError) {
                 guard let key else { throw .corrupt("the Raft log: a key that is none") }
-                try recovery.add(key, Bytes(value))
+                if case .entry(let index) = key.kind, recovery.logs.last?.group == key.group,
+                    recovery.logs.last?.base.isDestroyed == true
+                {
+                    remains[key.group, default: LogExtent(base: 0)].foundGarbage(at: index)
+                } else {
+                    try recovery.add(key, Bytes(value))
+                }
                 return .more
             } catch {
                 fault = error
@@ -147,7 +155,7 @@ final class LogDatabase: @unchecked Sendable {
         }
         if let fault { throw fault }
         try recovery.finish()
-        return recovery
+        return (recovery, remains)
     }
 
     /// Reads without filling the cache, because the data is read once.

@@ -6,7 +6,9 @@
 /// (`SyncedMark`).
 ///
 /// Compacted entries are deleted later, some with each write: see `LogExtent`. They are deleted one
-/// by one and not with RocksDB's range deletions, for the reason in `RangeDeletion`.
+/// by one and not with RocksDB's range deletions, for the reason in `RangeDeletion`. The entries of
+/// an erased log are deleted in the same way. Until then they lie behind its tombstone, where no
+/// reader sees them.
 package import Base
 private import CRocksDB
 package import Raft
@@ -24,6 +26,8 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         var extents: [GroupID: LogExtent]
         /// Groups with compacted entries that are not yet deleted.
         var groupsWithGarbage: [GroupID] = []
+        /// The entries of erased logs that are not yet deleted, as their garbage.
+        var remains: [GroupID: LogExtent]
         var refusal: StorageError?
     }
 
@@ -37,6 +41,8 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     private let writer: Mutex<Writer>
     /// The contents that were read when the log was opened, until the first call of `recover`.
     private let found: Mutex<[RecoveredLog]?>
+    /// The groups of `Writer.remains`, for readers, which must not wait for a sync.
+    private let erased: Mutex<Set<GroupID>>
 
     /// Opens the database in the folder `path`, or creates it if `creating`, and reads all of it.
     /// Without `creating` a missing database is an error, because a new empty one would hide the
@@ -55,7 +61,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         // This check comes first, because a missing end can make the rest look damaged.
         try SyncedMark.check(in: path, found: database.lastSequence)
         mark = readOnly ? nil : try SyncedMark(in: path, at: database.lastSequence)
-        let recovery = try database.recover()
+        let (recovery, remains) = try database.recover()
         guard let batch = rocksdb_writebatch_create(), let options = rocksdb_writeoptions_create()
         else { fatalError("out of memory") }
         rocksdb_writeoptions_set_sync(options, 1)
@@ -65,7 +71,8 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         writer = Mutex(
             Writer(
                 batch: batch, options: options, extents: recovery.extents,
-                groupsWithGarbage: groupsWithGarbage))
+                groupsWithGarbage: groupsWithGarbage, remains: remains))
+        erased = Mutex(Set(remains.keys))
         found = Mutex(recovery.logs)
     }
 
@@ -97,9 +104,13 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     package func isMostlyGarbage() throws(StorageError) -> Bool {
         let total = spaceNeeds.compactionBytes
         guard total > memtableBytes else { return false }
-        let bases = writer.withLock { $0.refusal == nil ? $0.extents.mapValues(\.base) : [:] }
+        let extents = writer.withLock { $0.refusal == nil ? $0.extents : [:] }
         var garbage: UInt64 = 0
-        for (group, base) in bases { garbage += try database.tableBytes(of: group, through: base) }
+        for (group, extent) in extents {
+            // All that lies in the range of a log without entries is left from an erased one.
+            let last = extent.last == 0 ? .max - 1 : extent.base
+            garbage += try database.tableBytes(of: group, through: last)
+        }
         return garbage > memtableBytes && 2 * garbage >= total
     }
 
@@ -110,7 +121,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         var isClean = false
         while !isClean {
             try write(LogBatch())
-            isClean = writer.withLock { $0.groupsWithGarbage.isEmpty }
+            isClean = writer.withLock { $0.groupsWithGarbage.isEmpty && $0.remains.isEmpty }
         }
         try database.flush()
         database.compact()
@@ -122,13 +133,14 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
             return found
         }
         if let kept { return kept }
-        return try database.recover().logs
+        return try database.recover().recovery.logs
     }
 
     package func entries(
         of group: GroupID, in range: Range<LogIndex>, byteLimit: Int
     ) throws(StorageError) -> [Bytes] {
-        try database.entries(of: group, in: range, byteLimit: byteLimit)
+        guard !erased.withLock({ $0.contains(group) }) else { return [] }
+        return try database.entries(of: group, in: range, byteLimit: byteLimit)
     }
 
     // MARK: Writing
@@ -150,12 +162,14 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     private func write(_ batch: LogBatch, _ writer: inout Writer) throws(StorageError) {
         fill(from: batch, &writer)
         deleteGarbage(&writer)
+        deleteRemains(&writer)
         let target = writer.batch
         if rocksdb_writebatch_count(target) > 0 {
             let options = writer.options
             try calling { rocksdb_write(database.pointer, options, target, $0) }
             try mark?.note(database.lastSequence)
         }
+        erased.withLock { if !$0.isEmpty { $0.formIntersection(writer.remains.keys) } }
         var byteCount = 0
         _ = rocksdb_writebatch_data(target, &byteCount)
         guard byteCount > Self.batchBytesKept else {
@@ -172,6 +186,10 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
         for operation in batch.operations {
             switch operation {
             case .base(let group, let index, let range):
+                // Without the tombstone, the remains would count as entries of the new log.
+                if writer.remains[group] != nil, !Self.isTombstone(batch.arena[range]) {
+                    _ = deleteRemains(of: group, countLimit: .max, &writer)
+                }
                 writer.extents[group, default: LogExtent(base: index)].moveBase(to: index)
                 if writer.extents[group]?.garbage.isEmpty == false,
                     !writer.groupsWithGarbage.contains(group)
@@ -183,7 +201,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
                 invariant(
                     writer.extents[group] != nil, "the log of group \(group) begins with its base")
                 put(LogKey(group, .hardState), range, of: batch, writer.batch)
-            case .erase: invariant(false, "not built")
+            case .erase(let group): erase(group, &writer)
             case .cut(let group, let index):
                 let dropped = change(group, &writer) { $0.cut(from: index) }
                 delete(group, dropped, writer.batch)
@@ -215,6 +233,44 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
             delete(group, range, writer.batch)
             countLeft -= range.count
         }
+    }
+
+    private func erase(_ group: GroupID, _ writer: inout Writer) {
+        guard var extent = writer.extents.removeValue(forKey: group) else { return }
+        writer.groupsWithGarbage.removeAll { $0 == group }
+        for key in [LogKey(group, .base), LogKey(group, .hardState)] {
+            withCChars(key.bytes) { rocksdb_writebatch_delete(writer.batch, $0, $1) }
+        }
+        extent.moveBase(to: extent.last)
+        guard !extent.garbage.isEmpty else { return }
+        writer.remains[group] = extent
+        erased.withLock { _ = $0.insert(group) }
+    }
+
+    private static func isTombstone(_ record: ArraySlice<UInt8>) -> Bool {
+        do throws(DecodeError) {
+            return try GroupBase(decoding: Bytes(record)).isDestroyed
+        } catch {
+            fatalError("a batch contains the bases that it has encoded: \(error)")
+        }
+    }
+
+    private func deleteRemains(_ writer: inout Writer) {
+        var countLeft = Limits.logEntriesDeletedPerWrite
+        while countLeft > 0, let group = writer.remains.keys.first {
+            countLeft -= deleteRemains(of: group, countLimit: countLeft, &writer)
+        }
+    }
+
+    /// Returns the number of deleted entries.
+    private func deleteRemains(of group: GroupID, countLimit: Int, _ writer: inout Writer) -> Int {
+        var count = 0
+        while let range = writer.remains[group]?.takeGarbage(countLimit: countLimit - count) {
+            delete(group, range, writer.batch)
+            count += range.count
+        }
+        if writer.remains[group]?.garbage.isEmpty == true { writer.remains[group] = nil }
+        return count
     }
 
     private func put(

@@ -118,7 +118,7 @@ package final class SnapshotFiles: @unchecked Sendable {
             try SystemFiles.sync(folder: SystemFiles.parent(of: folder))
         }
         self.record = record
-        // The installation would do this too, but on the thread that writes for all regions.
+        // The installation would do this too, but while its region waits.
         for span in spans(of: record.region) { engine.cutTables(around: span) }
     }
 

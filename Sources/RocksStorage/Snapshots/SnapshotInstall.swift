@@ -10,8 +10,8 @@
 /// continues with (2). If the folder is then missing, the data is still valid unless the mark
 /// states otherwise.
 ///
-/// The writing thread installs one snapshot at a time, so all regions share one mark. The record in
-/// the folder names the region.
+/// One thread installs one snapshot at a time, so all regions share one mark. The record in the
+/// folder names the region. Other regions write meanwhile, and wait only for the ingestion itself.
 internal import Base
 private import CRocksDB
 private import CRocksExtras
@@ -32,8 +32,8 @@ extension RocksEngine {
     private static let installKey = Bytes("install".utf8)
     private static let linkSuffix = ".in"
 
-    /// Installs a snapshot, on the writing thread. After an error the store has to restart, because
-    /// the data may be partly deleted.
+    /// Installs a snapshot; nothing else may write the spans of its region meanwhile. After an
+    /// error the store has to restart, because the data may be partly deleted.
     package func install(_ files: SnapshotFiles) throws(StorageError) {
         guard let record = files.record else {
             return invariant(false, "only a complete snapshot is installed")
@@ -79,7 +79,7 @@ extension RocksEngine {
         try takeIn(tables, in: folder)
         try options.failpoints.check(.snapshotTakenIn)
         try settle(record.metadata)
-        // Tables that went to level 0 nevertheless must not make the writing thread wait here.
+        // Tables that went to level 0 nevertheless must not make the region wait here.
         try flushTogether(mayStall: true)
         try naming { () throws(SystemFailure) in try SystemFiles.removeFolder(folder) }
     }
@@ -110,30 +110,6 @@ extension RocksEngine {
         _ = run(BorderCuts(of: span.range, tableBytesMax: limit), on: .raw, .asManyAsPossible)
     }
 
-    /// Deletes the raw keys and returns false if there were none. The view has to be released
-    /// before the compaction, which would otherwise keep the data that it shows.
-    private func deleteKeys(in range: KeyRange) throws(StorageError) -> Bool {
-        var batch = WriteBatch()
-        var isEmpty = true
-        var failure: StorageError?
-        _ = try view().scan(.raw, range, reverse: false, tier: .disk) { key, _ in
-            isEmpty = false
-            batch.delete(.raw, Key(Bytes(key)))
-            guard batch.count == Limits.keysClearedAtOnce else { return .more }
-            do throws(StorageError) {
-                try write(batch, sync: false)
-                batch = WriteBatch()
-                return .more
-            } catch {
-                failure = error
-                return .stop
-            }
-        }
-        if let failure { throw failure }
-        try write(batch, sync: false)
-        return !isEmpty
-    }
-
     /// Ingests the tables. RocksDB moves links to them into its folder, and the tables stay
     /// unchanged for a start that has to ingest them again. History: (1) because of other data or a
     /// view, RocksDB wrote a sequence number into each table, (2) after a crash it refused to
@@ -162,12 +138,10 @@ extension RocksEngine {
         let names = links.map { strdup($0) }
         defer { for name in names { free(name) } }
         let pointers = names.map { UnsafePointer<CChar>($0) }
-        try records.changingAll { () throws(StorageError) in
-            try calling { error in
-                rocksdb_ingest_external_file_cf(
-                    database.pointer, database.handle(of: .raw), pointers, pointers.count, options,
-                    error)
-            }
+        try changingTables { error in
+            rocksdb_ingest_external_file_cf(
+                database.pointer, database.handle(of: .raw), pointers, pointers.count, options,
+                error)
         }
     }
 
@@ -203,7 +177,9 @@ extension RocksEngine {
         }
         rocksdb_writeoptions_disable_WAL(options, 1)
         try fill(batch)
-        try calling { rocksdb_write(database.pointer, options, batch, $0) }
+        try excludingWrites { () throws(StorageError) in
+            try calling { rocksdb_write(database.pointer, options, batch, $0) }
+        }
     }
 }
 

@@ -1,7 +1,10 @@
-/// The functions of the node that a core uses.
+/// The functions of the node that a core uses, and the effects of placement, which need no more.
 internal import Injection
+internal import Logging
+internal import NIOCore
 internal import NIOPosix
 internal import Node
+internal import Placement
 internal import Replication
 internal import Storage
 
@@ -27,5 +30,30 @@ extension Core {
         var stores: StoreDirectory
         var splits: SplitChecker
         var outbox: PeerOutbox
+    }
+}
+
+extension Core.Services {
+    /// Called within a step of the shard of core 0.
+    func execute(_ effect: PlacementEffect, on loop: any EventLoop) {
+        // The end of the turn is already scheduled, so the job follows the writes of this turn.
+        func start(_ job: StoreWorkers.RegionJob) { loop.execute { apply([.region(job)]) } }
+        switch effect {
+        case .destroy(let destruction):
+            peers.settings.receiver.abandon(destruction.group)
+            peers.later { $0.stopSnapshots(of: destruction.group) }
+            start(.destroy(destruction))
+        case .erase(let range): start(.erase(range))
+        case .keep(let state):
+            let before = peers.addresses.cluster.state
+            peers.addresses.cluster.keep(state)
+            peers.later { $0.follow(state, after: before) }
+        case .suspendExpiry: clock.suspend()
+        case .answer(let number, let answer): stores.answered(number, answer)
+        case .note(let note):
+            peers.logger.log(
+                level: note.isWarning ? .warning : .notice, "\(note.text)",
+                metadata: ["event": "\(note.event)"])
+        }
     }
 }

@@ -227,7 +227,7 @@ final class Core: Serving, @unchecked Sendable {
         case .stream(let exchange, let step, let access):
             front.stream(exchange, step)
             if let access { services.access.write(access) }
-        case .placement: invariant(false, "not built")
+        case .placement(let effect): services.execute(effect, on: loop)
         case .released(let exchange): front.release(exchange)
         case .append(let append):
             if services.failpoints.isSet(.changeLog), append.changesMembers {
@@ -281,7 +281,8 @@ final class Core: Serving, @unchecked Sendable {
         openTurn()
     }
 
-    /// The status of region 1, whose membership is the cluster's; nil on all cores but core 0.
+    /// The status of region 1, whose membership is the cluster's; nil on all cores but core 0,
+    /// and on a store without a replica of it.
     var groupStatus: GroupStatus? { inspect { $0.groupStatus } }
 
     /// Reads the state of the shard. It must not be called from an effect of a unit.

@@ -27,12 +27,24 @@ package final class CompactionClock: Sendable {
         recorded.store(time.milliseconds, ordering: .releasing)
     }
 
+    /// Drops nothing until the next time is noted and has passed the horizon again. A compaction
+    /// that is running needs no care: its tables were chosen before the arriving region's.
+    package func suspend() {
+        horizon.withLock { horizon in
+            horizon = ExpiryHorizon()
+            recorded.store(0, ordering: .releasing)
+            horizonMilliseconds.store(0, ordering: .relaxed)
+        }
+    }
+
     /// Lets compactions follow the recorded time, as far as `ExpiryHorizon` allows.
     package func advance(at now: Instant, _ views: () -> OpenViews) {
         let time = WallTime(milliseconds: recorded.load(ordering: .acquiring))
         let views = views()
         horizon.withLock { horizon in
-            horizon.advance(to: time, views, at: now)
+            // A suspension since the first read must not be undone.
+            let latest = WallTime(milliseconds: recorded.load(ordering: .acquiring))
+            horizon.advance(to: min(time, latest), views, at: now)
             horizonMilliseconds.store(horizon.time.milliseconds, ordering: .relaxed)
         }
     }

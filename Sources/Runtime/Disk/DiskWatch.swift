@@ -53,7 +53,6 @@ final class DiskWatch: Sendable {
     private let logger: Logger
     private let workers: StoreWorkers
     private let failpoints: FailpointRegistry
-    private let flushed = Mutex(FlushedPositions())
     private let queue = DispatchQueue(label: "disk-watch")
     private let state = Mutex(State())
 
@@ -188,16 +187,18 @@ final class DiskWatch: Sendable {
         guard !state.withLock({ $0.isStopped }), !workers.hasFailed else { return }
         do throws(StorageError) {
             try failpoints.check(.diskFlushed)
-            let isFirst = flushed.withLock { $0.isEmpty }
+            let isFirst = workers.flushed.withLock { $0.isEmpty }
             let logBytes = workers.statistics.logBytes
-            let advanced = try flushed.withLock { positions throws(StorageError) in
-                try positions.advance(in: store.engine)
+            let hasAdvanced = try workers.flushed.withLock { positions throws(StorageError) in
+                let advanced = try positions.advance(in: store.engine)
+                guard !advanced.isEmpty else { return false }
+                cores[0].post(
+                    advanced.map { Delivery(to: .shard, .flushed($0.key, through: $0.value)) })
+                return true
             }
-            guard !advanced.isEmpty else { return }
+            guard hasAdvanced else { return }
             // At the first report, some of the data that the start found may be only in memory.
             if !isFirst { state.withLock { $0.logBytesFlushed = logBytes } }
-            cores[0].post(
-                advanced.map { Delivery(to: .shard, .flushed($0.key, through: $0.value)) })
             if change(.flushed, to: nil) { logger.notice("the log can be truncated again") }
         } catch {
             // Nothing is lost by a read error; the log is only kept longer.

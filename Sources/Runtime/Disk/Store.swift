@@ -16,22 +16,24 @@ struct Store: Sendable {
     let memoryBound: Int
 
     /// Opens the store. The recovered replicas are returned separately, because they contain
-    /// every entry that has to be applied again. Region 1 is the first.
+    /// every entry that has to be applied again.
+    /// - Parameter replicas: the voters of a region, if this start founds a cluster.
     static func open(
-        _ directory: DataDirectory, _ options: RocksOptions
-    ) throws(StorageError) -> (Store, [RecoveredReplica]) {
+        _ directory: DataDirectory, _ options: RocksOptions, replicas: Int? = nil
+    ) throws(StorageError) -> (Store, RecoveredStore) {
         let (log, engine) = try directory.openStore(options) { log throws(StorageError) in
             let store = StoreID(UInt32(clamping: directory.identity.store))
-            // The first store creates the group. Other stores wait until they are added.
+            // The first store creates the group, and only in a new directory: a second region 1
+            // would be a second source of timestamps. Other stores wait until they are added.
             let isFounder = store == StoreID(1)
+            if isFounder, let replicas { try directory.writeFounding(replicas: replicas) }
             try RecoveredReplica.begin(
                 .first, log, replica: ReplicaID(on: store),
                 membership: isFounder ? Membership(voters: [ReplicaID(on: store)]) : Membership())
         }
         try directory.finishInstall(engine)
         try options.failpoints.check(.startRecover)
-        let recovered = try RecoveredReplica.all(log: log, data: engine)
-        return (Store(directory, options, log, engine), recovered)
+        return (Store(directory, options, log, engine), try RecoveredStore(log: log, data: engine))
     }
 
     /// Opens the store read-only. Returns nil if the installation of a snapshot is incomplete.

@@ -4,6 +4,8 @@
 /// There are two threads so that committed entries do not wait for the next sync. A failure of
 /// either one is final (docs/bugs.md row 70: a failed fsync must not be repeated): nothing more is
 /// written, no success is reported, and the node stops.
+///
+/// Changes of a whole region take long, and run on a third thread (`StoreWorkers+Regions`).
 internal import Base
 internal import Failpoints
 internal import Injection
@@ -20,17 +22,24 @@ final class StoreWorkers: Sendable {
     enum LogItem: Sendable {
         case append(core: Int, LogAppend)
         case compact(GroupID, GroupBase)
+        /// The tombstone. It passes the queue, so that it follows every write of its replica.
+        case destroy(ReplicaDestruction)
 
-        /// Whether the write needs the directory format of several regions.
-        var needsRegions: Bool {
-            if case .append(_, let append) = self { append.group != .first } else { false }
+        /// The directory format that has to be on disk before the write.
+        var format: UInt64 {
+            switch self {
+            case .append(_, let append) where append.isPlaced: StoreIdentity.placementFormat
+            case .append(_, let append) where append.group != .first: StoreIdentity.regionsFormat
+            case .append, .compact: StoreIdentity.firstFormat
+            case .destroy: StoreIdentity.placementFormat
+            }
         }
     }
 
     enum DataItem: Sendable {
         case apply(core: Int, LogApply)
-        /// Replaces the data of a region by a snapshot, and then writes its part of the log.
-        case install(InstallOrder<LogItem>.Install)
+        /// It passes the queue, so that it begins after the earlier applies.
+        case region(RegionJob)
 
         var isSplit: Bool {
             if case .apply(_, let apply) = self { apply.split != nil } else { false }
@@ -48,23 +57,25 @@ final class StoreWorkers: Sendable {
         var cuts: UInt64 = 0
     }
 
-    private struct State: Sendable {
+    struct State: Sendable {
         var statistics = Statistics()
         var failure: StorageError?
         var order = InstallOrder<LogItem>()
     }
 
     private let log: any RaftLogStore
-    private let engine: RocksEngine
-    private let stores: AppliedStores
-    private let directory: DataDirectory
-    private let report: @Sendable (_ core: Int, _ events: [Event]) -> Void
+    let engine: RocksEngine
+    let stores: AppliedStores
+    let directory: DataDirectory
+    let report: @Sendable (_ core: Int, _ events: [Event]) -> Void
     private let failed: @Sendable (StorageError) -> Void
-    private let state: Mutex<State>
-    /// Held during the installation of a snapshot, which expects no other write of the data.
-    private let installation = Mutex(())
-    private let failpoints: FailpointRegistry
-    private let receiver: SnapshotReceiver
+    let state: Mutex<State>
+    let cluster: KeptCluster
+    let threads: NodeThreads
+    /// Locked until the positions are reported, so that none follows the end of its replica.
+    let flushed = Mutex(FlushedPositions())
+    let failpoints: FailpointRegistry
+    let receiver: SnapshotReceiver
     private let logWorker: BatchWorker<LogItem>
     private let dataWorker: BatchWorker<DataItem>
 
@@ -72,7 +83,7 @@ final class StoreWorkers: Sendable {
     /// - report: called on the workers' threads, once per core and round.
     /// - failed: called on a worker's thread, once.
     init(
-        log: any RaftLogStore, engine: RocksEngine, stores: AppliedStores,
+        log: any RaftLogStore, engine: RocksEngine, stores: AppliedStores, cluster: KeptCluster,
         directory: DataDirectory, logBytes: Int, receiver: SnapshotReceiver, threads: NodeThreads,
         failpoints: FailpointRegistry,
         report: @escaping @Sendable (_ core: Int, _ events: [Event]) -> Void,
@@ -81,6 +92,8 @@ final class StoreWorkers: Sendable {
         self.log = log
         self.engine = engine
         self.stores = stores
+        self.cluster = cluster
+        self.threads = threads
         state = Mutex(State(statistics: Statistics(logBytes: logBytes)))
         self.directory = directory
         self.receiver = receiver
@@ -106,22 +119,26 @@ final class StoreWorkers: Sendable {
         dataWorker.submit(items) { [self] in write($0) }
     }
 
-    private func sort(_ items: [LogItem], _ state: inout State) {
+    func sort(_ items: [LogItem], _ state: inout State) {
         let (log, installs) = state.order.sort(items) { item in
             switch item {
             case .append(_, let append): (append.group, append.write.snapshot)
             case .compact(let group, _): (group, nil)
+            case .destroy(let destruction): (destruction.group, nil)
             }
         }
         if !log.isEmpty { logWorker.submit(log) { [self] in write($0) } }
-        if !installs.isEmpty { apply(installs.map { .install($0) }) }
+        if !installs.isEmpty { apply(installs.map { .region(.install($0)) }) }
     }
 
     // MARK: The log
 
     private func write(_ items: [LogItem]) {
         failpoints.reached(.logTake)
-        if items.contains(where: \.needsRegions), !attempt(directory.allowRegions) { return }
+        let format = items.reduce(0) { max($0, $1.format) }
+        guard attempt({ () throws(StorageError) in try directory.raise(to: format) }) else {
+            return
+        }
         var rest = items[...]
         while !rest.isEmpty {
             var batch = LogBatch()
@@ -133,6 +150,7 @@ final class StoreWorkers: Sendable {
             guard sync(batch) else { return }
             for (core, events) in events { report(core, events) }
         }
+        for case .destroy(let destruction) in items { start(.finishDestruction(destruction)) }
     }
 
     private func add(_ item: LogItem, to batch: inout LogBatch, _ events: inout [Int: [Event]]) {
@@ -144,6 +162,7 @@ final class StoreWorkers: Sendable {
             failpoints.reached(.logCut)
             batch.setBase(base, of: group)
             state.withLock { $0.statistics.cuts += 1 }
+        case .destroy(let destruction): batch.destroy(destruction.replica, of: destruction.group)
         }
     }
 
@@ -170,7 +189,7 @@ final class StoreWorkers: Sendable {
         var rest = items[...]
         while let first = rest.popFirst() {
             switch first {
-            case .install(let next): guard install(next) else { return }
+            case .region(let job): start(job)
             case .apply(let core, let apply):
                 var batch = apply.batch
                 var events = [core: [event(of: apply)]]
@@ -200,36 +219,14 @@ final class StoreWorkers: Sendable {
         return isDone
     }
 
-    /// Installs a snapshot. The log may start behind it only after this has succeeded.
-    private func install(_ next: InstallOrder<LogItem>.Install) -> Bool {
-        let (group, snapshot) = (next.group, next.snapshot)
-        let isDone = attempt { () throws(StorageError) in
-            guard let files = receiver.staged(snapshot, of: group) else {
-                throw .failed("the snapshot of \(snapshot.position) is not here any more")
-            }
-            if files.record?.region != .whole { try directory.allowRegions() }
-            try installation.withLock { _ throws(StorageError) in try engine.install(files) }
-            stores.reload()
-            receiver.installed(snapshot, of: group)
-        }
-        guard isDone else { return false }
-        state.withLock { state in
-            let behind = state.order.finish(snapshot, of: group)
-            sort([next.item] + behind, &state)
-        }
-        return true
-    }
-
     /// Applies a batch on the core's own thread if this does not block. For small writes it saves
     /// waking two threads. The caller ensures that none of its earlier batches is pending.
     /// - Returns: nil if the batch has to be applied by the worker.
     func applyAtOnce(_ apply: LogApply) -> Event? {
         guard apply.batch.byteCount <= Limits.appliedAtOnceBytes, apply.split == nil,
-            state.withLock({ $0.order.isIdle }), !failpoints.isSet(.dataWrite),
-            !failpoints.isSet(.dataApplied)
+            !failpoints.isSet(.dataWrite), !failpoints.isSet(.dataApplied)
         else { return nil }
-        let isDone = installation.withLockIfAvailable { _ in writeAtOnce(apply.batch) }
-        return isDone == true ? event(of: apply) : nil
+        return writeAtOnce(apply.batch) ? event(of: apply) : nil
     }
 
     private func writeAtOnce(_ batch: WriteBatch) -> Bool {
@@ -253,7 +250,7 @@ final class StoreWorkers: Sendable {
     // MARK: Failure
 
     /// Returns false if `body` fails or an earlier write has failed.
-    private func attempt(_ body: () throws(StorageError) -> Void) -> Bool {
+    func attempt(_ body: () throws(StorageError) -> Void) -> Bool {
         guard state.withLock({ $0.failure == nil }) else { return false }
         do throws(StorageError) {
             try body()
@@ -273,6 +270,16 @@ final class StoreWorkers: Sendable {
         guard isFirst else { return }
         failpoints.reached(.storeFailed)
         failed(error)
+    }
+}
+
+extension LogAppend {
+    /// Whether the write has a generation or a numbered membership.
+    fileprivate var isPlaced: Bool {
+        replica.generation > 0 || (write.snapshot ?? base?.snapshot)?.membership.number ?? 0 > 0
+            || write.entries.contains {
+                if case .membership(let members) = $0.content { members.number > 0 } else { false }
+            }
     }
 }
 

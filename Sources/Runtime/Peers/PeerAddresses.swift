@@ -1,5 +1,6 @@
 /// The addresses of other stores: from their last connection, from before this start, or from the
-/// table of stores.
+/// table of stores. Once the store has a cluster state, that has the table: the local replica of
+/// region 1 may lag, or be gone.
 ///
 /// They are stored in a separate file. History: (1) all stores of a cluster were killed at once,
 /// (2) the table of stores was only in the logs, which are applied after an election, (3) no store
@@ -7,26 +8,31 @@
 internal import Base
 internal import Dispatch
 internal import Logging
+internal import Placement
 internal import Replication
 internal import RocksStorage
 internal import Storage
 internal import Synchronization
 
 final class PeerAddresses: Sendable {
+    let cluster: KeptCluster
     private let known: Mutex<StoreTable>
     private let directory: DataDirectory
     private let applied: AppliedStores
     private let logger: Logger
     /// Writes the file, one write at a time and not on an event loop.
     private let writer = DispatchQueue(label: "stores")
+    /// Whether a write waits for `writer`; it then includes further changes.
+    private let isWriteDue = Atomic(false)
 
     /// - Parameter told: the addresses that the cluster sent when this store joined.
     init(
-        _ directory: DataDirectory, _ applied: AppliedStores, told: [StoreID: String],
-        logger: Logger
+        _ directory: DataDirectory, _ applied: AppliedStores, _ cluster: KeptCluster,
+        told: [StoreID: String], logger: Logger
     ) {
         self.directory = directory
         self.applied = applied
+        self.cluster = cluster
         self.logger = logger
         known = Mutex(StoreTable())
         do throws(StorageError) {
@@ -50,7 +56,7 @@ final class PeerAddresses: Sendable {
             defer { table[store] = address }
             return table[store] != address
         }
-        if isNew { writer.async { [self] in write() } }
+        if isNew { writeLater() }
     }
 
     /// Records the removal for `martlet recover`, which would otherwise create a second cluster
@@ -83,7 +89,7 @@ final class PeerAddresses: Sendable {
             defer { table[store] = nil }
             return table[store] != nil
         }
-        if isKnown { writer.async { [self] in write() } }
+        if isKnown { writeLater() }
     }
 
     var stores: [StoreID] { known.withLock { Array($0.addresses.keys).sorted() } }
@@ -91,7 +97,7 @@ final class PeerAddresses: Sendable {
     func address(of store: StoreID) -> String? {
         if let address = known.withLock({ $0[store] }) { return address }
         do throws(StorageError) {
-            guard let address = try applied.table[store] else { return nil }
+            guard let address = try table[store] else { return nil }
             learn(store, address)
             return address
         } catch {
@@ -102,10 +108,25 @@ final class PeerAddresses: Sendable {
 
     func hasRemoved(_ store: StoreID) -> Bool {
         do throws(StorageError) {
-            return try applied.table.hasRemoved(store)
+            return try table.hasRemoved(store)
         } catch {
             complain(error)
             return false
+        }
+    }
+
+    private var table: StoreTable {
+        get throws(StorageError) {
+            if let state = cluster.state { return state.table }
+            return try applied.table
+        }
+    }
+
+    private func writeLater() {
+        guard !isWriteDue.exchange(true, ordering: .acquiringAndReleasing) else { return }
+        writer.async { [self] in
+            _ = isWriteDue.exchange(false, ordering: .acquiringAndReleasing)
+            write()
         }
     }
 

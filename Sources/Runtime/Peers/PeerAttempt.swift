@@ -68,8 +68,9 @@ final class PeerAttempt: ClientReceiver {
     }
 
     /// Adds an envelope to the next flush.
+    /// - Parameter total: returns the bytes that wait for all stores.
     /// - Returns: its size, or nil if too many bytes are already queued.
-    func collect(_ envelope: PeerEnvelope, at now: Instant) -> Int? {
+    func collect(_ envelope: PeerEnvelope, at now: Instant, total: () -> Int) -> Int? {
         let expected = Int(envelope.lane(byteCount: 0).rawValue)
         let start = collected[expected].count
         if start == 0 { collected[expected].reserveCapacity(Self.turnBytes) }
@@ -81,11 +82,15 @@ final class PeerAttempt: ClientReceiver {
             takeBack(count, expected)
         }
         let waiting = collected[lane].count - count + (connection?.unsent(lane) ?? 0)
-        guard waiting == 0 || waiting + count <= Limits.peerQueueBytes else {
+        guard QueueShare.admits(count, behind: waiting, total: total) else {
             takeBack(count, lane)
             return nil
         }
         return count
+    }
+
+    var queuedBytes: Int {
+        collected.indices.reduce(0) { $0 + collected[$1].count + (connection?.unsent($1) ?? 0) }
     }
 
     /// Removes the last bytes. An empty buffer is released, because the next small message would

@@ -22,7 +22,12 @@ final class PeerClient {
     private var timer: (at: Instant, task: Scheduled<Void>)?
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
     private var complaint: String?
-    private var isSought = false
+    private(set) var isSought = false
+    /// The last time of an envelope, or the deadline of a request if that is later.
+    private(set) var usedUntil = Clocks.monotonic()
+    /// The envelopes that wait for the first attempt, in order; nil when the wait is over.
+    private var held: [Envelope]? = []
+    private var heldTimer: Scheduled<Void>?
 
     init(_ store: StoreID, at address: String, hub: PeerHub, link: PeerLink) {
         self.store = store
@@ -54,10 +59,37 @@ final class PeerClient {
     /// Sets the address for the next attempt.
     func move(to address: String) { self.address = address }
 
-    /// See `PeerAttempt.collect`.
-    func collect(_ envelope: PeerEnvelope, at now: Instant) -> Int? {
-        attempt?.collect(envelope, at: now)
+    func use(until time: Instant) { usedUntil = max(usedUntil, time) }
+
+    func use(for envelope: Envelope, at now: Instant) {
+        guard case .request(let request) = envelope.body else { return use(until: now) }
+        use(until: max(now, request.deadline))
     }
+
+    /// Keeps an envelope until the first attempt has ended; returns false if it is not kept.
+    func hold(_ envelope: Envelope) -> Bool {
+        guard let count = held?.count, count < Limits.peerEnvelopesHeld else { return false }
+        held?.append(envelope)
+        guard heldTimer == nil else { return true }
+        let bound = NIOLoopBound(self, eventLoop: hub.loop)
+        heldTimer = hub.loop.scheduleTask(in: TimeAmount(Limits.peerFirstWait)) {
+            bound.value.releaseHeld()
+        }
+        return true
+    }
+
+    private func releaseHeld() {
+        heldTimer?.cancel()
+        heldTimer = nil
+        if let envelopes = held.take(), !envelopes.isEmpty { hub.release(envelopes, of: self) }
+    }
+
+    /// See `PeerAttempt.collect`.
+    func collect(_ envelope: PeerEnvelope, at now: Instant, total: () -> Int) -> Int? {
+        attempt?.collect(envelope, at: now, total: total)
+    }
+
+    var queuedBytes: Int { attempt?.queuedBytes ?? 0 }
 
     func flush() { attempt?.flush() }
 
@@ -82,6 +114,8 @@ final class PeerClient {
         let last = attempt
         attempt = nil
         last?.connection?.close()
+        link.stop()
+        releaseHeld()
     }
 
     // MARK: Decisions of the link
@@ -90,6 +124,7 @@ final class PeerClient {
         var effects: [PeerLink.Effect] = []
         link.step(event, at: Clocks.monotonic(), into: &effects)
         for effect in effects { execute(effect) }
+        if held != nil, !link.isAttempting { releaseHeld() }
         schedule()
     }
 
@@ -117,7 +152,7 @@ final class PeerClient {
         case .ping:
             attempt?.connection?.ping()
             let now = Clocks.monotonic()
-            _ = collect(PeerEnvelope(core: 0, body: .clock(now)), at: now)
+            _ = collect(PeerEnvelope(core: 0, body: .clock(now)), at: now) { 0 }
             flush()
         }
     }

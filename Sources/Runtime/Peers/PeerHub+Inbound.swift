@@ -12,6 +12,7 @@ internal import Logging
 internal import NIOCore
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 
@@ -52,14 +53,11 @@ extension PeerHub {
     private func begin(_ place: StreamPlace, from source: StreamSource) {
         lastStream += 1
         let name = PeerTable.StreamID(lastStream)
-        if connectionNumbers[place.connection] == nil {
-            lastConnection &+= 1
-            connectionNumbers[place.connection] = lastConnection
-        }
+        if connections[place.connection] == nil { lastConnection &+= 1 }
+        let (number, streams) = connections[place.connection] ?? (lastConnection, 0)
+        connections[place.connection] = (number, streams + 1)
         streamNames[place] = name
-        var stream = InboundStream(
-            place: place, connection: connectionNumbers[place.connection] ?? lastConnection,
-            address: source.address)
+        var stream = InboundStream(place: place, connection: number, address: source.address)
         let hub = NIOLoopBound(self, eventLoop: loop)
         stream.timer = loop.scheduleTask(in: TimeAmount(Limits.peerGreetingTimeout)) {
             guard let stream = hub.value.inbound[name], stream.hello == nil else { return }
@@ -72,9 +70,8 @@ extension PeerHub {
     private func end(_ place: StreamPlace) {
         guard let name = streamNames.removeValue(forKey: place) else { return }
         inbound.removeValue(forKey: name)?.timer?.cancel()
-        if !streamNames.keys.contains(where: { $0.connection == place.connection }) {
-            connectionNumbers[place.connection] = nil
-        }
+        connections[place.connection]?.streams -= 1
+        if connections[place.connection]?.streams == 0 { connections[place.connection] = nil }
         guard let store = table.close(name) else { return }
         logger.info(
             "a stream of another store has ended",
@@ -163,10 +160,10 @@ extension PeerHub {
         return nil
     }
 
-    /// Whether the message is for the replica of this store. The replica would ignore others and
+    /// Whether the message is for a replica on this store. The shard would ignore others and
     /// never decide about their snapshot.
     private func isForReplica(_ message: PeerMessage) -> Bool {
-        message.message.to == ReplicaID(on: settings.identity.store)
+        message.message.to.store == settings.identity.store
     }
 
     // MARK: Greetings
@@ -177,7 +174,7 @@ extension PeerHub {
         let isRemoved = hasRemoved(hello.store)
         if isRemoved { forget(hello.store) }
         let now = Clocks.monotonic()
-        if settings.isSplit() { table.levelMin = .regions }
+        table.levelMin = settings.levelMin()
         switch table.open(
             name, on: stream.connection, hello, isRemoved: isRemoved, at: now
         ) {
@@ -217,7 +214,8 @@ extension PeerHub {
     /// long time only reuses the address of an old node. Once claimed, a store stays in this state
     /// as long as the other stores connect.
     private var beganInPlaceOfAnother: Bool {
-        guard let status = switchboard.all.first?.groupStatus,
+        guard addresses.cluster.state?.stores.count ?? 1 <= 1,
+            let status = switchboard.all.first?.groupStatus,
             outside != nil
                 || Clocks.wall() < settings.created.adding(seconds: Limits.storeIsNewFor)
         else { return false }
@@ -243,9 +241,10 @@ extension PeerHub {
     }
 
     /// Whether the cluster has removed the store, according to the data of this store, which may
-    /// not yet contain the removal. A store that is not a member itself, such as a joining one,
-    /// does not know.
+    /// not yet contain the removal. Without a cluster state, a store that is not a member itself,
+    /// such as a joining one, does not know.
     private func hasRemoved(_ store: StoreID) -> Bool {
+        guard addresses.cluster.state == nil else { return addresses.hasRemoved(store) }
         guard let status = switchboard.all.first?.groupStatus,
             status.membership.everyone.contains(status.replica),
             !status.membership.everyone.contains(where: { $0.store == store })
@@ -266,7 +265,7 @@ extension PeerHub {
     /// majority lacks has a diverged log.
     func keepOut(_ store: StoreID, _ fault: PeerFault) {
         table.holdBack(store, for: fault, at: Clocks.monotonic())
-        for name in inbound.filter({ $0.value.hello?.store == store }).keys { refuse(name, fault) }
+        for name in table.streams(of: store) { refuse(name, fault) }
     }
 
     /// Refuses a stream with the reason, which the other side logs too.
@@ -319,50 +318,5 @@ extension PeerHub {
         guard place.core < cores.count else { return }
         let core = cores[place.core]
         if core.loop.inEventLoop { body(core) } else { core.loop.execute { body(core) } }
-    }
-}
-
-extension PeerTrust.Shown {
-    init(_ certificate: TLSPeerCertificate) {
-        switch certificate {
-        // Certificates are requested on every TLS connection if there are authorities.
-        case .unasked: self = .clear
-        case .absent: self = .nothing
-        case .rejected(let reason): self = .rejected(reason)
-        case .verified: self = .certificate
-        }
-    }
-}
-
-extension PeerTrust.Shown {
-    init(_ shown: ShownCertificate) {
-        switch shown {
-        case .none: self = .nothing
-        case .clear: self = .clear
-        case .rejected: self = .rejected("the log of the other store contains the reason")
-        case .verified: self = .certificate
-        }
-    }
-}
-
-extension PeerFault {
-    var problem: Problem { Problem(code, sentence) }
-
-    var code: ProblemCode {
-        switch self {
-        case .wrongCluster: .wrongCluster
-        // This also applies while the lost stores have a majority, because an operator has
-        // confirmed the recovery.
-        case .leftBehind, .otherHistory: .storeLeftBehind
-        case .removed: .storeRemoved
-        case .wrongStore, .itself: .wrongStore
-        case .duplicate: .storeConflict
-        case .version, .outdated: .peerVersion
-        case .clocks: .clocksDiffer
-        case .unauthenticated: .peerUnauthenticated
-        case .malformed: .malformedRequest
-        case .silent: .requestTimeout
-        case .damaged: .notReady
-        }
     }
 }

@@ -38,10 +38,22 @@ struct PeerReplies: Sendable {
     }
 }
 
+/// The responses of one turn, in the order of their first ones.
+struct TurnReplies {
+    fileprivate struct Stream: Hashable {
+        var connection: UInt32
+        var lane: PeerLane
+        var areLarge: Bool
+    }
+
+    fileprivate(set) var all: [PeerReplies] = []
+    fileprivate var indexes: [Stream: Int] = [:]
+}
+
 extension PeerHub {
     func answer(
         _ reply: RegionReply, _ to: UnitAddress, at now: Instant,
-        into answers: inout [PeerReplies]
+        into answers: inout TurnReplies
     ) {
         var reply = readable(reply, by: to.connection)
         // The limits of requests keep replies below this size. A larger one must not end the node.
@@ -59,7 +71,7 @@ extension PeerHub {
             counters.repliesLost[.gone, default: 0] += 1
             return
         }
-        answers[index].add(reply, to.core, replyBytes)
+        answers.all[index].add(reply, to.core, replyBytes)
     }
 
     /// Replaces outcomes that the requester's program does not know, because they would end its
@@ -74,24 +86,29 @@ extension PeerHub {
 
     /// Finds the responses for a stream. Nearly all responses of a turn belong to the same one.
     private func place(
-        of connection: UInt32, _ lane: PeerLane, areLarge: Bool, in answers: inout [PeerReplies]
+        of connection: UInt32, _ lane: PeerLane, areLarge: Bool, in answers: inout TurnReplies
     ) -> Int? {
-        let known = answers.firstIndex {
-            $0.connection == connection && $0.lane == lane && $0.areLarge == areLarge
+        if let last = answers.all.indices.last, answers.all[last].connection == connection,
+            answers.all[last].lane == lane, answers.all[last].areLarge == areLarge
+        {
+            return last
         }
-        if let known { return known }
+        let stream = TurnReplies.Stream(connection: connection, lane: lane, areLarge: areLarge)
+        if let known = answers.indexes[stream] { return known }
         guard let name = table.stream(of: connection, lane), let place = inbound[name]?.place
         else { return nil }
-        answers.append(
+        answers.indexes[stream] = answers.all.count
+        answers.all.append(
             PeerReplies(connection: connection, lane: lane, areLarge: areLarge, place: place))
-        return answers.count - 1
+        return answers.all.count - 1
     }
 
     func answer(_ replies: PeerReplies) {
         let place = replies.place
         counters.bytesSent += UInt64(replies.bytes.count)
+        let share = QueueShare.replyBytes(among: table.connected.count)
         with(place) { [self] core in
-            let limit = replies.areLarge ? Limits.peerQueueBytes : 2 * Limits.peerQueueBytes
+            let limit = replies.areLarge ? share : 2 * share
             guard !core.front.answer(place.exchange, replies.bytes, limit: limit) else { return }
             onLoop { $0.hasNoRoom(for: replies, by: place) }
         }

@@ -77,8 +77,10 @@ extension PeerHub {
 
     /// Announces the snapshot, which is on the disk of the other store, to its replica.
     private func tell(_ wanted: SnapshotRequest, of identity: SnapshotIdentity) {
+        // A leader's data begins with a membership that contains it, unless its generation is 0.
+        let own = settings.identity.store
         let message = RaftMessage(
-            from: ReplicaID(on: settings.identity.store), to: wanted.to,
+            from: identity.membership.member(on: own) ?? ReplicaID(on: own), to: wanted.to,
             term: wanted.term, body: .snapshot(identity, wanted.beat))
         let from = UnitAddress(core: 0, unit: .shard)
         let to = UnitAddress(core: 0, unit: .shard, store: wanted.to.store)

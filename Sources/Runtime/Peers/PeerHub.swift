@@ -2,9 +2,9 @@
 /// the delivery of envelopes between these and the cores.
 ///
 /// The hub runs on the event loop of core 0, so that the messages of region 1 need no thread
-/// change; envelopes of other cores need one. Without a connection nothing is sent: Raft
-/// repeats its messages, and a request that was not sent is refused at once, so that the client
-/// knows that nothing happened.
+/// change; envelopes of other cores need one. Connections open on demand, and envelopes wait
+/// briefly for a first attempt. After a failure nothing waits: Raft repeats its messages, and a
+/// request that was not sent is refused at once, so that the client knows that nothing happened.
 internal import API
 internal import Base
 internal import Commands
@@ -29,8 +29,9 @@ final class PeerHub: @unchecked Sendable {
         var identity: PeerIdentity
         /// The creation time of the store.
         var created: WallTime
-        /// Whether this store has seen a split, after which it refuses programs without regions.
-        var isSplit: @Sendable () -> Bool
+        /// Stores with an earlier program are refused. It rises with the first split, and again
+        /// when placement begins.
+        var levelMin: @Sendable () -> ProgramLevel
         var trust: PeerTrust
         /// The TLS context for outgoing connections with the current certificate; nil without TLS.
         var makeContext: @Sendable () -> TLSContext?
@@ -51,25 +52,28 @@ final class PeerHub: @unchecked Sendable {
     var counters = PeerCounters()
     /// Whether connections to other stores may be opened: after this one listens and until it
     /// stops.
-    private var isStarted = false
+    private(set) var isStarted = false
     /// The address at which other stores reach this one; nil if it is unknown.
     private(set) var ownAddress: String?
 
-    private var clients: [StoreID: PeerClient] = [:]
+    var clients: [StoreID: PeerClient] = [:]
     /// The program levels of the stores with an open connection.
     private var levels = ClusterLevel()
     var senders: [StoreID: SnapshotSender] = [:]
     var snapshotQueue = SnapshotQueue()
-    private var snapshotPace = SnapshotPace()
+    var snapshotPace = SnapshotPace()
     /// Logs a warning if no leader is known for some time.
     private var leaderless: Scheduled<Void>?
     /// Deletes unused incoming snapshots.
     var snapshotExpiry: Scheduled<Void>?
+    /// Closes unused connections; nil while every store has every region.
+    var idleCheck: RepeatedTask?
     var table: PeerTable
     var notices = RefusalNotices()
     var inbound: [PeerTable.StreamID: InboundStream] = [:]
     var streamNames: [StreamPlace: PeerTable.StreamID] = [:]
-    var connectionNumbers: [StreamPlace: UInt32] = [:]
+    /// The number of each incoming connection, and how many streams it has.
+    var connections: [StreamPlace: (number: UInt32, streams: Int)] = [:]
     var inboundPace = InboundPace<StreamPlace>()
     var lastStream: UInt64 = 0
     var lastConnection: UInt32 = 0
@@ -105,6 +109,7 @@ final class PeerHub: @unchecked Sendable {
             hub.isStarted = true
             hub.ownAddress = address
             if let reason = hub.addresses.notedRemoval { hub.isRemoved(reason) }
+            if let state = hub.addresses.cluster.state { return hub.start(with: state) }
             // Only to the members in the log, if it contains any. Other stores were removed, or
             // connect on their own.
             let members = hub.switchboard.all.first?.groupStatus?.membership.everyone ?? []
@@ -124,6 +129,7 @@ final class PeerHub: @unchecked Sendable {
             hub.snapshotExpiry?.cancel()
             hub.leaderless?.cancel()
             hub.outside?.cancel()
+            hub.idleCheck?.cancel()
             for client in hub.clients.values { client.stop() }
             hub.clients = [:]
         }
@@ -141,49 +147,7 @@ final class PeerHub: @unchecked Sendable {
         if !hasEnded.load(ordering: .relaxed) { loop.execute { body(self) } }
     }
 
-    // MARK: Outgoing
-
-    /// Sends envelopes to other stores in order. Can be called from any event loop of the node.
-    func send(_ envelopes: [Envelope]) { onLoop { $0.take(envelopes) } }
-
-    private func take(_ envelopes: [Envelope]) {
-        let now = Clocks.monotonic()
-        // Most envelopes of a turn go to one store, or to each store in turn, so each client is
-        // looked up once.
-        var callees: [(store: StoreID, client: PeerClient?)] = []
-        var answers: [PeerReplies] = []
-        for envelope in envelopes {
-            guard let store = envelope.to.store else { continue }
-            if case .reply(let reply) = envelope.body {
-                answer(reply, envelope.to, at: now, into: &answers)
-            } else if let body = PeerEnvelope(envelope.body, core: envelope.from.core) {
-                let known = callees.first { $0.store == store }
-                let client = known?.client ?? client(for: store)
-                if known == nil {
-                    client?.want()
-                    callees.append((store, client))
-                }
-                deliver(body, envelope, by: client, at: now)
-            }
-        }
-        for callee in callees { callee.client?.flush() }
-        for replies in answers { answer(replies) }
-    }
-
-    private func deliver(
-        _ body: PeerEnvelope, _ envelope: Envelope, by client: PeerClient?, at now: Instant
-    ) {
-        guard let client else { return lose(envelope, .unreachable) }
-        if let loss = settings.failpoints.loss(of: envelope.body) { return lose(envelope, loss) }
-        guard body.isRequest ? client.takesRequests : client.isOpen else {
-            return lose(envelope, .unreachable)
-        }
-        // An unknown record would end the connection with all its requests. The gateway has already
-        // checked the level, and checks it again after this refusal.
-        guard body.level <= client.level else { return lose(envelope, .outdated) }
-        guard let byteCount = client.collect(body, at: now) else { return lose(envelope, .full) }
-        counters.bytesSent += UInt64(byteCount)
-    }
+    // MARK: Connections
 
     /// The time at which the next chunk of a snapshot may be sent to any store.
     func pace(_ byteCount: Int) -> Instant {
@@ -206,9 +170,7 @@ final class PeerHub: @unchecked Sendable {
             client.stop()
             if wasOpen { broke(store) }
         }
-        for name in inbound.filter({ $0.value.hello?.store == store }).keys {
-            refuse(name, .removed(store))
-        }
+        for name in table.streams(of: store) { refuse(name, .removed(store)) }
     }
 
     /// A random id of one snapshot build.
@@ -226,22 +188,6 @@ final class PeerHub: @unchecked Sendable {
             store, at: address, hub: self, link: PeerLink(generator: generator.split()))
         clients[store] = client
         return client
-    }
-
-    /// Handles an envelope that cannot be sent. Raft repeats its messages. A request was not
-    /// started, so its gateway may use another store.
-    private func lose(_ envelope: Envelope, _ loss: PeerCounters.Loss) {
-        guard case .request(let request) = envelope.body else {
-            if case .raft = envelope.body { counters.messagesLost[loss, default: 0] += 1 }
-            return
-        }
-        counters.requestsRefused[loss, default: 0] += 1
-        let refusal: Refusal =
-            loss == .full ? .overloaded(resource: .peerRequests) : .noLeader
-        let outcomes = request.commands.map { _ in Outcome.refused(refusal) }
-        let reply = RegionReply(number: request.number, outcomes: outcomes)
-        let answer = Envelope(from: envelope.to, to: envelope.from, body: .reply(reply))
-        switchboard.post(envelope.from.core, [Delivery(to: .gateway, .received(answer))])
     }
 
     // MARK: Incoming
@@ -269,7 +215,7 @@ final class PeerHub: @unchecked Sendable {
         note(level, of: store)
     }
 
-    private func note(_ level: ProgramLevel?, of store: StoreID) {
+    func note(_ level: ProgramLevel?, of store: StoreID) {
         levels[store] = level
         tellGateways(.levels(levels))
         switchboard.post(0, [Delivery(to: .shard, .levels(levels))])

@@ -1,7 +1,7 @@
 /// Receives snapshots: executes the decisions of each region's `IncomingSnapshots` with files.
 ///
 /// The single snapshot thread writes chunks and deletes folders. The decisions of the replica come
-/// from the event loop of its core and from the thread that writes the data.
+/// from the event loop of its core and from the thread that installs snapshots.
 internal import Base
 internal import Failpoints
 internal import Injection
@@ -26,8 +26,10 @@ final class SnapshotReceiver: Sendable {
     private let thread: NIOThreadPool
     private let failpoints: FailpointRegistry
     private let logger: Logger
-    /// The regions that have received a chunk since the start.
+    /// The regions that have received a chunk since the start, and were not destroyed afterwards.
     private let regions = Mutex<[GroupID: State]>([:])
+    /// The counts of the destroyed ones. It is locked inside `regions`.
+    private let former = Mutex(IncomingSnapshots.Counts())
 
     init(
         _ directory: DataDirectory, _ engine: RocksEngine, thread: NIOThreadPool,
@@ -42,7 +44,7 @@ final class SnapshotReceiver: Sendable {
 
     var counts: IncomingSnapshots.Counts {
         regions.withLock { regions in
-            regions.values.reduce(into: IncomingSnapshots.Counts()) { $0.add($1.incoming.counts) }
+            regions.values.reduce(into: former.withLock { $0 }) { $0.add($1.incoming.counts) }
         }
     }
 
@@ -174,6 +176,16 @@ final class SnapshotReceiver: Sendable {
     }
 
     func discard(_ position: LogPosition, of group: GroupID) { step(group, .discarded(position)) }
+
+    /// The replica is destroyed. A snapshot that is still arriving may be for its successor.
+    func abandon(_ group: GroupID) {
+        step(group, .abandoned)
+        regions.withLock { regions in
+            guard let incoming = regions[group]?.incoming, incoming.isEmpty else { return }
+            former.withLock { $0.add(incoming.counts) }
+            regions[group] = nil
+        }
+    }
 
     /// The files of the snapshot that the replica accepts. They are kept until `installed`.
     func staged(_ snapshot: SnapshotIdentity, of group: GroupID) -> SnapshotFiles? {

@@ -1,0 +1,19 @@
+/// The limits of the connections of a store that has many peers.
+package import Base
+
+extension Limits {
+    /// How long envelopes wait for the first attempt to connect: several round trips with TLS
+    /// between continents, and a small part of a request's time.
+    package static let peerFirstWait = Duration.milliseconds(500)
+    /// The envelopes that wait for it, to one store. A leader of many regions sends one for each.
+    package static let peerEnvelopesHeld = 1_024
+    /// The time after its last use at which a connection closes, unless the stores share a region.
+    package static let peerIdle = Duration.seconds(60)
+    /// The interval of the search for such connections.
+    package static let peerIdleCheck = Duration.seconds(10)
+    /// The bytes that wait for all other stores together, and the same again for the replies to
+    /// them: the full queues of a few slow stores.
+    package static let peerQueuesBytes = 8 * peerQueueBytes
+    /// The bytes that may always wait on a stream, so that slow stores do not silence the others.
+    package static let peerQueueBytesMin = 256 << 10
+}

@@ -1,0 +1,25 @@
+/// The steps of a `ReplicaDestruction` that concern the data. Every call blocks.
+internal import Failpoints
+internal import Injection
+package import Replication
+package import Storage
+
+extension RocksEngine {
+    /// Precedes the tombstone.
+    package func beginDestruction() throws(StorageError) {
+        try options.failpoints.check(.destroyBegin)
+        try flushTogether()
+        try options.failpoints.check(.destroyFlushed)
+    }
+
+    /// Follows the tombstone. The metadata is deleted last, because it is what makes a start repeat
+    /// the destruction.
+    package func finish(_ destruction: ReplicaDestruction) throws(StorageError) {
+        try options.failpoints.check(.destroyMarked)
+        for span in destruction.spans { try deleteKeys(in: span.range) }
+        try options.failpoints.check(.destroyCleared)
+        try write(destruction.metadata, sync: false)
+        try flushTogether()
+        try options.failpoints.check(.destroyDone)
+    }
+}

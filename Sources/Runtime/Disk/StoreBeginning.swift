@@ -1,0 +1,29 @@
+/// What the shards of a node start with: the replicas, and what the directory knows of placement.
+internal import Base
+internal import Node
+internal import Placement
+internal import Raft
+internal import Replication
+internal import RocksStorage
+internal import Storage
+
+struct StoreBeginning: Sendable {
+    /// Region 1 is the first.
+    let replicas: [RecoveredReplica]
+    let past: StorePast
+    private(set) var placement = PlacementOptions()
+
+    init(
+        _ recovered: RecoveredStore, in directory: DataDirectory, labels: [String: String]
+    ) throws(StorageError) {
+        replicas = recovered.replicas
+        past = StorePast(recovered, cluster: try KeptCluster.read(in: directory))
+        placement.labels = labels
+        placement.founding = try directory.readFounding().map { PlacementSettings(replicas: $0) }
+    }
+
+    /// Whether the cluster has no other store.
+    var isAlone: Bool {
+        replicas[0].membership.everyone == [replicas[0].id] && past.cluster?.stores.count ?? 1 <= 1
+    }
+}

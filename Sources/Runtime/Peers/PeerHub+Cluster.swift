@@ -1,0 +1,82 @@
+/// The hub of a store that has only some regions: it follows the cluster state, and keeps only the
+/// connections that it needs.
+///
+/// Stores that share a region stay connected, because a broken connection is what wakes a sleeping
+/// region. Other connections close when they have been unused for a minute. No unit is told of a
+/// loss then, because nothing is in flight.
+internal import Base
+internal import HTTP
+internal import NIOCore
+internal import Node
+internal import Peers
+internal import Placement
+internal import Raft
+internal import Replication
+
+extension PeerHub {
+    /// Connects to the stores with which this one shares a region, and to those of region 1.
+    func start(with state: ClusterState) {
+        follow(state, after: nil)
+        for store in state.stores.keys.sorted()
+        where state.system.member(on: store) != nil || sharesRegion(with: store) {
+            client(for: store)?.seek()
+        }
+    }
+
+    func follow(_ state: ClusterState, after before: ClusterState?) {
+        loop.assertInEventLoop()
+        guard isStarted else { return }
+        snapshotPace.bytesPerSecond = state.settings.moveBytesPerSecond
+        refuseEarlierPrograms()
+        let own = settings.identity.store
+        if state.table.hasRemoved(own) { return isRemoved(PeerFault.removed(own).sentence) }
+        let known = Set(addresses.stores).union(clients.keys).union(table.connected)
+        for store in known.sorted() where state.table.hasRemoved(store) { forget(store) }
+        for (store, address) in state.table.addresses where store != own {
+            // An address from a greeting is newer than one that has been in the table all along.
+            let earlier = before?.table[store]
+            if let earlier, earlier != address { addresses.learn(store, address) }
+            if earlier == nil, hasMoved(from: state) { client(for: store)?.seek() }
+        }
+        guard idleCheck == nil else { return }
+        let pause = TimeAmount(Limits.peerIdleCheck)
+        idleCheck = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { [self] _ in
+            closeUnused(at: Clocks.monotonic())
+        }
+    }
+
+    /// Whether other stores have a wrong address of this one until it greets them.
+    private func hasMoved(from state: ClusterState) -> Bool {
+        guard let ownAddress, let listed = state.table[settings.identity.store] else {
+            return false
+        }
+        return listed != ownAddress
+    }
+
+    private func refuseEarlierPrograms() {
+        table.levelMin = settings.levelMin()
+        for (name, stream) in inbound {
+            guard let hello = stream.hello, hello.level < .placement else { continue }
+            refuse(name, .lacksPlacement(hello.store))
+        }
+    }
+
+    private func sharesRegion(with store: StoreID) -> Bool {
+        switchboard.all.first?.inspect { $0.sharesRegion(with: store) } ?? false
+    }
+
+    func closeUnused(at now: Instant) {
+        guard isStarted, let state = addresses.cluster.state else { return }
+        for (store, client) in clients where client.usedUntil + Limits.peerIdle <= now {
+            let owesGreeting = client.isSought && hasMoved(from: state)
+            guard !owesGreeting, senders[store] == nil, !sharesRegion(with: store) else {
+                client.use(until: now)
+                continue
+            }
+            let wasOpen = client.isOpen
+            clients[store] = nil
+            client.stop()
+            if wasOpen { note(nil, of: store) }
+        }
+    }
+}
