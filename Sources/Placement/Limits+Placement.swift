@@ -35,4 +35,50 @@ extension Limits {
     package static let replaceAfterSeconds: ClosedRange<UInt64> = 5...31_536_000
     /// The values of `PlacementSettings.moveBytesPerSecond`. Below them a region takes hours.
     package static let moveBytesPerSecond: ClosedRange<UInt64> = (64 << 10)...(1 << 40)
+
+    // MARK: Periods
+
+    /// The silence after which a store is down: several lost reports.
+    package static let pausesUntilDown = 5
+    /// How long a store that was down is no target, because it may fail again.
+    package static let pausesAfterReturn = 60
+    /// How long a join waits for the former store at its address, whose disk may be mounted late.
+    package static let pausesUntilLost = 15
+    /// How long a move waits for a change of members, or for a target that is absent.
+    package static let pausesPerMoveStep = 30
+    /// How long a move waits for its learner, beyond the time that the copy should take.
+    package static let pausesPerCopy = 600
+    /// How long balancing does not undo a move.
+    package static let pausesAfterMove = 600
+
+    // MARK: The planner
+
+    /// Planned moves into one store, and out of it. As many again may be requested by hand.
+    package static let movesPerStore = 2
+    /// Voters of region 1 in a cluster with at least as many stores.
+    package static let systemVoters = 5
+    /// The part of its capacity up to which a move may fill a store, and a repair.
+    package static let fillPercent: UInt64 = 80
+    package static let repairFillPercent: UInt64 = 90
+    /// How far a store may be from its share of the data before regions move for balance.
+    package static let imbalancePercent: UInt64 = 5
+    /// The bytes that a region counts at least, so that small regions are balanced by their number.
+    package static let regionWeightMin: UInt64 = 1 << 20
+    /// Records of the map that one step loads or examines: about a millisecond of work.
+    package static let recordsPerStep = 1_024
+    /// Stores that the searches for targets compare in one step: about as much work.
+    package static let candidatesPerStep = 65_536
+    /// Finished moves that the planner remembers in order not to undo them.
+    package static let movesRemembered = 65_536
+
+    // MARK: Queues of the director
+
+    /// Reported regions that wait for the log. Further ones are refused, and reported again.
+    package static let regionsUnrecorded = 16 * regionsPerReport
+    /// The size of a write of the map above which it takes no further record.
+    package static let mapWriteBytes = 256 << 10
+    /// Answers that wait for the log. Further ones are dropped, and their requests repeated.
+    package static let answersHeld = 256
+    /// Stores that are sent the cluster state at one time without having asked for it.
+    package static let statePushes = 16
 }

@@ -11,4 +11,11 @@ package struct PlacementOptions: Hashable, Sendable {
     package var mutations = PlacementMutations()
 
     package init() {}
+
+    func pauses(_ count: Int) -> Duration { reportPause * count }
+
+    /// The pause after which the director repeats its orders.
+    var tick: Duration { reportPause / 4 }
+    /// The pause between two portions of the map, in which the core does other work.
+    var portionPause: Duration { reportPause / 100 }
 }

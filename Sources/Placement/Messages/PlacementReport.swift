@@ -11,6 +11,8 @@ package struct PlacementReport: Hashable, Sendable {
     package var number: UInt64
     /// The revision of the store's `ClusterState`.
     package var revision: UInt64 = 0
+    /// The address that the store advertises; nil leaves the recorded one.
+    package var address: String?
     package var labels: [String: String] = [:]
     /// Both are 0 while the store has not measured its disk.
     package var capacityBytes: UInt64 = 0

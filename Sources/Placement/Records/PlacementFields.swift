@@ -46,9 +46,9 @@ extension WireReader {
         StoreID(UInt32(clamping: try varint(field)))
     }
 
-    /// A number of bytes, small enough that the sum over all regions of a store cannot overflow.
+    /// A number of bytes, small enough that sums over the regions of a cluster do not overflow.
     mutating func size(_ field: Field) throws(DecodeError) -> UInt64 {
-        min(try varint(field), 1 << 44)
+        min(try varint(field), 1 << 42)
     }
 
     mutating func label(_ field: Field, into labels: inout [String: String]) throws(DecodeError) {

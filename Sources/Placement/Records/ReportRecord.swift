@@ -25,6 +25,7 @@ extension PlacementReport {
                 bytes.appendPair(8, group.number, replica.number)
             }
             bytes.appendField(9, varint: latestExpiry.milliseconds)
+            if let address { bytes.appendField(10, text: address) }
         }
     }
 
@@ -44,6 +45,7 @@ extension PlacementReport {
                 let (group, replica) = try reader.pair(field)
                 replicas[GroupID(group)] = ReplicaID(replica)
             case 9: latestExpiry = WallTime(milliseconds: try reader.varint(field))
+            case 10: address = try reader.text(field)
             default: try reader.skip(field)
             }
         }

@@ -1,0 +1,80 @@
+/// The step from "every store has every region" to placement by the planner. It cannot be undone,
+/// so it waits until the cluster has more stores than a region should have replicas.
+
+internal import Base
+internal import Raft
+internal import Replication
+internal import Storage
+
+struct Activation {
+    private let surroundings: Director.Surroundings
+    private let members: [StoreID]
+    private let table: StoreTable
+
+    init(in surroundings: Director.Surroundings) throws(StorageError) {
+        self.surroundings = surroundings
+        members = surroundings.system.everyone.map(\.store)
+        let found = try surroundings.data.get(.meta, StoreTable.key, tier: .disk)
+        guard case .found(let bytes) = found else {
+            table = StoreTable()
+            return
+        }
+        do throws(DecodeError) {
+            table = try StoreTable(decoding: bytes)
+        } catch {
+            throw .corrupt("the table of stores: \(error)")
+        }
+    }
+
+    /// Whether a join would add a store beyond `replicas`. A repeated join does not, nor one that
+    /// replaces a lost store. The first join also records the founder's address, and is left to
+    /// `StoreChanges` for that reason.
+    func isNeeded(byJoinAt address: String, nonce: String?, replicas: Int) -> Bool {
+        let known = nonce.flatMap(table.store(withNonce:))
+        let isRepeated = surroundings.system.learners.contains { $0.store == known }
+        let isReplacement = members.contains {
+            $0 != surroundings.own && table[$0] == address && surroundings.levels[$0] == nil
+        }
+        return members.count >= replicas && !isRepeated && !isReplacement
+            && table[surroundings.own] != nil
+    }
+
+    /// Why the cluster cannot be activated now; nil if it can. A new cluster does not wait for
+    /// unreachable members, so that a further store can replace a dead one.
+    func obstacle(for state: ClusterState) -> AdminAnswer? {
+        guard !surroundings.isChanging, !surroundings.system.isJoint else {
+            return .refused(.busy, "Another change of the stores is in progress. Try again.")
+        }
+        for store in members where store != surroundings.own {
+            guard let level = surroundings.levels[store] else {
+                if state.isNew { continue }
+                return .refused(
+                    .busy,
+                    "Store \(store) cannot be reached, and may run an earlier program. Start it, "
+                        + "or remove it (martlet stores --remove \(store)).")
+            }
+            guard level >= .placement else {
+                return .refused(
+                    .outdated,
+                    "Store \(store) runs a program that keeps every region on every store. "
+                        + "Upgrade it first.")
+            }
+        }
+        return nil
+    }
+
+    func activate(_ state: inout ClusterState) {
+        state.isActive = true
+        state.system = surroundings.system
+        state.table = table
+        for store in table.addresses.keys where !members.contains(store) {
+            state.table[store] = nil
+        }
+        for member in surroundings.system.everyone {
+            state.table[member.store] = table[member.store] ?? ""
+            state.table.next = max(state.table.next, member.store.number + 1)
+            state.stores[member.store, default: StoreRecord()].hasReported =
+                surroundings.system.isVoter(member)
+        }
+    }
+}

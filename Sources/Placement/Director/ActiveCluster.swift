@@ -1,0 +1,234 @@
+/// The part of a director that exists once the cluster is active. It turns reports into the map,
+/// and the map into orders. It reads the applied cluster state, and never changes it.
+
+internal import Base
+internal import Raft
+internal import Replication
+internal import Storage
+internal import Transactions
+
+struct ActiveCluster: Sendable {
+    let own: StoreID
+    private let term: Term
+    private let options: PlacementOptions
+    private(set) var state = ClusterState()
+    private var topology = Topology(ClusterState())
+    private(set) var liveness: StoreLiveness
+    private(set) var map: ClusterMap
+    /// The key from which the stored map has not been read; nil once all of it has.
+    private var unread: Key? = .least
+    private var reports = ReportQueue()
+    private(set) var chart: StoreChart
+    /// Whether the map or the moves have changed since the chart was made.
+    private var isChartOld = true
+    private(set) var planner: Planner
+    private(set) var moves = Moves()
+    private var bulletin = Bulletin()
+    private var latestExpiry = WallTime(milliseconds: 0)
+    private var nextTick: Instant
+    /// The stores that leave according to the applied state.
+    private var leaving: [StoreID] = []
+
+    init(own: StoreID, term: Term, options: PlacementOptions, at now: Now) {
+        (self.own, self.term, self.options) = (own, term, options)
+        liveness = StoreLiveness(options: options, start: now.instant)
+        map = ClusterMap(mutations: options.mutations)
+        chart = StoreChart(options: options)
+        planner = Planner(term: term, options: options)
+        nextTick = now.instant
+    }
+
+    var isLoaded: Bool { unread == nil }
+    var nextDeadline: Instant { isLoaded ? min(nextTick, planner.nextDeadline) : nextTick }
+
+    /// The leaving stores that no record names any more.
+    var vacatedStores: [StoreID] { isLoaded ? leaving.filter(map.isRid(of:)) : [] }
+
+    /// Takes a newly applied state.
+    mutating func follow(
+        _ new: ClusterState, at now: Instant, into effects: inout [Director.Effect]
+    ) {
+        for store in topology.stores where new.stores[store] == nil { liveness.forget(store) }
+        Bulletin.announce(new, after: state, own: own, into: &effects)
+        state = new
+        topology = Topology(new)
+        leaving = topology.stores.filter { new.stores[$0]?.intent == .leave }
+        drawChart(at: now)
+        planner.hurry(at: now)
+    }
+
+    mutating func reachDeadline(
+        reading data: any EngineView, at now: Now, into effects: inout [Director.Effect]
+    ) throws(StorageError) {
+        if let key = unread {
+            let records = try StoredMap.records(from: key, limit: Limits.recordsPerStep, in: data)
+            map.load(records)
+            unread = records.count == Limits.recordsPerStep ? records.last?.region.range.end : nil
+            nextTick = now.instant + options.portionPause / 10
+            isChartOld = true
+            if isLoaded { plan(at: now.instant, into: &effects) }
+        } else if now.instant >= nextTick {
+            tick(at: now, into: &effects)
+        } else if now.instant >= planner.nextDeadline {
+            plan(at: now.instant, into: &effects)
+        }
+    }
+
+    // MARK: Moves
+
+    mutating func currentChart(at now: Instant) -> StoreChart {
+        drawChart(at: now)
+        return chart
+    }
+
+    /// Examines the next portion of the map.
+    mutating func plan(at now: Instant, into effects: inout [Director.Effect]) {
+        if isChartOld { drawChart(at: now) }
+        for region in planner.examine(map, &chart, &moves, at: now) {
+            advance(region, at: now, into: &effects)
+        }
+    }
+
+    mutating func move(
+        _ region: GroupID, from source: StoreID, to target: StoreID, at now: Instant,
+        into effects: inout [Director.Effect]
+    ) -> AdminAnswer {
+        drawChart(at: now)
+        let request = ManualMove(region: region, source: source, target: target)
+        let (answer, plan) = request.check(state, map, chart, moves)
+        if let plan, let entry = map[region] {
+            moves.begin(Move(plan, of: entry, at: now))
+            isChartOld = true
+            advance(region, at: now, into: &effects)
+        }
+        return answer
+    }
+
+    private mutating func drawChart(at now: Instant) {
+        chart = StoreChart(
+            state, topology: topology, liveness: liveness, map: map, moves: moves, at: now)
+        isChartOld = false
+    }
+
+    private mutating func advance(
+        _ region: GroupID, at now: Instant, into effects: inout [Director.Effect]
+    ) {
+        guard moves.advance(region, chart, map, at: now, into: &effects) else { return }
+        isChartOld = true
+        planner.hurry(at: now)
+    }
+
+    private mutating func tick(at now: Now, into effects: inout [Director.Effect]) {
+        nextTick = now.instant + options.tick
+        drawChart(at: now.instant)
+        bulletin.tick(state, chart, liveness, at: now.instant, into: &effects)
+        for region in moves.regions { advance(region, at: now.instant, into: &effects) }
+        // A store should hear from the director even while the log is slow.
+        let pause = options.reportPause
+        for report in reports.take(where: { now.instant >= $0.arrivedAt + pause }) {
+            reply(to: report, at: now, into: &effects)
+        }
+    }
+
+    // MARK: Reports
+
+    mutating func receive(
+        _ report: PlacementReport, from store: StoreID, at now: Now,
+        into effects: inout [Director.Effect]
+    ) {
+        if let record = state.stores[store] {
+            if liveness[store] == nil { isChartOld = true }
+            liveness.hear(report, from: store, isFirst: !record.hasReported, at: now.instant)
+        }
+        latestExpiry = max(latestExpiry, report.latestExpiry)
+        if report.revision < state.revision { effects.append(.send(.state(state), to: store)) }
+        var waiting = ReportQueue.Waiting(
+            store: store, number: report.number, arrivedAt: now.instant, regions: [])
+        for region in report.regions where region.record.isReportable {
+            if isLoaded, map.edit(for: region, from: store) == nil {
+                note(region, from: store, at: now.instant, into: &effects)
+            } else {
+                waiting.regions.append(region)
+            }
+        }
+        var removed: [GroupID: Membership] = [:]
+        for (region, replica) in report.replicas {
+            guard let membership = map[region]?.record.membership else { continue }
+            if membership.provesRemoval(of: replica) { removed[region] = membership }
+        }
+        if !removed.isEmpty { effects.append(.send(.removed(removed), to: store)) }
+        if waiting.regions.isEmpty || !isLoaded || !reports.add(waiting) {
+            reply(to: waiting, at: now, into: &effects)
+        }
+    }
+
+    mutating func write(into batch: inout WriteBatch) { reports.write(to: map, into: &batch) }
+
+    mutating func finishWrite(
+        isApplied: Bool, at now: Now, into effects: inout [Director.Effect]
+    ) {
+        let edits = reports.finishWrite()
+        guard isApplied else {
+            for report in reports.take(where: { _ in true }) {
+                reply(to: report, at: now, into: &effects)
+            }
+            return
+        }
+        guard !edits.isEmpty else { return }
+        for edit in edits { map.apply(edit) }
+        isChartOld = true
+        planner.hurry(at: now.instant)
+        Self.tellRemoved(by: edits, into: &effects)
+        let recorded = reports.takeRecorded(in: map)
+        // The report of an edit may have been given up meanwhile.
+        for (region, store) in edits.map({ ($0.region, $0.reporter) }) + recorded.regions {
+            note(region, from: store, at: now.instant, into: &effects)
+        }
+        for report in recorded.reports { reply(to: report, at: now, into: &effects) }
+    }
+
+    private mutating func note(
+        _ region: LedRegion, from store: StoreID, at now: Instant,
+        into effects: inout [Director.Effect]
+    ) {
+        guard let entry = map.note(region, from: store), moves.follow(entry, at: now) else {
+            return
+        }
+        advance(entry.id, at: now, into: &effects)
+    }
+
+    private static func tellRemoved(by edits: [MapEdit], into effects: inout [Director.Effect]) {
+        var removed: [StoreID: [GroupID: Membership]] = [:]
+        for edit in edits {
+            let new = edit.region.record
+            let region = new.region.route.region
+            for old in edit.replaced where old.region.route.region == region {
+                for member in old.membership.everyone where new.membership.provesRemoval(of: member)
+                {
+                    removed[member.store, default: [:]][region] = new.membership
+                }
+            }
+        }
+        for (store, regions) in removed.sorted(by: { $0.key < $1.key }) {
+            effects.append(.send(.removed(regions), to: store))
+        }
+    }
+
+    private mutating func reply(
+        to report: ReportQueue.Waiting, at now: Now, into effects: inout [Director.Effect]
+    ) {
+        var reply = ReportReply(number: report.number, term: term, time: now.wall)
+        reply.isRecorded = report.regions.isEmpty
+        reply.unlockedBelow = planner.unlockedBelow
+        reply.latestExpiry = latestExpiry
+        reply.leaderCounts = bulletin.leaderCounts(for: report.store, chart, liveness)
+        effects.append(.send(.reply(reply), to: report.store))
+    }
+}
+
+extension MapRecord {
+    /// Whether the record has an order among those of its region, and names voters to ask.
+    fileprivate var isReportable: Bool {
+        membership.number > 0 && !membership.isJoint && !membership.voters.isEmpty && !isRemainder
+    }
+}

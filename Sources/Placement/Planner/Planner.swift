@@ -1,0 +1,122 @@
+/// Goes through the map again and again, a portion in each step, and begins the moves that it can.
+///
+/// It keeps no list of work: a region that has to wait is found again in the next pass. A pass also
+/// yields the `Census`. A small map is one portion, and a million regions take about ten seconds.
+
+internal import Base
+internal import Raft
+internal import Replication
+internal import Transactions
+
+struct Planner: Sendable {
+    private let options: PlacementOptions
+    /// The first key of the next portion.
+    private var cursor = Key.least
+    private var current = Census()
+    /// Whether the map had all keys when this pass began.
+    private var isPassComplete = false
+    private var last: Census?
+    private var generator: SeededGenerator
+    private(set) var nextDeadline = Instant.distantFuture
+    /// The least `LedRegion.unlockedBelow` of all keys, as of the last pass.
+    private(set) var unlockedBelow = Timestamp.zero
+
+    init(term: Term, options: PlacementOptions) {
+        self.options = options
+        generator = SeededGenerator(seed: term)
+    }
+
+    /// The result of the last pass, or of the first one so far.
+    var census: Census { last ?? current }
+
+    /// Asks for the next portion soon, because something has changed.
+    mutating func hurry(at now: Instant) {
+        nextDeadline = min(nextDeadline, now + options.portionPause)
+    }
+
+    /// Examines the next portion, and returns the regions whose moves it has begun.
+    /// - Parameter chart: made from this map and these moves.
+    mutating func examine(
+        _ map: ClusterMap, _ chart: inout StoreChart, _ moves: inout Moves, at now: Instant
+    ) -> [GroupID] {
+        if cursor == .least { isPassComplete = map.isComplete }
+        let mayPlan = map.isComplete && chart.hasHeardAll
+        let portion = map.entries(from: cursor, limit: Limits.recordsPerStep)
+        var begun: [GroupID] = []
+        var content: [PlacedRegion] = []
+        var (examined, work) = (0, 0)
+        for entry in portion {
+            guard work < Limits.candidatesPerStep else { break }
+            examined += 1
+            let region = PlacedRegion(entry, in: chart)
+            current.count(region)
+            if !map.isComplete { current.blocked[.incompleteMap, default: 0] += 1 }
+            guard mayPlan, entry.isMovable, !moves.contains(entry.id) else { continue }
+            switch judge(region, map, chart, moves.recent.mark(of: entry.id, at: now), &work) {
+            case .content: if map.mayShrink(entry.id) { content.append(region) }
+            case .waiting(let urgency): current.waiting = min(current.waiting, urgency)
+            case .blocked(let obstacle): current.blocked[obstacle, default: 0] += 1
+            case .move(let plan):
+                Self.begin(Move(plan, of: entry, at: now), &chart, &moves, &begun)
+            }
+        }
+        if gate == .size { balance(content, &chart, &moves, at: now, &begun) }
+        if examined > 0, let end = portion[examined - 1].range.end {
+            cursor = end
+            nextDeadline = now + options.portionPause
+        } else {
+            finishPass(map, chart)
+            nextDeadline = now + options.tick
+        }
+        return begun
+    }
+
+    private var gate: Urgency { min(current.waiting, last?.waiting ?? .size) }
+
+    private func judge(
+        _ region: PlacedRegion, _ map: ClusterMap, _ chart: StoreChart, _ mark: RecentMoves.Mark?,
+        _ work: inout Int
+    ) -> Verdict {
+        var judge = RegionJudge(
+            region, in: chart, mark: mark, mayShrink: map.mayShrink(region.entry.id), gate: gate)
+        defer { work += judge.work }
+        return judge.decide()
+    }
+
+    /// Takes the regions in a random order. Neighbours tend to be busy together, and should not all
+    /// go to the same new store.
+    private mutating func balance(
+        _ regions: [PlacedRegion], _ chart: inout StoreChart, _ moves: inout Moves,
+        at now: Instant, _ begun: inout [GroupID]
+    ) {
+        guard var balancer = Balancer(chart) else { return }
+        for index in regions.indices.shuffled(using: &generator) {
+            guard balancer.work < Limits.candidatesPerStep, begun.count < Limits.regionsPerReport
+            else { return }
+            let region = regions[index]
+            let mark = moves.recent.mark(of: region.entry.id, at: now)
+            guard let plan = balancer.plan(for: region, mark: mark, in: chart) else { continue }
+            Self.begin(Move(plan, of: region.entry, at: now), &chart, &moves, &begun)
+        }
+    }
+
+    private static func begin(
+        _ move: Move, _ chart: inout StoreChart, _ moves: inout Moves, _ begun: inout [GroupID]
+    ) {
+        chart.count(move)
+        moves.begin(move)
+        begun.append(move.entry.id)
+    }
+
+    private mutating func finishPass(_ map: ClusterMap, _ chart: StoreChart) {
+        let lack = Balancer.regionsWithoutRoom(in: chart, total: map.total)
+        if lack > 0 { current.blocked[.noRoomToBalance] = lack }
+        unlockedBelow = isPassComplete ? current.unlockedBelow : .zero
+        (last, current, cursor) = (current, Census(), .least)
+    }
+}
+
+extension MapEntry {
+    /// Whether the record is of a whole region. Region 1 first has to give up the keys of users.
+    var isMovable: Bool { !record.isRemainder && (id != .first || record.region.isSystem) }
+}
