@@ -1,0 +1,102 @@
+"""The manifests against the schema of Kubernetes, and the start command of their pods for real."""
+
+import contextlib
+import os
+import subprocess
+
+import kubernetes_validate
+import pytest
+import yaml
+from cluster import PROGRAM, ROOT, Client
+from stores import Node
+
+MANIFESTS = list(yaml.safe_load_all((ROOT / "docker/kubernetes/martlet.yaml").read_text()))
+(STATEFUL_SET,) = (each for each in MANIFESTS if each["kind"] == "StatefulSet")
+(CONTAINER,) = STATEFUL_SET["spec"]["template"]["spec"]["containers"]
+
+
+@pytest.mark.parametrize("version", ["1.28", "1.37"])
+def test_the_manifests_keep_to_the_schema(version):
+    for manifest in MANIFESTS:
+        assert kubernetes_validate.validate(manifest, version, strict=True) == version
+
+
+def test_the_schema_refuses_a_misspelt_field():
+    misspelt = {**STATEFUL_SET, "spec": {**STATEFUL_SET["spec"], "replica": 3}}
+    with pytest.raises(kubernetes_validate.ValidationError):
+        kubernetes_validate.validate(misspelt, "1.37", strict=True)
+
+
+def test_pods_find_each_other_before_they_are_ready():
+    spec = STATEFUL_SET["spec"]
+    (peers,) = (each for each in MANIFESTS if each["metadata"]["name"] == spec["serviceName"])
+    assert peers["spec"]["publishNotReadyAddresses"]
+    assert peers["spec"]["selector"] == spec["template"]["metadata"]["labels"]
+    assert spec["podManagementPolicy"] == "Parallel"
+
+
+class Pod(Node):
+    """Runs the command of the container. Only addresses and paths differ from the manifest."""
+
+    def __init__(self, folder, number):
+        super().__init__(folder, f"martlet-{number}", PROGRAM, [])
+        self.create_file = folder / f"create-{number}"
+        # The node to which the service leads.
+        self.service = self
+        self.zone = "a" if number else ""
+
+    def start(self):
+        variables = {each["name"]: each.get("value") for each in CONTAINER["env"]}
+        replaced = {
+            "POD": self.name,
+            "NAMESPACE": "default",
+            "HOST": f"{self.name}.{'x' * 63}.example.com",
+            "ZONE": self.zone,
+            "SERVICE": self.service.url,
+            "CREATE_FILE": str(self.create_file),
+            "MARTLET_DATA_DIR": str(self.data),
+            "MARTLET_LISTEN": f"127.0.0.1:{self.port}",
+            "MARTLET_ADVERTISE": self.url,
+        }
+        assert replaced.keys() <= variables.keys()
+        path = f"{self.data.parent / 'bin'}:{os.defpath}"
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                CONTAINER["command"], stderr=log, env={**variables, **replaced, "PATH": path}
+            )
+
+
+def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
+    # The program counts its calls, so that the test knows how often a pod has looked for a cluster.
+    calls = tmp_path / "calls"
+    script = tmp_path / "bin/martlet"
+    script.parent.mkdir()
+    script.write_text(f'#!/bin/sh\necho "$POD $1" >>"{calls}"\nexec "{PROGRAM}" "$@"\n')
+    script.chmod(0o755)
+    first, second, third = cluster.nodes = [Pod(tmp_path, number) for number in range(3)]
+    second.service = third.service = first
+    first.create_file.touch()
+    cluster.start(cluster.nodes)
+    cluster.wait_until_settled()
+    identity = first.succeed("GET", "/v1/stores")["cluster_id"]
+    with contextlib.closing(Client(first)) as client:
+        headers = {"Host": "martlet.default.svc:7171"}
+        assert client.send("PUT", "/v1/raw/kv/a", b"1", headers).status == 200
+
+    # Pod 0 loses its volume while no other pod runs.
+    for pod in cluster.nodes:
+        pod.kill()
+    first.data.rename(tmp_path / "lost")
+    first.service = second
+    calls.write_text("")
+    first.start()
+    cluster.wait_for("a second look", lambda: calls.read_text().count("healthcheck") >= 2)
+    assert "serve" not in calls.read_text()
+    assert "kubectl exec martlet-0 -- touch" in first.log.read_text()
+    cluster.start([second, third])
+    cluster.admit([first])
+    assert first.id == "4"
+    assert first.succeed("GET", "/v1/stores")["cluster_id"] == identity
+    assert first.send("GET", "/v1/raw/kv/a").body == b"1"
+    for pod in cluster.nodes:
+        pod.stop()

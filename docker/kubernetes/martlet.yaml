@@ -1,0 +1,195 @@
+# A Martlet cluster of three nodes that can be scaled up. docs/scaling.md is the manual.
+#
+#   kubectl apply -f docker/kubernetes/martlet.yaml
+#   kubectl exec martlet-0 -- touch /run/martlet/create-cluster    # once, when the pod runs
+#   kubectl scale statefulset martlet --replicas 6
+#
+# The image is in no registry: build it with `make docker`, push it, and name it below.
+#
+# The nodes run without TLS (--insecure), so every pod that reaches them can read and write all data
+# and join the cluster. The NetworkPolicy limits this if the network plugin enforces it.
+
+# The stable names of the pods. A node is ready only after it has reached others by these names.
+apiVersion: v1
+kind: Service
+metadata:
+  name: martlet-peers
+  labels: {app.kubernetes.io/name: martlet}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: martlet}
+  ports:
+    - {name: http, port: 7171, targetPort: http}
+---
+# The address for clients and for new nodes, http://martlet:7171. It leads to a ready node.
+apiVersion: v1
+kind: Service
+metadata:
+  name: martlet
+  labels: {app.kubernetes.io/name: martlet}
+spec:
+  selector: {app.kubernetes.io/name: martlet}
+  ports:
+    - {name: http, port: 7171, targetPort: http}
+---
+# Any two pods may have two of the three copies of a region.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: martlet
+  labels: {app.kubernetes.io/name: martlet}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: martlet}
+---
+# Give the pods of clients and of Prometheus the label martlet-client=true.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: martlet
+  labels: {app.kubernetes.io/name: martlet}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: martlet}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: martlet}
+        - podSelector:
+            matchLabels: {martlet-client: "true"}
+      ports:
+        - {port: http}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: martlet
+  labels: {app.kubernetes.io/name: martlet}
+spec:
+  serviceName: martlet-peers
+  replicas: 3
+  # A node is ready only with a majority, so pods that start in order would wait forever.
+  podManagementPolicy: Parallel
+  minReadySeconds: 10
+  selector:
+    matchLabels: {app.kubernetes.io/name: martlet}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: martlet}
+    spec:
+      # The variables of a service named martlet would look like settings, such as MARTLET_PORT.
+      enableServiceLinks: false
+      automountServiceAccountToken: false
+      # The node transfers its leadership and finishes its requests before it stops.
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: martlet}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {app.kubernetes.io/name: martlet}
+      containers:
+        - name: martlet
+          image: martlet:latest
+          imagePullPolicy: IfNotPresent
+          # A pod with an empty volume cannot tell a new cluster from one that it does not reach. So
+          # no pod creates a cluster by itself. History otherwise: (1) pod 0 loses its volume while
+          # the others restart, (2) it creates an empty cluster, (3) the service sends clients to
+          # both. The file that asks for a new cluster ends with its pod.
+          command:
+            - sh
+            - -c
+            - |
+              set -eu
+              trap 'exit 0' TERM
+              # The value of a label has at most 63 bytes.
+              host=$(printf %.63s "$HOST")
+              set -- serve "--label=host=$host" ${ZONE:+"--label=zone=$ZONE"} \
+                "--allow-host=martlet" "--allow-host=martlet.$NAMESPACE" \
+                "--allow-host=martlet.$NAMESPACE.svc" \
+                "--allow-host=martlet.$NAMESPACE.svc.cluster.local"
+              if [ ! -e "$MARTLET_DATA_DIR/IDENTITY" ]; then
+                echo "Waiting for $SERVICE. If there is no cluster yet, create one:" \
+                  "kubectl exec $POD -- touch $CREATE_FILE" >&2
+                until martlet healthcheck --url "$SERVICE" --timeout 2s >/dev/null 2>&1; do
+                  if [ -e "$CREATE_FILE" ]; then
+                    rm "$CREATE_FILE"
+                    exec martlet "$@"
+                  fi
+                  sleep 1
+                done
+              fi
+              exec martlet "$@" "--join=$SERVICE"
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: HOST
+              valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            # Empty unless Kubernetes copies the topology labels of nodes to pods.
+            - name: ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            - {name: SERVICE, value: "http://martlet:7171"}
+            - {name: CREATE_FILE, value: /run/martlet/create-cluster}
+            # A folder within the volume, whose root may contain lost+found.
+            - {name: MARTLET_DATA_DIR, value: /data/store}
+            - {name: MARTLET_LISTEN, value: "[::]:7171"}
+            - {name: MARTLET_ADVERTISE, value: "http://$(POD).martlet-peers.$(NAMESPACE).svc:7171"}
+            - {name: MARTLET_INSECURE, value: "true"}
+            - {name: MARTLET_CORES, value: "2"}
+          ports:
+            - {name: http, containerPort: 7171}
+          # A node opens its port after it has joined and has read its log.
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 2
+            failureThreshold: 900
+          livenessProbe:
+            httpGet: {path: /livez, port: http}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # The service needs a moment to stop sending new connections to the pod.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
+          resources:
+            requests: {cpu: "2", memory: 4Gi}
+            limits: {memory: 4Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /data}
+            - {name: run, mountPath: /run/martlet}
+      volumes:
+        - name: run
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: {storage: 100Gi}
