@@ -41,8 +41,97 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
-              summary: "martlet has 14000 of at most 16384 regions"
-              runbook: "Raise --region-size on all nodes, and request no more splits. Regions cannot be merged."
+              summary: "a store of martlet has 14000 of at most 16384 regions"
+              runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). Regions cannot be merged."
+  # Ten regions are spread, and node b has fewer than a. Two regions lose their leader for ten
+  # minutes. Later region 1 does, and with it the number of regions is unknown.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_placement_regions{job="martlet",instance="a"}', values: "10x39 stale"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="a",role="leader"}', values: "6x39 5x30"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="a",role="follower"}', values: "2x39 3x30"}
+      - {series: 'martlet_raft_regions{job="martlet",instance="b",role="leader"}', values: "4x19 2x9 4x40"}
+      - {series: 'martlet_raft_regions_without_leader{job="martlet",instance="a"}', values: "0x39 1x30"}
+    alert_rule_test:
+      - {eval_time: 18m, alertname: MartletRegionsWithoutLeader, exp_alerts: []}
+      - {eval_time: 18m, alertname: MartletRegionsMissing, exp_alerts: []}
+      - eval_time: 25m
+        alertname: MartletRegionsWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: martlet}
+            exp_annotations:
+              summary: "2 regions of martlet have no leader: their keys are unavailable"
+              runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
+      - {eval_time: 38m, alertname: MartletRegionsWithoutLeader, exp_alerts: []}
+      - eval_time: 45m
+        alertname: MartletRegionsWithoutLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, job: martlet}
+            exp_annotations:
+              summary: "1 regions of martlet have no leader: their keys are unavailable"
+              runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
+      - {eval_time: 65m, alertname: MartletRegionsMissing, exp_alerts: []}
+  # Moves finish for 70 minutes. Then a zone fails, and nothing proceeds.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_placement_regions_lacking_replicas{job="martlet",instance="a"}', values: "0x10 7x14 0x43 7x90"}
+      - {series: 'martlet_placement_repair_paused{job="martlet",instance="a"}', values: "0x69 1x90"}
+      - {series: 'martlet_placement_stores{job="martlet",instance="a",state="dead"}', values: "0x69 2x90"}
+      - {series: 'martlet_placement_stores{job="martlet",instance="a",state="up"}', values: "6x69 4x90"}
+      - {series: 'martlet_placement_regions_blocked{job="martlet",instance="a"}', values: "0x69 3x90"}
+      - {series: 'martlet_placement_moves{job="martlet",instance="a"}', values: "2x160"}
+      - {series: 'martlet_placement_moves_finished_total{job="martlet",instance="a",cause="size"}', values: "0+1x69 69x90"}
+      - {series: 'martlet_placement_imbalance_ratio{job="martlet",instance="a"}', values: "1.5x160"}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: MartletRegionsLackReplicas, exp_alerts: []}
+      - {eval_time: 69m, alertname: MartletRegionsLackReplicas, exp_alerts: []}
+      - {eval_time: 69m, alertname: MartletRepairPaused, exp_alerts: []}
+      - {eval_time: 69m, alertname: MartletStoreDead, exp_alerts: []}
+      - {eval_time: 69m, alertname: MartletMovesBlocked, exp_alerts: []}
+      - {eval_time: 69m, alertname: MartletMovesStalled, exp_alerts: []}
+      - {eval_time: 69m, alertname: MartletStoresImbalanced, exp_alerts: []}
+      - eval_time: 155m
+        alertname: MartletRegionsLackReplicas
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "7 regions of martlet have too few copies"
+              runbook: "Stop no other node. martlet stores shows the absent stores, and martlet moves the repairs and what blocks them."
+      - eval_time: 155m
+        alertname: MartletRepairPaused
+        exp_alerts:
+          - exp_labels: {severity: critical, job: martlet}
+            exp_annotations:
+              summary: "so many stores of martlet are absent that their replicas are not replaced"
+              runbook: "Look for a partition or a failed zone. Bring the stores back, or run martlet stores --remove for those that are lost."
+      - eval_time: 155m
+        alertname: MartletStoreDead
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "2 stores of martlet are dead"
+              runbook: "Start their nodes, or run martlet stores --remove for each. Until then they count towards the pause of repairs."
+      - eval_time: 155m
+        alertname: MartletMovesBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "3 regions of martlet should move and cannot"
+              runbook: "martlet moves gives the reasons. Usually the cluster or one of its zones needs another store or more disk space."
+      - eval_time: 155m
+        alertname: MartletMovesStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "2 moves of martlet are in progress, and none finishes"
+              runbook: "martlet moves shows their steps and stores. Read the warnings of these stores, and check move_bytes_per_second."
+      - eval_time: 155m
+        alertname: MartletStoresImbalanced
+        exp_alerts:
+          - exp_labels: {severity: info, job: martlet}
+            exp_annotations:
+              summary: "the fullest store of martlet is 1.5 times as full as the mean"
+              runbook: "Compare the zones in martlet stores: each needs the same capacity. Check that the setting balance is true, and that the stores have several regions each."
   # Errors, a node that is gone, a disk that is nearly full.
   - interval: 1m
     input_series:

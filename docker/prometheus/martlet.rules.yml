@@ -29,37 +29,102 @@ groups:
           summary: "{{ $labels.job }} has no leader: writes are refused"
           runbook: "A majority of the voters must be able to connect to each other. Run martlet stores on each node, and read the warnings in their logs."
 
-      # Every store has a replica of every region, and every region needs one leader.
+      # Every region needs one leader. The leader of region 1 reports the number of regions if they
+      # are spread; otherwise each store has all of them. Without that leader the first count is too
+      # low, and the replicas that know no leader are counted instead.
       - alert: MartletRegionsWithoutLeader
         expr: >-
-          max by (job) (sum by (job, instance) (martlet_raft_regions))
+          (max by (job) (martlet_placement_regions)
+          or max by (job) (sum by (job, instance) (martlet_raft_regions)))
           - (sum by (job) (martlet_raft_regions{role="leader"}) > 0) > 0
+          or max by (job) (min_over_time(martlet_raft_regions_without_leader[1m])) > 0
+          and sum by (job) (martlet_raft_regions{role="leader"}) > 0
+          unless max by (job) (martlet_placement_regions)
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} regions of {{ $labels.job }} have no leader: their keys are unavailable"
           runbook: "martlet region list shows these regions and their voters. Start the voters that are down."
 
-      # A store that receives snapshots is still joining or catching up.
+      # Only for clusters in which every store has every region. A store that receives snapshots is
+      # still joining or catching up.
       - alert: MartletRegionsMissing
         expr: >-
           max by (job) (sum by (job, instance) (martlet_raft_regions))
           - on (job) group_right () sum by (job, instance) (martlet_raft_regions) > 0
           unless sum by (job, instance) (rate(martlet_snapshot_transferred_bytes_total{direction="received"}[5m])) > 0
+          unless on (job) max_over_time(martlet_placement_regions[1d])
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "node {{ $labels.instance }} lacks {{ $value }} regions and receives no snapshot"
           runbook: "Stop no other node. Check the disk space of this node, and read the warnings in its log and in the logs of the leaders."
 
-      # Splits are refused at 16,384 regions.
+      # A store has at most 16,384 replicas, and then refuses splits.
       - alert: MartletRegionLimitNear
         expr: max by (job) (sum by (job, instance) (martlet_raft_regions)) > 0.8 * 16384
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} has {{ $value }} of at most 16384 regions"
-          runbook: "Raise --region-size on all nodes, and request no more splits. Regions cannot be merged."
+          summary: "a store of {{ $labels.job }} has {{ $value }} of at most 16384 regions"
+          runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). Regions cannot be merged."
+
+      # A restart or a repair takes some minutes. With the default replace_after_seconds, a repair
+      # begins after ten.
+      - alert: MartletRegionsLackReplicas
+        expr: max by (job) (martlet_placement_regions_lacking_replicas) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} regions of {{ $labels.job }} have too few copies"
+          runbook: "Stop no other node. martlet stores shows the absent stores, and martlet moves the repairs and what blocks them."
+
+      - alert: MartletRepairPaused
+        expr: max by (job) (martlet_placement_repair_paused) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "so many stores of {{ $labels.job }} are absent that their replicas are not replaced"
+          runbook: "Look for a partition or a failed zone. Bring the stores back, or run martlet stores --remove for those that are lost."
+
+      - alert: MartletStoreDead
+        expr: max by (job) (martlet_placement_stores{state="dead"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} stores of {{ $labels.job }} are dead"
+          runbook: "Start their nodes, or run martlet stores --remove for each. Until then they count towards the pause of repairs."
+
+      - alert: MartletMovesBlocked
+        expr: max by (job) (martlet_placement_regions_blocked) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} regions of {{ $labels.job }} should move and cannot"
+          runbook: "martlet moves gives the reasons. Usually the cluster or one of its zones needs another store or more disk space."
+
+      # The counter starts again with each leader of region 1, and may have no series before a move
+      # has finished.
+      - alert: MartletMovesStalled
+        expr: >-
+          max by (job) (martlet_placement_moves) > 0
+          unless sum by (job) (increase(martlet_placement_moves_finished_total[15m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} moves of {{ $labels.job }} are in progress, and none finishes"
+          runbook: "martlet moves shows their steps and stores. Read the warnings of these stores, and check move_bytes_per_second."
+
+      # A cluster that still moves regions may need days after it has grown.
+      - alert: MartletStoresImbalanced
+        expr: >-
+          max by (job) (martlet_placement_imbalance_ratio) > 1.3
+          unless sum by (job) (increase(martlet_placement_moves_finished_total[15m])) > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "the fullest store of {{ $labels.job }} is {{ $value }} times as full as the mean"
+          runbook: "Compare the zones in martlet stores: each needs the same capacity. Check that the setting balance is true, and that the stores have several regions each."
 
       - alert: MartletStoreRefused
         expr: sum by (instance, reason) (increase(martlet_peer_refused_total[5m])) > 0
