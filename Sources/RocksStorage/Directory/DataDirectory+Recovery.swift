@@ -1,11 +1,11 @@
-/// Turns a stopped store into the first store of a new cluster, in steps that survive crashes.
+/// Moves a stopped store to a new cluster, in steps that survive crashes.
 ///
 /// (1) The previous state is copied to `recovered/`, with the text that the operator confirmed. (2)
 /// The new identity is written to the file RECOVERING, and from then on no node starts with this
-/// directory. (3) The log is changed in one batch. (4) Log and data receive the new owner, and the
-/// addresses of the other stores are removed. (5) RECOVERING is renamed to IDENTITY. A crash before
-/// (2) leaves the store unchanged. After a later crash, steps (3) to (5) are repeated, which is
-/// safe.
+/// directory. (3) The log is changed in one batch, or log and data by a plan. (4) Both receive the
+/// new owner, and the addresses of the lost stores are removed. (5) RECOVERING is renamed to
+/// IDENTITY. A crash before (2) leaves the store unchanged. After a later crash, steps (3) to (5)
+/// are repeated, which is safe.
 package import Base
 private import CRocksDB
 package import Storage
@@ -13,7 +13,7 @@ package import Storage
 extension DataDirectory {
     private static let nextName = "RECOVERING"
     private static let copiesName = "recovered"
-    private static let copyUnderWay = "new"
+    private static let copyName = "new"
 
     static func readNext(_ path: String) throws(DataDirectoryError) -> StoreIdentity? {
         let bytes: Bytes
@@ -34,22 +34,46 @@ extension DataDirectory {
         "\(path)/\(Self.copiesName)/\(identity.cluster)"
     }
 
+    /// That folder during the recovery.
+    package var copyUnderWay: String { "\(path)/\(Self.copiesName)/\(Self.copyName)" }
+
     /// Steps (1) and (2).
-    /// - Parameter record: a description of what was done and why, kept with the copy.
+    /// - Parameters:
+    ///   - record: a description of what was done and why, kept with the copy.
+    ///   - data: given if the recovery changes it. The copy is then a complete data directory.
+    ///   - files: further files for the copy, by name.
     package func beginRecovery(
-        as identity: StoreIdentity, _ log: RocksLog, record: String
+        as identity: StoreIdentity, _ log: RocksLog, record: String, data: RocksEngine? = nil,
+        files: [String: Bytes] = [:]
     ) throws(StorageError) {
-        let folder = "\(path)/\(Self.copiesName)/\(Self.copyUnderWay)"
+        let folder = copyUnderWay
         try naming { () throws(SystemFailure) in
             try SystemFiles.removeFolder(folder)
             try SystemFiles.makeFolders(folder)
         }
         try log.copy(to: folder + "/log")
+        if let data { try completeCopy(in: folder, with: data) }
         let before = self.identity.encoded
         try naming { () throws(SystemFailure) in
+            for (name, bytes) in files { try SystemFiles.replace(name, in: folder, with: bytes) }
             try SystemFiles.replace(Self.identityName, in: folder, with: before)
             try SystemFiles.replace("RECORD", in: folder, with: Bytes(record.utf8))
             try SystemFiles.replace(Self.nextName, in: path, with: identity.encoded)
+        }
+    }
+
+    private func completeCopy(in folder: String, with data: RocksEngine) throws(StorageError) {
+        // The data has no write-ahead log, so only its tables are copied.
+        try data.write(WriteBatch(), sync: true)
+        try checkpoint(data.database.pointer, to: folder + "/" + Self.databaseName)
+        for name in [Self.logName, Self.databaseName] {
+            try OwnerMark.write(identity, in: folder + "/" + name)
+        }
+        for name in [Self.storesName, Self.clusterName] {
+            guard let bytes = try read(name) else { continue }
+            try naming { () throws(SystemFailure) in
+                try SystemFiles.replace(name, in: folder, with: bytes)
+            }
         }
     }
 
@@ -64,9 +88,9 @@ extension DataDirectory {
         let folder = "\(path)/\(Self.copiesName)"
         try naming { () throws(SystemFailure) in
             try SystemFiles.makeFolders(folder)
-            if try SystemFiles.names(in: folder).contains(Self.copyUnderWay) {
+            if try SystemFiles.names(in: folder).contains(Self.copyName) {
                 try SystemFiles.rename(
-                    "\(folder)/\(Self.copyUnderWay)", to: copies(of: identity))
+                    "\(folder)/\(Self.copyName)", to: copies(of: identity))
                 try SystemFiles.sync(folder: folder)
             }
             try SystemFiles.rename(
@@ -78,18 +102,18 @@ extension DataDirectory {
 }
 
 extension RocksLog {
-    /// Copies the log as it is on disk to a new folder: links to the tables, and a copy of the
-    /// write-ahead log.
-    func copy(to folder: String) throws(StorageError) { try database.copy(to: folder) }
+    /// Copies the log as it is on disk to a new folder.
+    func copy(to folder: String) throws(StorageError) {
+        try checkpoint(database.pointer, to: folder)
+    }
 }
 
-extension LogDatabase {
-    fileprivate func copy(to folder: String) throws(StorageError) {
-        var made: OpaquePointer?
-        try calling { made = rocksdb_checkpoint_object_create(pointer, $0) }
-        guard let made else { throw .failed("a checkpoint of the Raft log cannot be made") }
-        defer { rocksdb_checkpoint_object_destroy(made) }
-        // The write-ahead log is copied and not flushed, so the original stays unchanged.
-        try calling { rocksdb_checkpoint_create(made, folder, .max, $0) }
-    }
+/// Copies a database to a new folder: links to the tables, and a copy of the write-ahead log.
+private func checkpoint(_ database: OpaquePointer, to folder: String) throws(StorageError) {
+    var made: OpaquePointer?
+    try calling { made = rocksdb_checkpoint_object_create(database, $0) }
+    guard let made else { throw .failed("a checkpoint in \(folder) cannot be made") }
+    defer { rocksdb_checkpoint_object_destroy(made) }
+    // The write-ahead log is copied and not flushed, so the original stays unchanged.
+    try calling { rocksdb_checkpoint_create(made, folder, .max, $0) }
 }

@@ -1,6 +1,8 @@
 /// A store that is opened for inspection or recovery by `martlet recover`, while no node serves it.
+package import Base
 internal import Failpoints
 internal import Injection
+package import Placement
 package import Raft
 package import Replication
 package import RocksStorage
@@ -48,11 +50,13 @@ package struct StoppedStore {
     package var membership: Membership { recovered.membership }
 
     package func recovery(
-        without lost: [StoreID]
+        without lost: [StoreID], at now: WallTime
     ) throws -> QuorumRecovery {
-        try QuorumRecovery(
+        var recovery = try QuorumRecovery(
             of: recovered, others: Array(replicas.dropFirst()),
             AppliedStores.table(in: store.engine), lost: lost)
+        try recovery.endHistory(of: recovered, in: store.engine, at: now)
+        return recovery
     }
 
     /// Executes all steps of the recovery.
@@ -69,15 +73,64 @@ package struct StoppedStore {
 
     /// Completes a recovery that a crash has interrupted. The stored new identity shows that the
     /// operator has confirmed it.
-    package func goOn(as identity: StoreIdentity) throws {
+    package func goOn(as identity: StoreIdentity, at now: WallTime) throws {
         let others = recovered.membership.everyone.filter { $0 != recovered.id }
         if !others.isEmpty {
             // All other stores are either lost or left behind, with the same result.
-            let rest = try recovery(without: others.map(\.store))
+            let rest = try recovery(without: others.map(\.store), at: now)
             try store.log.write(rest.batch)
         }
         var table = try AppliedStores.table(in: store.engine)
         for other in table.addresses.keys where other != recovered.id.store { table[other] = nil }
         try directory.finishRecovery(as: identity, stores: table.encoded)
+    }
+
+    // MARK: Several survivors
+
+    /// The description without the clock and the versions, which take long to read.
+    package func replicaDescription() throws(StorageError) -> Survivor {
+        var survivor = Survivor(cluster: directory.identity.cluster, store: id)
+        try survivor.readReplicas(
+            log: store.log, data: store.engine,
+            saved: KeptCluster.read(in: directory),
+            addresses: savedAddresses())
+        if directory.allowsPlacement { survivor.isActive = true }
+        return survivor
+    }
+
+    package func description(at now: WallTime) throws(StorageError) -> Survivor {
+        var survivor = try replicaDescription()
+        survivor.clock = now
+        try survivor.readVersions(log: store.log, data: store.engine)
+        return survivor
+    }
+
+    /// Copies the store, and returns its new identity. No node starts from then on.
+    package func begin(
+        _ plan: RecoveryPlan, record: String, files: [String: Bytes]
+    ) throws(StorageError) -> StoreIdentity {
+        try directory.allowPlacement()
+        let next = directory.identity.parted(as: plan.cluster)
+        try directory.beginRecovery(
+            as: next, store.log, record: record, data: store.engine, files: files)
+        return next
+    }
+
+    /// The steps after `begin`, which can be repeated.
+    package func carryOut(_ plan: RecoveryPlan, as next: StoreIdentity) throws(StorageError) {
+        try RecoverySteps(plan, on: id, log: store.log, data: store.engine).run()
+        try directory.writeCluster(plan.state.encoded)
+        try directory.finishRecovery(as: next, stores: plan.state.table.encoded)
+    }
+
+    private var id: StoreID { StoreID(UInt32(clamping: directory.identity.store)) }
+
+    private func savedAddresses() throws(StorageError) -> StoreTable? {
+        guard let bytes = try directory.readStores() else { return nil }
+        do throws(DecodeError) {
+            return try StoreTable(decoding: bytes)
+        } catch {
+            throw .corrupt("the file \(directory.path)/STORES: \(error)")
+        }
     }
 }

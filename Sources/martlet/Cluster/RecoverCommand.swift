@@ -1,5 +1,6 @@
-/// `martlet recover`: makes a stopped store the only member of a new cluster with the same data,
-/// after a majority was lost permanently.
+/// `martlet recover`: makes stopped stores a new cluster with the same data, after a majority was
+/// lost permanently. While every store has every region, one store continues alone; otherwise the
+/// survivors apply one plan (`RecoverCommand+Plan`).
 ///
 /// Without `--confirm` the command only prints the plan and what may be lost. The confirmation is
 /// the cluster id, so it cannot apply to another cluster's directory. The command is idempotent.
@@ -16,7 +17,7 @@ internal import Terminal
 struct RecoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Continue with one store after a majority is lost permanently.",
+        abstract: "Continue with the remaining stores after a majority is lost.",
         discussion: """
             Stop the store first. Without --confirm the command only prints its last
             entry and what may be lost. Run it on every remaining store, and
@@ -24,6 +25,12 @@ struct RecoverCommand: ParsableCommand {
 
               martlet recover --data-dir n1 --lost 2,3
               martlet recover --data-dir n1 --lost 2,3 --confirm CLUSTER_ID
+
+            If the regions are spread over the stores, stop all remaining stores,
+            describe each, and apply the plan of all descriptions to each:
+
+              martlet recover --data-dir n1 --lost 4,5 --describe > n1.json
+              martlet recover --data-dir n1 --plan n1.json n2.json n3.json
 
             While the lost stores may come back, wait for them: nothing is lost then. Once
             this is done they must never start again as they are.
@@ -40,38 +47,71 @@ struct RecoverCommand: ParsableCommand {
         help: ArgumentHelp("Carry out the recovery of the cluster with this id.", valueName: "id"))
     var confirm: String?
 
+    @Flag(help: "Print the description of this store for --plan.") var describe = false
+
+    @Option(
+        parsing: .upToNextOption,
+        help: ArgumentHelp("The descriptions of all remaining stores.", valueName: "file"),
+        completion: .file())
+    var plan: [String] = []
+
+    @Flag(help: "With --plan: let ranges without a copy begin empty.") var acceptLoss = false
+
     @Flag(help: "Print the result as JSON.") var json = false
+
+    func validate() throws {
+        if describe, !plan.isEmpty || confirm != nil {
+            throw ValidationError("--describe only reads; leave out --plan and --confirm")
+        }
+        if acceptLoss, plan.isEmpty {
+            throw ValidationError("--accept-loss needs --plan with the descriptions")
+        }
+    }
 
     func run() throws {
         let directory = try open()
-        let identity = directory.identity
-        if let confirm, identity.former.last == confirm, directory.interrupted == nil {
-            return printResult(identity, "it was done before")
-        }
-        if let confirm, confirm != identity.cluster {
-            throw CommandFailure(
-                Diagnosis(
-                    .error, "wrong_cluster",
-                    "\(dataDir) is of cluster \(identity.cluster), and not of "
-                        + Table.printable(confirm), advice: command(confirming: nil)), .usage)
-        }
         do {
-            try refuseRemoved(directory)
-            guard confirm != nil else { return try printPlan(directory) }
-            let store = try StoppedStore(directory)
-            if let next = directory.interrupted {
-                try store.goOn(as: next)
-                printResult(next, "done, from where it had stopped")
+            if describe {
+                try printDescription(of: directory)
+            } else if plan.isEmpty {
+                try recoverAlone(directory)
             } else {
-                try begin(store)
+                try recoverByPlan(directory)
             }
         } catch let error as StorageError {
             throw CommandFailure(try checks().startError(error), format: .text)
         }
     }
 
+    private func recoverAlone(_ directory: DataDirectory) throws {
+        let identity = directory.identity
+        if let confirm, identity.former.last == confirm, directory.interrupted == nil {
+            return printResult(identity, "it was done before")
+        }
+        try checkConfirmation(of: directory)
+        try refuseRemoved(directory)
+        try refuseInterruptedPlan(directory)
+        guard confirm != nil else { return try printPlan(directory) }
+        let store = try StoppedStore(directory)
+        if let next = directory.interrupted {
+            try store.goOn(as: next, at: .current)
+            printResult(next, "done, from where it had stopped")
+        } else {
+            try begin(store)
+        }
+    }
+
+    func checkConfirmation(of directory: DataDirectory) throws {
+        guard let confirm, confirm != directory.identity.cluster else { return }
+        throw CommandFailure(
+            Diagnosis(
+                .error, "wrong_cluster",
+                "\(dataDir) is of cluster \(directory.identity.cluster), and not of "
+                    + Table.printable(confirm), advice: command(confirming: nil)), .usage)
+    }
+
     /// History: a store that had been removed was recovered, and two clusters took writes.
-    private func refuseRemoved(_ directory: DataDirectory) throws {
+    func refuseRemoved(_ directory: DataDirectory) throws {
         guard let reason = try directory.readRemoval() else { return }
         let file = shellQuoted("\(dataDir)/\(DataDirectory.removalName)")
         throw CommandFailure(
@@ -82,7 +122,7 @@ struct RecoverCommand: ParsableCommand {
     }
 
     private func begin(_ store: StoppedStore) throws {
-        let (recovery, text) = try plan(store)
+        let (recovery, text) = try recovery(of: store)
         var generator = SystemRandomNumberGenerator()
         let next = store.directory.identity.parted(using: &generator)
         try store.recover(recovery, as: next, record: text.record(next: next, at: .current))
@@ -99,6 +139,12 @@ struct RecoverCommand: ParsableCommand {
                     "\(dataDir): a recovery was interrupted",
                     advice: next), .configuration)
         }
+        let store = try look(at: directory)
+        let text = try recovery(of: store).text
+        printLine(json ? text.object(next: next).text : text.plan(next: next))
+    }
+
+    func look(at directory: DataDirectory) throws -> StoppedStore {
         guard let store = try StoppedStore(lookingAt: directory) else {
             throw CommandFailure(
                 Diagnosis(
@@ -108,15 +154,15 @@ struct RecoverCommand: ParsableCommand {
                         + "   # completes it; then stop the node and repeat this command"),
                 .configuration)
         }
-        let text = try plan(store).text
-        printLine(json ? text.object(next: next).text : text.plan(next: next))
+        return store
     }
 
-    private func plan(
-        _ store: StoppedStore
+    private func recovery(
+        of store: StoppedStore
     ) throws -> (recovery: QuorumRecovery, text: RecoveryText) {
+        try refuseSpread(store)
         do {
-            let recovery = try store.recovery(without: lost?.stores ?? [])
+            let recovery = try store.recovery(without: lost?.stores ?? [], at: .current)
             guard recovery.missing.isEmpty else {
                 throw CommandFailure(
                     RecoveryText.diagnosis(missing: recovery.missing), .configuration)
@@ -127,9 +173,11 @@ struct RecoverCommand: ParsableCommand {
         }
     }
 
-    private func command(confirming cluster: String?) -> String {
+    func command(confirming cluster: String?) -> String {
         "martlet recover --data-dir \(shellQuoted(dataDir))"
-            + (lost.map { " --lost \($0)" } ?? "") + (cluster.map { " --confirm \($0)" } ?? "")
+            + (lost.map { " --lost \($0)" } ?? "")
+            + (plan.isEmpty ? "" : " --plan " + plan.map(shellQuoted).joined(separator: " "))
+            + (acceptLoss ? " --accept-loss" : "") + (cluster.map { " --confirm \($0)" } ?? "")
     }
 
     private func printResult(_ identity: StoreIdentity, _ how: String) {
@@ -186,6 +234,8 @@ struct RecoverCommand: ParsableCommand {
 /// A list of store numbers, such as `2,3`.
 struct StoreNumbers: ExpressibleByArgument, CustomStringConvertible {
     let stores: [StoreID]
+
+    init(stores: [StoreID]) { self.stores = stores }
 
     init?(argument: String) {
         var stores: [StoreID] = []

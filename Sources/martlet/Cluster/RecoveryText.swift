@@ -56,7 +56,7 @@ struct RecoveryText {
             "What may be lost: every write that was acknowledged and that store \(store) does not",
             "have. Such a write is on most of the voters, and those may be the lost ones. How many",
             "there are is unknown to this store. The voters above are those that store \(store)",
-            "heard of last.",
+            "heard of last. The history of /v1/kv ends: only the newest versions stay readable.",
         ]
         if uncertain > 0 {
             lines += [
@@ -148,18 +148,20 @@ struct RecoveryText {
         return object
     }
 
-    private static func copy(_ identity: StoreIdentity, _ path: String) -> String {
+    static func copy(_ identity: StoreIdentity, _ path: String) -> String {
         "\(path)/recovered/\(identity.cluster)"
     }
 
     // MARK: Refusals
 
+    static func text(of border: Key) -> String {
+        guard border != Replication.KeySpace.systemBorder else { return "the end" }
+        let (space, key) = Replication.KeySpace.position(of: border)
+        return "\(space.rawValue) \"\(Table.printable(key.bytes))\""
+    }
+
     static func diagnosis(missing: [KeyRange]) -> Diagnosis {
-        func text(_ border: Key) -> String {
-            let (space, key) = Replication.KeySpace.position(of: border)
-            return "\(space.rawValue) \"\(Table.printable(key.bytes))\""
-        }
-        let ranges = missing.map { "from \(text($0.start)) to \(text($0.end ?? .least))" }
+        let ranges = missing.map { "from \(text(of: $0.start)) to \(text(of: $0.end ?? .least))" }
         return Diagnosis(
             .error, "regions_missing",
             "this store was still receiving snapshots, and lacks the keys "

@@ -1,6 +1,7 @@
 // `martlet recover` on a store with many raw and versioned regions, most of which it did not lead.
 import Foundation
 import Glibc
+import HTTP
 import ProcessSupport
 import Testing
 
@@ -68,8 +69,8 @@ import Testing
             }
             try await writers.expectNothingLost(nodes)
             for past in [opened, before] {
-                let found = try await accounts(nodes, "&at=\(past.version)", at: 1)
-                #expect(found.entries == past.entries)
+                let read = ClientRequest("GET", "/v1/scan?prefix=account/&at=\(past.version)")
+                #expect(try await nodes.send(read, at: 1).status == 410, "it may have been lost")
             }
         }
     }
