@@ -2,7 +2,7 @@
 package import Base
 internal import Raw
 package import Replication
-internal import Transactions
+package import Transactions
 
 extension Command {
     /// The keys of a command on a range of raw keys.
@@ -37,7 +37,7 @@ extension RegionMap {
     /// The region that has the least key of a command. Region 1 has the records of the cluster.
     // Hot path: every request. While there is one region, no stored key is computed.
     package func route(of command: Command) -> RegionRoute {
-        guard regions.count > 1 else { return regions[0].route }
+        guard count > 1 else { return last.route }
         if let key = command.rawKey ?? command.rawRange?.start {
             return route(ofStored: RawSpace.key(key))
         }
@@ -46,32 +46,63 @@ extension RegionMap {
 
     /// The region that has all keys of a command; nil if the command spans regions.
     package func route(ofAll command: Command) -> RegionRoute? {
-        if regions.count > 1, let range = command.rawRange, firstPiece(of: range) != range {
-            return nil
-        }
+        if count > 1, let range = command.rawRange, firstPiece(of: range) != range { return nil }
         guard let extent = dividedExtent(of: command) else { return route(of: command) }
-        let found = indices(of: VersionedSpace.range(extent))
-        return found.count == 1 ? regions[found.lowerBound].route : nil
+        let found = places(of: VersionedSpace.range(extent))
+        return found.lowerBound == found.upperBound ? self[found.lowerBound].route : nil
     }
 
     /// The region that has all keys of a run; nil if the run spans regions.
     package func route(ofAll run: [Command]) -> RegionRoute? {
-        guard regions.count > 1 else { return regions[0].route }
+        guard count > 1 else { return last.route }
         let first = route(ofAll: run[0])
         return run.dropFirst().allSatisfy { route(ofAll: $0) == first } ? first : nil
     }
 
-    /// The first keys of the regions that begin inside the versioned keys of a command.
+    /// The first keys of the regions in which a transaction has keys, except the first region's.
     package func versionedBorders(in command: Command) -> [Key] {
-        guard let extent = dividedExtent(of: command) else { return [] }
-        return regions[indices(of: VersionedSpace.range(extent))].dropFirst()
-            .map { KeySpace.position(of: $0.range.start).key }
+        guard case .transaction(let transaction) = command, dividesVersionedKeys,
+            route(ofAll: command) == nil
+        else { return [] }
+        return visits(of: transaction).dropFirst()
+            .map { KeySpace.position(of: $0.region.range.start).key }
+    }
+
+    /// The regions in which a transaction has keys, in their order, each with the least stored key
+    /// that the transaction needs there. The regions between its keys cost nothing.
+    package func visits(of transaction: Transaction) -> [(region: RegionDescriptor, key: Key)] {
+        var visits: [(region: RegionDescriptor, key: Key)] = []
+        for extent in transaction.extents.sorted(by: { $0.start < $1.start }) {
+            var rest = VersionedSpace.range(extent)
+            if let visited = visits.last?.region.range {
+                guard let end = visited.end else { break }
+                rest.start = max(rest.start, end)
+            }
+            guard !rest.isEmpty else { continue }
+            visits += regions(at: places(of: rest)).map { ($0, max(rest.start, $0.range.start)) }
+        }
+        return visits
+    }
+
+    /// Whether region 1 lacks some versioned keys. As the system region it lacks all.
+    private var dividesVersionedKeys: Bool {
+        last.range.start.bytes.first ?? 0 >= VersionedSpace.prefix
     }
 
     /// The versioned keys of a command; nil while region 1 has all versioned keys.
     private func dividedExtent(of command: Command) -> KeyRange? {
-        let isDivided = regions[regions.count - 1].range.start.bytes.first == VersionedSpace.prefix
-        return isDivided ? command.versionedExtent : nil
+        count > 1 && dividesVersionedKeys ? command.versionedExtent : nil
+    }
+}
+
+extension Transaction {
+    /// The ranges whose hull is `extent`. None is empty.
+    fileprivate var extents: [KeyRange] {
+        let keys =
+            comparisons.map(\.key) + (readSet?.keys ?? []) + (identity.map { [$0.anchor] } ?? [])
+        let ranges = (then + otherwise).compactMap(\.extent) + (readSet?.ranges ?? [])
+        return keys.map { KeyRange(only: $0) }
+            + ranges.map { $0.isEmpty ? KeyRange(only: $0.start) : $0 }
     }
 }
 
@@ -83,9 +114,8 @@ extension RegionKeys {
         if let extent = command.rawExtent {
             return extent.isEmpty || extent.intersection(raw) == extent
         }
-        guard versioned != .all, let extent = command.versionedExtent else {
-            return group == .first
-        }
+        if group == .first, versioned == .all { return true }
+        guard let extent = command.versionedExtent else { return group == .first }
         return extent.intersection(versioned) == extent
     }
 }

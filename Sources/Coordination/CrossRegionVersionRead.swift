@@ -82,7 +82,7 @@ struct CrossRegionVersionRead: Sendable {
     private mutating func takeItems(by map: RegionMap) -> [Item] {
         var items: [Item] = []
         var later: [Item] = []
-        var place: Int?
+        var place: RegionMap.Place?
         while var item = waiting.last {
             var scan: Transaction.Scan?
             if case .reading(let operations) = phase, case .scan(let one) = operations[item.index] {

@@ -45,6 +45,7 @@ package struct Gateway {
     var resolvers = LockResolvers()
     var deletions = HostedDeletions()
     var steps: PendingSteps
+    var oracleCalls = OracleCalls()
 
     var streams = ResponseStreams()
     var scans: [ExchangeID: ScanStream] = [:]
@@ -94,11 +95,7 @@ package struct Gateway {
             }
         case .received(let envelope):
             switch envelope.body {
-            case .reply(let reply) where PendingSteps.isStep(reply.number):
-                receiveStep(reply, from: envelope.from.store, at: now, into: &effects)
-            case .reply(let reply):
-                if envelope.from.store != nil { count(reply) }
-                received(reply, from: envelope.from.store, at: now, into: &effects)
+            case .reply(let reply): take(reply, from: envelope.from.store, at: now, into: &effects)
             case .leader(let place): follow(place, at: now, into: &effects)
             case .region(let notice): follow(notice, at: now, into: &effects)
             case .overdueLock(let lock, let primary):
@@ -108,7 +105,8 @@ package struct Gateway {
             case .caughtUp: health.note(.caughtUp)
             case .drained(let isDrained): health.note(.drained(isDrained))
             case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
-            case .located, .zones: break
+            case .located(let locations): follow(locations, at: now, into: &effects)
+            case .zones(let zones): routing.learn(zones: zones)
             case .request, .expire, .raft, .serving, .servingSeen, .shard, .placement:
                 invariant(false, "a gateway receives only replies and notifications")
             }
@@ -232,7 +230,7 @@ package struct Gateway {
         let isWrite = run[0].isWrite
         let rule =
             isWrite ? nil : requests[handle]?.reads.rule(in: route.region, by: routing.regions)
-        let target = routing.target(in: route.region, isWrite: isWrite, rule: rule)
+        let target = routing.target(of: run[0], by: route, rule: rule)
         requests[handle]?.sent(run, to: target, by: route)
         guard let run = understood(run, route, by: target, of: handle, into: &effects) else {
             return
@@ -241,6 +239,19 @@ package struct Gateway {
         let request = RegionRequest(
             number: handle.number, deadline: deadline, commands: run, rule: rule, route: route)
         effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
+    }
+
+    @inline(__always)
+    private mutating func take(
+        _ reply: RegionReply, from store: StoreID?, at now: Now, into effects: inout Effects
+    ) {
+        if !reply.locations.isEmpty { routing.learn(reply.locations, from: store) }
+        if PendingSteps.isStep(reply.number) {
+            receiveStep(reply, from: store, at: now, into: &effects)
+        } else {
+            if store != nil { count(reply) }
+            received(reply, from: store, at: now, into: &effects)
+        }
     }
 
     mutating func received(

@@ -7,15 +7,22 @@ package struct Inspection: Hashable, Sendable {
     package var key: Key?
     /// The maximum number of locks, and of versions.
     package var limit: Int
+    /// Without a key: lists only the locks that are anchored in this range. nil lists those of the
+    /// whole store, which are all locks while every store has every region.
+    package var range: KeyRange?
 
-    package init(key: Key? = nil, limit: Int) {
+    package init(key: Key? = nil, limit: Int, range: KeyRange? = nil) {
         self.key = key
         self.limit = limit
+        self.range = range
     }
+
+    /// The keys that the inspecting region must have.
+    package var extent: KeyRange? { key.map { KeyRange(only: $0) } ?? range }
 
     func report(of view: any EngineView) throws(StorageError) -> InspectionReport {
         var report = InspectionReport()
-        var locks = try PartLock.all(in: view, tier: .disk) ?? []
+        var locks = try PartLock.all(of: range ?? .all, in: view, tier: .disk) ?? []
         if let key {
             locks = locks.filter { lock in
                 lock.footprint.keys.contains(key)
@@ -109,4 +116,13 @@ package struct InspectionReport: Hashable, Sendable {
     package var isTruncated = false
 
     package init() {}
+
+    /// Adds the locks of another region, and keeps the oldest.
+    package mutating func add(_ other: InspectionReport, limit: Int) {
+        locks = (locks + other.locks).sorted {
+            ($0.id.start, $0.id.part) < ($1.id.start, $1.id.part)
+        }
+        isTruncated = isTruncated || other.isTruncated || locks.count > limit
+        locks = Array(locks.prefix(limit))
+    }
 }

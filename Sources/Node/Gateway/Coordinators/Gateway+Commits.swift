@@ -15,6 +15,7 @@ extension Gateway {
         guard !plan.isTooLarge else {
             return answerCommit(exchange, .refused(.rangeTooLarge), at: now, into: &effects)
         }
+        if routing.isActive, awaitsLookup(exchange, at: now, into: &effects) { return }
         switch commits.admit(plan, of: exchange, until: deadline) {
         case .ready(let handle):
             requests[exchange]?.commit = handle

@@ -25,8 +25,22 @@ extension Gateway {
 
     /// Asks region 1 for timestamps, on behalf of the leader of another region.
     mutating func askOracle(_ call: OracleCall, at now: Now, into effects: inout Effects) {
+        guard !routing.isActive else {
+            if !oracleCalls.add(call, at: now.instant) { answer(call, into: &effects) }
+            return sendOracleCalls(into: &effects)
+        }
         let deadline = now.instant + Limits.leaderWait
         send(.commitStep(.grant(call.request)), for: .leader(call), until: deadline, into: &effects)
+    }
+
+    private mutating func sendOracleCalls(into effects: inout Effects) {
+        guard let (request, deadline) = oracleCalls.nextRequest() else { return }
+        send(.commitStep(.grant(request)), for: .leaders, until: deadline, into: &effects)
+    }
+
+    private func answer(_ call: OracleCall, into effects: inout Effects) {
+        let leader = routing.shard(of: call.region)
+        effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
     }
 
     mutating func receiveStep(
@@ -73,7 +87,7 @@ extension Gateway {
         switch owner {
         case .commit(let commit): commits.exchange(of: commit)
         case .deletion(let deletion): deletions.exchange(of: deletion)
-        case .resolver, .leader: nil
+        case .resolver, .leader, .leaders: nil
         }
     }
 
@@ -87,9 +101,12 @@ extension Gateway {
             stepDeletion(deletion, event, at: now, into: &effects)
         case .resolver(let lock, let step, let outcome):
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
-        case .leader(let call):
-            let leader = routing.shard(of: call.region)
-            effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
+        case .leader(let call): answer(call, into: &effects)
+        case .leaders(let grant):
+            for call in oracleCalls.finish(with: grant, at: now.instant) {
+                answer(call, into: &effects)
+            }
+            sendOracleCalls(into: &effects)
         }
     }
 }

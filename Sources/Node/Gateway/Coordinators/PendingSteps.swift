@@ -6,6 +6,9 @@
 /// of a range delete whose region has split meanwhile returns to its owner, which cuts it anew. A
 /// step that reaches its deadline ends with an unknown outcome. A withdrawn step ends without any.
 ///
+/// Once placement is active, the pause is skipped when a refusal or a lookup leads to another store,
+/// and the wait begins anew when the gateway learns more of the step's region.
+///
 /// Each sending has its own number, so that a late response is never taken for a newer one.
 package import Base
 package import Commands
@@ -22,6 +25,8 @@ package struct PendingStep: Sendable {
         case resolver(LockID)
         /// The leader of a region on this store, which needs timestamps.
         case leader(OracleCall)
+        /// The calls of several such leaders (`OracleCalls`).
+        case leaders
         case deletion(HostedDeletion.Handle)
     }
 
@@ -34,6 +39,12 @@ package struct PendingStep: Sendable {
     fileprivate var retryAt = Instant.distantFuture
     /// When the step was refused for the first time.
     fileprivate var refusedAt: Instant?
+    /// The region to which the step was sent last.
+    fileprivate var route = RegionRoute.first
+    /// What was known of that region at the last refusal.
+    fileprivate var bearing: Bearing?
+    /// How often the step was sent again without a pause.
+    fileprivate var hints = 0
 }
 
 package struct PendingSteps: Sendable {
@@ -43,6 +54,7 @@ package struct PendingSteps: Sendable {
         case resolver(LockID, CommitStep, Outcome)
         /// The call has a grant if region 1 has answered.
         case leader(OracleCall)
+        case leaders(TimestampGrant?)
         case deletion(HostedDeletion.Handle, CrossRegionDeletion.Event)
     }
 
@@ -80,8 +92,9 @@ package struct PendingSteps: Sendable {
     ) {
         let command = step.command
         let route = routing.regions.route(of: command)
-        let target = routing.target(in: route.region, isWrite: command.isWrite)
+        let target = routing.target(of: command, by: route)
         var step = step
+        step.route = route
         step.target = target
         step.retryAt = .distantFuture
         let number = steps.insert(step).number | Self.numberFlag
@@ -107,10 +120,26 @@ package struct PendingSteps: Sendable {
             guard let pending = steps[handle], let store = pending.target?.store,
                 case .commitStep(let step) = pending.command, step.isRepeatable,
                 routing.regions.route(of: pending.command).region == region,
-                routing.leader(of: region) != .store(store)
+                routing.leader(of: region) != .store(store),
+                routing.target(of: pending.command, by: pending.route).store != store
             else { continue }
             withdraw(handle, into: &effects)
             send(pending, by: routing, into: &effects)
+        }
+    }
+
+    /// Ends the pause of the steps for which a lookup of these regions has found a store.
+    package mutating func wake(in regions: Set<GroupID>, by routing: RoutingTable, at now: Instant)
+    {
+        guard !steps.isEmpty else { return }
+        for handle in steps.handles where steps[handle]?.target == nil {
+            guard let command = steps[handle]?.command else { continue }
+            let route = routing.regions.route(of: command)
+            guard regions.contains(route.region),
+                routing.target(of: command, by: route).store != nil
+            else { continue }
+            steps[handle]?.retryAt = now
+            nextDeadline = min(nextDeadline, now)
         }
     }
 
@@ -155,24 +184,19 @@ package struct PendingSteps: Sendable {
         at now: Instant
     ) -> Report? {
         guard var pending = steps.remove(handle) else { return nil }
+        guard case .refused(let refusal) = outcome else { return pending.report(outcome) }
+        let hasNewTarget = routing.isActive && pending.search(after: refusal, by: &routing, at: now)
         let since = pending.refusedAt ?? now
-        guard case .refused(let refusal) = outcome, pending.command.isSentAgain(after: refusal),
-            now < since + Limits.leaderWait
-        else { return pending.report(outcome) }
-        if case .staleRoute(let known) = refusal {
+        guard pending.command.isSentAgain(after: refusal), now < since + Limits.leaderWait else {
+            return pending.report(outcome)
+        }
+        if case .staleRoute(let known) = refusal, !routing.isActive {
             routing.learn(known, from: pending.target?.store)
         }
-        switch (pending.owner, pending.command) {
-        case (.deletion(let deletion), .rangeDeletion(let step))
-        where routing.regions.route(ofAll: pending.command) == nil:
-            return .deletion(deletion, .returned(step))
-        case (_, .commitStep(.prewrite)) where routing.regions.route(ofAll: pending.command) == nil:
-            return pending.report(.refused(.staleRoute([])))
-        default: break
-        }
+        if let report = pending.returned(by: routing.regions) { return report }
         pending.refusedAt = since
         pending.target = nil
-        pending.retryAt = now + Limits.leaderRetry
+        pending.retryAt = hasNewTarget ? now : now + Limits.leaderRetry
         nextDeadline = min(nextDeadline, pending.retryAt)
         _ = steps.insert(pending)
         return nil
@@ -195,6 +219,9 @@ package struct PendingSteps: Sendable {
         }
         if pending.retryAt <= now {
             steps.remove(handle)
+            if routing.isActive, let report = pending.returned(by: routing.regions) {
+                return report
+            }
             send(pending, by: routing, into: &effects)
         } else {
             nextDeadline = min(nextDeadline, pending.deadline, pending.retryAt)
@@ -204,6 +231,35 @@ package struct PendingSteps: Sendable {
 }
 
 extension PendingStep {
+    /// Tells `routing` of a refusal, and returns whether the step goes elsewhere without a pause.
+    fileprivate mutating func search(
+        after refusal: Refusal, by routing: inout RoutingTable, at now: Instant
+    ) -> Bool {
+        if case .staleRoute(let known) = refusal { routing.learn(known, from: target?.store) }
+        if refusal.letsSendAgain || Outcome.refused(refusal).isUnknown {
+            routing.noteRefusal(of: command, sentBy: route, to: target?.store, at: now)
+        }
+        let known = routing.bearing(of: command)
+        if bearing != known { (bearing, refusedAt, hints) = (known, nil, 0) }
+        guard known.route != route || routing.target(of: command, by: route) != target,
+            hints < Limits.hintsFollowed
+        else { return false }
+        hints += 1
+        return true
+    }
+
+    /// The report of a step that no region has taken, if its keys now span regions.
+    fileprivate func returned(by map: RegionMap) -> PendingSteps.Report? {
+        switch (owner, command) {
+        case (.deletion(let deletion), .rangeDeletion(let step))
+        where map.route(ofAll: command) == nil:
+            .deletion(deletion, .returned(step))
+        case (_, .commitStep(.prewrite)) where map.route(ofAll: command) == nil:
+            report(.refused(.staleRoute([])))
+        default: nil
+        }
+    }
+
     fileprivate func report(_ outcome: Outcome) -> PendingSteps.Report? {
         switch (owner, command) {
         case (.commit(let commit), .commitStep(let step)):
@@ -212,6 +268,9 @@ extension PendingStep {
         case (.leader(var call), _):
             if case .commitStep(.granted(let grant)) = outcome { call.grant = grant }
             return .leader(call)
+        case (.leaders, _):
+            guard case .commitStep(.granted(let grant)) = outcome else { return .leaders(nil) }
+            return .leaders(grant)
         case (.deletion(let deletion), .rangeDeletion(let step)):
             return .deletion(deletion, .answered(step, outcome))
         default:

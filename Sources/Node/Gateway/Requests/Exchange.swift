@@ -60,6 +60,10 @@ package struct CommandExchange: Sendable {
     var target: UnitAddress?
     /// The region to which the run was sent last.
     private(set) var route = RegionRoute.first
+    /// The stored key whose lookup a transaction waits for, before it is cut into parts.
+    var soughtKey: Key?
+    /// Why the first replica that had the data has refused a stale read.
+    var staleness: String?
     /// The commands that go out in the next turn; nil while some are in progress.
     var deferredRun: [Command]?
     /// Every command has its outcome, and the answer is written in a later turn.
@@ -103,12 +107,14 @@ package struct CommandExchange: Sendable {
         retries.beginRun(at: now)
         target = nil
         coordinator = nil
+        staleness = nil
     }
 
     mutating func sent(_ run: [Command], to target: UnitAddress, by route: RegionRoute) {
         self.run = run
         self.target = target
         self.route = route
+        soughtKey = nil
     }
 
     /// - Parameter region: nil if the stamp stands for several regions.

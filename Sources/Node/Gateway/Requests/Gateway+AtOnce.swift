@@ -12,7 +12,7 @@ extension Gateway {
             !question.request.commands[0].isWrite, !question.request.isStreamed,
             let route = routing.regions.route(ofAll: question.request.commands[0])
         else { return nil }
-        if case .store = routing.leader(of: route.region) { return nil }
+        if case .store = routing.localLeader(of: route.region) { return nil }
         return route
     }
 

@@ -40,7 +40,13 @@ extension Gateway {
         for handle in handles {
             // nil: its deadline passed, or its client left.
             guard let exchange = requests[handle], exchange.target == nil else { continue }
-            send(exchange.run, of: handle, at: now, into: &effects)
+            if exchange.soughtKey != nil,
+                let plan = commits.limits.plan(of: exchange.run, in: routing.regions)
+            {
+                beginCommit(plan, of: handle, until: exchange.deadline, at: now, into: &effects)
+            } else {
+                send(exchange.run, of: handle, at: now, into: &effects)
+            }
         }
     }
 }
@@ -53,6 +59,9 @@ extension Gateway {
         _ refusal: Refusal, _ reply: RegionReply, _ handle: CommandExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
+        if routing.isActive, refusal.isAboutPlace {
+            return searchesOn(refusal, reply, handle, from: store, at: now, into: &effects)
+        }
         if detours(refusal, handle, from: store, into: &effects) { return true }
         if case .staleRoute(let known) = refusal {
             return reroutes(reply, by: known, handle, from: store, at: now, into: &effects)
@@ -91,16 +100,25 @@ extension Gateway {
                 after: refusal, from: store, in: exchange.route.region, rule: rule),
             requests[handle]?.retries.takeDetour() == true
         else { return false }
+        redirect(handle, to: next, rule: rule, into: &effects)
+        return true
+    }
+
+    /// Sends the same reads by the same route to another replica.
+    mutating func redirect(
+        _ handle: CommandExchange.Handle, to next: UnitAddress, rule: ReadRule,
+        into effects: inout Effects
+    ) {
+        guard let exchange = requests[handle] else { return }
         requests[handle]?.target = next
         let request = RegionRequest(
             number: handle.number, deadline: exchange.deadline, commands: exchange.run, rule: rule,
             route: exchange.route)
         effects.append(.send(Envelope(from: address, to: next, body: .request(request))))
-        return true
     }
 
     /// Parks a run that had no effect, unless it has waited too long for a leader.
-    private mutating func parks(
+    mutating func parks(
         _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now
     ) -> Bool {
         guard let exchange = requests[handle], exchange.target?.store == store,
@@ -130,12 +148,13 @@ extension Gateway {
         for case .refused(.staleRoute(let known)) in reply.outcomes {
             routing.learn(known, from: store)
         }
+        noteRefusal(of: handle, by: store, at: now)
         requests[handle]?.retries.waitAnew(at: now.instant)
         parkForLeader(handle, at: now)
         return true
     }
 
-    private mutating func parkForLeader(_ handle: CommandExchange.Handle, at now: Now) {
+    mutating func parkForLeader(_ handle: CommandExchange.Handle, at now: Now) {
         counters.leaderWaits += 1
         requests[handle]?.target = nil
         parked.park(handle, until: now.instant + Limits.leaderRetry)
@@ -209,6 +228,9 @@ extension Gateway {
         loseSteps(at: store, at: now, into: &effects)
         for handle in requests.handles where requests[handle]?.target?.store == store {
             counters.forwarded[.lost, default: 0] += 1
+            if requests[handle]?.run.first?.isWrite == true {
+                noteRefusal(of: handle, by: store, at: now)
+            }
             answerUnknown(handle, reads: .noLeader, at: now, into: &effects)
         }
     }
