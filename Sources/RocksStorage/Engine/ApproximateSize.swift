@@ -21,7 +21,7 @@ extension RocksEngine {
     }
 
     /// The bytes of the keys and values that the memtables have in a range of the raw family. It
-    /// visits all of them, because the error of RocksDB's estimate is a share of the whole memtable.
+    /// visits them all, because the error of RocksDB's estimate is a share of the whole memtable.
     private func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
         guard !range.isEmpty else { return 0 }
         let options = makeReadOptions(.disk)

@@ -143,6 +143,9 @@ extension PeerHub {
             }
             let from = UnitAddress(core: 0, unit: .shard, store: store)
             delivery = Envelope(from: from, to: shard, body: .raft(message))
+        case .placement(let message):
+            let from = UnitAddress(core: 0, unit: .shard, store: store)
+            delivery = Envelope(from: from, to: shard, body: .placement(message))
         case .request(let request):
             if settings.failpoints.reached(.forwardArrived) != nil { return nil }
             delivery = Envelope(from: gateway, to: shard, body: .request(request))
