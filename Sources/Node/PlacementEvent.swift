@@ -14,6 +14,8 @@ package enum PlacementEvent: Sendable {
     case measured([GroupID: UInt64])
     /// Gets exactly one `answer` with this number.
     case asked(number: UInt64, AdminRequest)
+    /// The address at which other stores reach this one, which may differ from start to start.
+    case advertised(String)
     /// Ends a drain of this store's leaders.
     case undrained
 }

@@ -74,10 +74,8 @@ struct RegionTable {
 
     private mutating func replace(_ slot: RegionSlot, by region: consuming Region) {
         region.slot = slot
-        // The first slot also remembers whether the store is drained.
-        if slot == Self.firstSlot {
-            _ = region.preference.setDrained(regions[slot].preference.isDrained)
-        }
+        // The first slot also remembers whether the store is drained, and the state of its disk.
+        if slot == Self.firstSlot { region.preference = regions[slot].preference }
         regions[slot] = region
         visits[slot] = nil
     }

@@ -27,7 +27,13 @@ extension Shard {
         if state.store.hasCaughtUp { region.standing.noteCaughtUp() }
         region.placement.takeLosses(state.losses, count: state.lossCount)
         state.isSplit = true
-        return table.add(region)
+        let slot = table.add(region)
+        guard group == .first else { return slot }
+        withFirst(at: now) { region, now, state in
+            region.stepReplica(.setPriority(region.preference.priority), at: now, on: &state)
+            region.stepReplica(.setNoRoom(region.preference.hasNoRoom), at: now, on: &state)
+        }
+        return slot
     }
 
     /// Starts the child of a split that the data includes.

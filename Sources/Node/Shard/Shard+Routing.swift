@@ -162,6 +162,7 @@ extension Shard {
     /// - Parameter sender: nil for this store.
     mutating func handle(_ allocation: RegionAllocation, from sender: ReplicaID?, at now: Now) {
         guard let child = allocation.granted else {
+            followFirstRegion(at: now)
             // The map has to see each split, to know which children have not reported yet.
             guard placement.seat?.director.allowsSplit(of: allocation.parent) != false else {
                 return

@@ -108,6 +108,9 @@ final class PeerHub: @unchecked Sendable {
         onLoop { hub in
             hub.isStarted = true
             hub.ownAddress = address
+            if let address {
+                hub.switchboard.post(0, [Delivery(to: .shard, .placement(.advertised(address)))])
+            }
             if let reason = hub.addresses.notedRemoval { hub.isRemoved(reason) }
             if let state = hub.addresses.cluster.state { return hub.start(with: state) }
             // Only to the members in the log, if it contains any. Other stores were removed, or

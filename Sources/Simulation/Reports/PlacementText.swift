@@ -13,6 +13,7 @@ extension PlacementEvent {
         case .measured(let sizes): "measured \(sizes.count) regions"
         case .asked(let number, let request): "asked \(number): \(request.shown)"
         case .undrained: "undrained"
+        case .advertised(let address): "advertised \(address)"
         }
     }
 }

@@ -138,7 +138,8 @@ struct ShardHost: ~Copyable {
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)
             case .respond, .released, .scrape, .sendFromLog, .sendSnapshot, .discardSnapshot,
-                .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream:
+                .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream,
+                .placement:
                 break
             }
         }

@@ -9,7 +9,7 @@ extension Region {
     /// Updates the priority from the disk's state, and transfers the leadership if that helps.
     mutating func updatePreference(at now: Now, on shard: inout ShardState) {
         let (isFull, isSlow) = (shard.disk?.isFull == true, shard.slowSince != nil)
-        if isSlow != preference.isSlow, group == .first, hasReplica {
+        if isSlow != preference.isSlow, group == .first, shard.address.core == 0 {
             shard.tellGateways(.slowDisk(isSlow))
         }
         if preference.setDisk(isFull: isFull, isSlow: isSlow) {

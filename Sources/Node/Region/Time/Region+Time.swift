@@ -21,7 +21,14 @@ extension Region {
     // MARK: The clock
 
     /// `now`, with the group's time in the place of the node's wall clock.
-    mutating func groupTime(_ now: Now) -> Now { time.read(now, isLeader: setsTime) }
+    ///
+    /// A core that reads directly is never behind the wall clock. If it is ahead of the leader, the
+    /// read only goes to core 0. History: (1) the wall clock jumps ahead, (2) the leader's time
+    /// follows it, and that of this core does not yet, (3) this core returns an expired value.
+    mutating func groupTime(_ now: Now) -> Now {
+        let shown = time.read(now, isLeader: setsTime)
+        return standing.hasHeardOfLease && now.wall > shown.wall ? now : shown
+    }
 
     /// Reads the group's time without changing the clock; nil while it is unknown.
     func shownTime(at now: Now) -> WallTime? {

@@ -14,6 +14,8 @@ package struct ClusterContact: Sendable {
     package private(set) var state: ClusterState?
     /// The store that has answered as the leader, or that another one has named.
     package private(set) var leader: StoreID?
+    /// The leader that the local replica of region 1 follows.
+    private var followed: StoreID?
     private var attempts = 0
     private var lookups = 0
 
@@ -32,13 +34,20 @@ package struct ClusterContact: Sendable {
         let (voters, stores) = (voters, state?.stores.keys.sorted() ?? [])
         let (round, place) = attempts.quotientAndRemainder(dividingBy: voters.count + 1)
         if place < voters.count { return voters[place] }
-        return stores.isEmpty ? nil : stores[round % stores.count]
+        return stores.isEmpty ? followed : stores[round % stores.count]
     }
 
     /// Returns whether that is another store.
     package mutating func hear(leader new: StoreID) -> Bool {
         defer { leader = new }
         return leader != new
+    }
+
+    /// Returns whether the local replica follows another leader than before. Only that is news,
+    /// because a replica that has missed its removal may follow a former leader for good.
+    package mutating func follow(_ new: StoreID?) -> Bool {
+        defer { followed = new }
+        return new != followed
     }
 
     /// That store has not answered, or does not lead.

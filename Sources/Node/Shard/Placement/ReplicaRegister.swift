@@ -37,12 +37,14 @@ package struct ReplicaRegister: Sendable {
     /// The live replicas, in the order in which reports name them. Others drop out at their turn.
     private var rotation: Deque<(group: GroupID, id: ReplicaID)> = []
 
+    /// - Parameter unfinished: the tombstones whose destruction is about to be repeated.
     package init(
         live: [(group: GroupID, id: ReplicaID)], tombstones: [GroupID: ReplicaID],
-        mutations: Mutations = Mutations()
+        unfinished: [GroupID] = [], mutations: Mutations = Mutations()
     ) {
         rules = RegionRules(mutations: mutations)
         entries = tombstones.mapValues { ($0, .destroyed) }
+        for group in unfinished { entries[group]?.phase = .stopping }
         for (group, id) in live { add(id, of: group) }
     }
 

@@ -17,7 +17,7 @@ extension Shard {
         case .erased: directory.endErasure()
         case .measured(let sizes):
             for (group, bytes) in sizes.sorted(by: { $0.key < $1.key }) {
-                placement.reporter.note(bytes: bytes, of: group)
+                placement.reporter.note(bytes: max(bytes, 1), of: group)
             }
         case .asked(let ticket, let request):
             let number = placement.nextNumber(at: now)
@@ -25,6 +25,7 @@ extension Shard {
                 let advice = "Too many requests wait for the leader of region 1. Try again."
                 state.tellHost(.answer(number: ticket, .refused(.busy, advice)))
             }
+        case .advertised(let address): placement.address = address
         case .undrained: withFirst(at: now) { $0.setDrained(false, at: $1, on: &$2) }
         }
         placement.deadline = .origin
@@ -60,9 +61,8 @@ extension Shard {
         if let unfinished = placement.unfinished.take() { resume(unfinished, at: now) }
         followFirstRegion(at: now)
         guard isPlaced || placement.deadline < .distantFuture else { return }
-        if let leader = table.regions[RegionTable.firstSlot].standing.leader {
-            hear(leader: leader.store, at: now)
-        }
+        let followed = table.regions[RegionTable.firstSlot].standing.leader?.store
+        if placement.contact.follow(followed), let followed { hear(leader: followed, at: now) }
         if let range = directory.beginErasure() { state.tellHost(.erase(range)) }
         if placement.calls.nextDeadline <= now.instant { sendCalls(at: now) }
         var deadline = placement.calls.nextDeadline
@@ -99,6 +99,7 @@ extension Shard {
     }
 
     private mutating func follow(_ new: ClusterState, at now: Now) {
+        placement.isEmptied = ownStore.map(takesLeaders) == false
         placement.leaderCounts = placement.leaderCounts.filter { new.stores[$0.key] != nil }
         state.tellGateways(.zones(new.stores.compactMapValues { $0.labels["zone"] }))
         announceFirstRegion()
@@ -131,6 +132,7 @@ extension Shard {
         guard let target = placement.contact.target ?? ownStore else { return }
         var report = PlacementReport(number: placement.nextNumber(at: now))
         report.revision = placement.contact.state?.revision ?? 0
+        report.address = placement.address
         report.labels = settings.placement.labels
         report.capacityBytes = state.disk?.space.capacityBytes ?? 0
         report.freeBytes = state.disk?.space.freeBytes ?? 0

@@ -23,6 +23,10 @@ struct StorePlacement: Sendable {
     var seat: DirectorSeat?
     /// How many regions other stores lead, from the replies to reports.
     var leaderCounts: [StoreID: Int] = [:]
+    /// The address that reports carry.
+    var address: String?
+    /// Whether the operator wants this store without replicas.
+    var isEmptied = false
     /// What the first step has to take up; nil afterwards, and in a cluster that is not active.
     var unfinished: [GroupID]?
     /// The earliest deadline of the parts, as of the last end of a turn.
@@ -32,7 +36,7 @@ struct StorePlacement: Sendable {
     init(live: [Replica], past: StorePast, settings: ShardSettings) {
         register = ReplicaRegister(
             live: live.map { ($0.group, $0.raft.id) }, tombstones: past.tombstones,
-            mutations: settings.mutations)
+            unfinished: past.unfinished, mutations: settings.mutations)
         contact = ClusterContact(past.cluster)
         reporter = Reporter(pause: settings.placement.reportPause)
         calls = AdminCalls(repeatingAfter: settings.placement.reportPause / 4)

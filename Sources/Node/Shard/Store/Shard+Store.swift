@@ -21,8 +21,7 @@ extension Shard {
     }
 
     private var isLeaving: Bool {
-        guard let store = ownStore else { return false }
-        return isPlaced ? !takesLeaders(store) : state.store.demands.leaving.contains(store)
+        placement.isEmptied || state.store.demands.leaving.contains { $0 == ownStore }
     }
 
     /// Takes the summary of a region, and has it reported if this store leads it.
