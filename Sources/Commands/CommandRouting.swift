@@ -26,7 +26,17 @@ extension Command {
 
     /// The stored keys that the command needs; nil for records of the cluster, which region 1 has.
     package var storedExtent: KeyRange? {
-        rawExtent.map(RawSpace.range) ?? versionedExtent.map(VersionedSpace.range)
+        guard !hasSettingsOutcome else { return nil }
+        return rawExtent.map(RawSpace.range) ?? versionedExtent.map(VersionedSpace.range)
+    }
+
+    /// Whether region 1 has the record of the command's outcome, even without the key of its anchor.
+    fileprivate var hasSettingsOutcome: Bool {
+        if case .transaction(let transaction) = self {
+            transaction.hasSettingsOutcome
+        } else {
+            false
+        }
     }
 
     /// The key of a command on one raw key.
@@ -91,7 +101,8 @@ extension RegionMap {
 
     /// The versioned keys of a command; nil while region 1 has all versioned keys.
     private func dividedExtent(of command: Command) -> KeyRange? {
-        count > 1 && dividesVersionedKeys ? command.versionedExtent : nil
+        guard count > 1, dividesVersionedKeys else { return nil }
+        return command.hasSettingsOutcome && last.isSystem ? nil : command.versionedExtent
     }
 }
 
@@ -115,7 +126,9 @@ extension RegionKeys {
             return extent.isEmpty || extent.intersection(raw) == extent
         }
         if group == .first, versioned == .all { return true }
-        guard let extent = command.versionedExtent else { return group == .first }
+        guard !command.hasSettingsOutcome, let extent = command.versionedExtent else {
+            return group == .first
+        }
         return extent.intersection(versioned) == extent
     }
 }

@@ -30,6 +30,8 @@ struct CrossRegionVersionRead: Sendable {
     private var phase = Phase.askingForVersion
     /// The last item is next.
     private var waiting: [Item] = []
+    /// Whether returned items have disturbed the order of `waiting`.
+    private var isDisordered = false
     private var inFlight = 0
     private var mismatch: TransactionOutcome.Mismatch?
     private var results: [JoinedResult] = []
@@ -73,6 +75,7 @@ struct CrossRegionVersionRead: Sendable {
             failure = failure ?? outcome
         } else {
             waiting += items
+            isDisordered = true
         }
         if failure != nil { waiting = [] }
         while !isDone, inFlight == 0, waiting.isEmpty { endPhase() }
@@ -80,6 +83,12 @@ struct CrossRegionVersionRead: Sendable {
 
     /// The next items that begin in one region, cut at its borders.
     private mutating func takeItems(by map: RegionMap) -> [Item] {
+        // A gateway without local replicas gets all items back at first, and would then send each
+        // in a part of its own.
+        if isDisordered, map.last.isSystem {
+            waiting.sort { $0.range.start > $1.range.start }
+            isDisordered = false
+        }
         var items: [Item] = []
         var later: [Item] = []
         var place: RegionMap.Place?

@@ -163,6 +163,7 @@ package struct Gateway {
         case .failure(let problem): refuse(context, problem, at: now, into: &effects)
         case .success(.commands(var request)):
             request.date(now.wall, among: routing.levels)
+            if routing.isActive { request.inspectEveryRegion() }
             if let problem = health.problemOfOutsider ?? request.misreadVersion(at: now.wall) {
                 refuse(context, problem, at: now, into: &effects)
                 return nil

@@ -3,6 +3,7 @@
 /// A run that was refused without any effect goes to the next store at once, as long as the
 /// refusals lead somewhere. Otherwise it is parked like one that waits for an election, and a
 /// lookup ends its pause. A write whose connection broke is never sent again.
+internal import API
 internal import Base
 internal import Commands
 internal import DequeModule
@@ -146,6 +147,18 @@ extension Gateway {
             route: RegionRoute(region: .first, epoch: .max))
         let shard = routing.shard(of: .first)
         effects.append(.send(Envelope(from: address, to: shard, body: .request(request))))
+    }
+}
+
+extension CommandRequest {
+    /// Makes a request for all locks visit every region, because no store has them all.
+    mutating func inspectEveryRegion() {
+        guard case .transaction(var transaction)? = commands.first,
+            case .inspect(var inspection)? = transaction.then.first, inspection.key == nil
+        else { return }
+        inspection.range = .all
+        transaction.then = [.inspect(inspection)]
+        commands = [.transaction(transaction)]
     }
 }
 

@@ -74,12 +74,13 @@ package struct RegionSearch: Sendable {
     /// Takes the result of a lookup. Its leader may be older than the target, so it counts only if
     /// it is news, or if the search has nothing better.
     package mutating func learn(lookup location: RegionLocation) {
-        let isLost = target == nil || !refusers.isEmpty
         let isNews = location.leader != nil && location.leader != reportedLeader
         reportedLeader = location.leader
         guard learnMembers(of: location) else { return }
         let isMember = location.membership.member(on: own) != nil
-        guard hasReplica ? !isMember && leaderlessSince != nil : isLost || isNews else { return }
+        guard hasReplica ? !isMember && leaderlessSince != nil : target == nil || isNews else {
+            return
+        }
         beginRound(at: otherLeader(of: location) ?? target ?? nextMember)
     }
 

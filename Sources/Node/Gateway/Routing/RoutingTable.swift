@@ -60,7 +60,7 @@ package struct RoutingTable: Sendable {
         regions.learn([notice.descriptor])
         leaders[region] = notice.leader
         known.update(region) { $0.follow(notice) }
-        if isActive, region == .first { firstLeader = notice.leader }
+        if region == .first, !notice.descriptor.isInitialized { firstLeader = notice.leader }
         trim()
     }
 
