@@ -97,4 +97,13 @@ package struct Routed: Hashable, Sendable {
     /// Maximum time for which the client waits.
     package var timeout: Duration
     package var result: Result<Operation, Problem>
+
+    package init(
+        route: Route, requestID: Bytes, timeout: Duration, result: Result<Operation, Problem>
+    ) {
+        self.route = route
+        self.requestID = requestID
+        self.timeout = timeout
+        self.result = result
+    }
 }

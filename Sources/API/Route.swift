@@ -45,6 +45,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case region
     case transferLeader
     case split
+    case move
+    case moves
     case failpoints
     case failpoint
     /// The page with all its files.
@@ -77,7 +79,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-            .regions, .region, .transferLeader, .split, .failpoints, .failpoint, .page, .unknown:
+            .regions, .region, .transferLeader, .split, .move, .moves, .failpoints, .failpoint,
+            .page, .unknown:
             nil
         }
     }
@@ -112,6 +115,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .region: "/v1/regions/{region_id}"
         case .transferLeader: "/v1/regions/{region_id}/transfer-leader"
         case .split: "/v1/regions/{region_id}/split"
+        case .move: "/v1/regions/{region_id}/move"
+        case .moves: "/v1/moves"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
         case .page: "/ui/"
@@ -126,14 +131,15 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
-        case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .drain,
-            .transferLeader, .split:
+        case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement,
+            .transferLeader, .split, .move:
             [.post]
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
-            .liveness, .readiness, .metrics, .problem, .regions, .region, .page:
+            .liveness, .readiness, .metrics, .problem, .regions, .region, .moves, .page:
             [.get, .head]
         case .stores: [.get, .head, .post]
-        case .store: [.delete]
+        case .store: [.delete, .patch]
+        case .drain: [.post, .delete]
         case .failpoints: [.get, .head, .delete]
         case .failpoint: [.get, .head, .put, .delete]
         case .unknown: []
@@ -154,9 +160,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
-            .failpoint,
-            .page, .unknown:
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+            .failpoints,
+            .failpoint, .page, .unknown:
             false
         }
     }
@@ -172,6 +178,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let regionPrefix = Bytes("/v1/regions/".utf8)
     private static let transferSuffix = Bytes("/transfer-leader".utf8)
     private static let splitSuffix = Bytes("/split".utf8)
+    private static let moveSuffix = Bytes("/move".utf8)
     private static let failpointPrefix = Bytes("/v1/debug/failpoints/".utf8)
     /// The paths whose template has no `{…}`, except that of the page, which has files below it.
     private static let fixed: [(path: Bytes, route: Route)] = allCases.compactMap { route in
@@ -202,6 +209,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         if path.starts(with: regionPrefix) {
             let tail = path.dropFirst(regionPrefix.count)
             if tail.hasSuffix(splitSuffix) { return (.split, tail.dropLast(splitSuffix.count)) }
+            if tail.hasSuffix(moveSuffix) { return (.move, tail.dropLast(moveSuffix.count)) }
             return tail.hasSuffix(transferSuffix)
                 ? (.transferLeader, tail.dropLast(transferSuffix.count)) : (.region, tail)
         }

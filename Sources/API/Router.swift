@@ -56,6 +56,9 @@ package struct Router: Sendable {
             }
             let operation = try operation(route, request, tail: tail, query: query)
             if case .commands(let raw) = operation, let asked = raw.timeout { timeout = asked }
+            if case .stores(.settings(_, let rest), _) = operation {
+                timeout = rest.timeout ?? timeout
+            }
             return Routed(
                 route: route, requestID: requestID, timeout: timeout, result: .success(operation))
         } catch {
@@ -74,7 +77,8 @@ package struct Router: Sendable {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
             .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             guard let versioned = route.versioned else { throw Route.notFound(tail) }
-            return .commands(try versionedRequest(versioned, request, tail: tail, query: query))
+            let made = try versionedRequest(versioned, request, tail: tail, query: query)
+            return versioned == .settings ? try settings(request, then: made) : .commands(made)
         case .limits: return .limits(pretty: try pretty(query))
         case .status: return .status(pretty: try pretty(query))
         case .root: return .root(pretty: try pretty(query))
@@ -98,7 +102,7 @@ package struct Router: Sendable {
         case .readiness:
             let fields = try Fields(query: query, allowed: FieldNames(.verbose))
             return .readiness(verbose: try fields.flag(.verbose) ?? false)
-        case .stores, .store, .drain, .regions, .region, .transferLeader, .split:
+        case .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves:
             return try stores(route, request, tail: tail, query: query)
         case .failpoints, .failpoint:
             return try failpoints(route, request, tail: tail, query: query)

@@ -26,8 +26,14 @@ package struct ServeSettings: Hashable, Sendable {
     package let cores: Int?
     /// Nil: the storage chooses a size from the available memory.
     package let cacheBytes: Int?
-    /// Nil: regions split at the default size, and only after a first requested split.
+    /// Nil: regions split at the default size.
     package let regionBytes: Int?
+    /// The disk space that the store may use; nil: its whole file system.
+    package let capacityBytes: Int?
+    /// The copies of each region, if this node creates a cluster; nil: the default.
+    package let replicas: Int?
+    /// Where the store is, such as its zone.
+    package let labels: [String: String]
     package let tls: TLSFiles?
     package let insecure: Bool
     /// Lower case, without port.
@@ -52,14 +58,23 @@ package struct ServeSettings: Hashable, Sendable {
     package static let cacheBytesMin = 1 << 20
     /// Sizes are estimated from whole blocks of several tables, which is too coarse below this.
     static let regionBytesMin = 1 << 20
+    /// A store keeps some space free for its flushes, and would take no write with less.
+    static let capacityBytesMin = 16 << 20
+    /// The limits of `Placement`, which this target lies below. A test compares them.
+    package static let replicasMax = 7
+    package static let labelsMax = 8
+    package static let labelBytesMax = 63
 
     package init(_ layers: LayeredSettings) throws(SettingsError) {
         let reader = ValueReader(layers: layers)
         dataDirectory = try reader.text(.dataDir) ?? ""
         listen = try reader.listenAddresses()
-        cores = try reader.cores()
+        cores = try reader.count(.cores, atMost: Self.coresMax, example: "2")
         cacheBytes = try reader.bytes(.cacheSize, atLeast: Self.cacheBytesMin)
         regionBytes = try reader.bytes(.regionSize, atLeast: Self.regionBytesMin)
+        capacityBytes = try reader.bytes(.capacity, atLeast: Self.capacityBytesMin)
+        replicas = try reader.count(.replicas, atMost: Self.replicasMax, example: "3")
+        labels = try reader.labels()
         tls = try reader.tlsFiles()
         insecure = try reader.boolean(.insecure)
         join = try reader.urls(.join)
@@ -120,13 +135,39 @@ private struct ValueReader {
         return addresses
     }
 
-    func cores() throws(SettingsError) -> Int? {
-        guard let text = layers.stated[.cores]?.texts.last else { return nil }
-        guard let cores = Int(text), (1...ServeSettings.coresMax).contains(cores) else {
-            throw invalid(
-                .cores, text, "a number from 1 to \(ServeSettings.coresMax)", example: "2")
+    func count(
+        _ name: SettingName, atMost most: Int, example: String
+    ) throws(SettingsError) -> Int? {
+        guard let text = layers.stated[name]?.texts.last else { return nil }
+        guard let count = Int(text), (1...most).contains(count) else {
+            throw invalid(name, text, "a number from 1 to \(most)", example: example)
         }
-        return cores
+        return count
+    }
+
+    func labels() throws(SettingsError) -> [String: String] {
+        var labels: [String: String] = [:]
+        for text in layers.stated[.label]?.texts ?? [] {
+            let parts = text.split(separator: "=", omittingEmptySubsequences: false)
+            guard parts.count == 2, parts.allSatisfy(Self.isLabelWord) else {
+                let form =
+                    "name=value, each of 1 to \(ServeSettings.labelBytesMax) letters, digits or "
+                    + "the characters . _ - /"
+                throw invalid(.label, text, form, example: "zone=a")
+            }
+            guard labels.updateValue(String(parts[1]), forKey: String(parts[0])) == nil,
+                labels.count <= ServeSettings.labelsMax
+            else {
+                let rule = "one of at most \(ServeSettings.labelsMax) with different names"
+                throw invalid(.label, text, rule, example: "rack=\(parts[1])")
+            }
+        }
+        return labels
+    }
+
+    private static func isLabelWord(_ text: Substring) -> Bool {
+        (1...ServeSettings.labelBytesMax).contains(text.utf8.count)
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }
     }
 
     func bytes(_ name: SettingName, atLeast least: Int) throws(SettingsError) -> Int? {

@@ -9,6 +9,9 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case cores
     case cacheSize = "cache_size"
     case regionSize = "region_size"
+    case capacity
+    case replicas
+    case label
     case tlsCert = "tls_cert"
     case tlsKey = "tls_key"
     case peerCA = "peer_ca"
@@ -50,9 +53,9 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     package var kind: Kind {
         switch self {
         case .dataDir, .tlsCert, .tlsKey, .peerCA, .advertise, .failpoints: .text
-        case .listen, .allowHost, .allowOrigin, .join: .list
-        case .cores: .integer
-        case .cacheSize, .regionSize: .size
+        case .listen, .allowHost, .allowOrigin, .join, .label: .list
+        case .cores, .replicas: .integer
+        case .cacheSize, .regionSize, .capacity: .size
         case .insecure, .enableFailpoints: .boolean
         case .logFormat: .choice(LogFormat.allCases.map(\.rawValue))
         case .logLevel: .choice(LogThreshold.allCases.map(\.rawValue))
@@ -67,7 +70,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .insecure, .enableFailpoints: "false"
         case .logLevel: LogThreshold.info.rawValue
         case .cores, .cacheSize, .tlsCert, .tlsKey, .peerCA, .allowHost, .allowOrigin, .join,
-            .advertise, .logFormat, .failpoints, .regionSize:
+            .advertise, .logFormat, .failpoints, .regionSize, .capacity, .replicas, .label:
             nil
         }
     }
@@ -95,7 +98,9 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .cores: "one fewer than the machine has cores"
         case .cacheSize: "a quarter of the memory"
-        case .regionSize: "1GiB, once a split has been requested"
+        case .regionSize: "1GiB; in an upgraded cluster, once a split has been requested"
+        case .capacity: "the size of the file system"
+        case .replicas: "5 for a new cluster"
         case .tlsCert, .tlsKey: "no TLS"
         case .peerCA: "with TLS, connections from other stores are refused"
         case .allowHost:
@@ -105,7 +110,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .join: "a new data directory starts a new cluster"
         case .advertise: "the first address of listen, if it is no wildcard"
         case .logFormat: "text on a terminal, json otherwise"
-        case .failpoints: "none"
+        case .failpoints, .label: "none"
         case .dataDir, .listen, .insecure, .logLevel, .enableFailpoints: ""
         }
     }

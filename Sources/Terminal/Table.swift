@@ -10,7 +10,9 @@ package struct Table: Hashable, Sendable {
 
     package init(_ header: String...) { self.header = header }
 
-    package mutating func add(_ cells: String...) {
+    package mutating func add(_ cells: String...) { add(cells) }
+
+    package mutating func add(_ cells: [String]) {
         rows.append(cells.map(Table.printable))
     }
 

@@ -37,7 +37,7 @@ struct Martlet: AsyncParsableCommand {
             ImportCommand<RawOptions>.self, KvCommand.self,
             TxnCommand.self,
             StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
-            RecoverCommand.self,
+            UndrainCommand.self, MovesCommand.self, SettingsCommand.self, RecoverCommand.self,
             StatusCommand.self, HealthcheckCommand.self, DoctorCommand.self, ConfigCommand.self,
             BenchCommand.self, VersionCommand.self, CompletionCommand.self,
         ])

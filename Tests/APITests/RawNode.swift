@@ -4,6 +4,7 @@
 import API
 import Base
 import Commands
+import Placement
 import ProcessSupport
 import Raw
 import Replication
@@ -11,12 +12,13 @@ import Storage
 import Transactions
 
 struct RawNode {
-    private final class Versions {
+    private final class State {
         var oracle = TimestampOracle(after: WallTime(milliseconds: 0))
+        var placement = PlacementSettings(replicas: 5)
     }
 
     let engine = MemoryEngine()
-    private let versions = Versions()
+    private let state = State()
     var wall = WallTime(milliseconds: 1_800_000_000_000)
 
     func answer(_ request: Request) throws -> Response {
@@ -47,6 +49,10 @@ struct RawNode {
         case .success(.metrics(let format)):
             return .metrics(Bytes("# EOF\n".utf8), format, requestID: id)
         case .success(.problem(let code)): return .explanation(of: code, requestID: id)
+        case .success(.stores(.settings(let change, let rest), _)):
+            state.placement = state.placement.applying(change)
+            let rest = rest.adding(state.placement, hasChanged: !change.isEmpty)
+            return respond(to: rest, with: try rest.commands.map(run), requestID: id)
         case .success(.stores(let command, let pretty)):
             return .cluster(cluster(command), pretty: pretty, requestID: id)
         case .success(.failpoints):
@@ -63,8 +69,10 @@ struct RawNode {
             ])
         switch command {
         case .regions, .split: return .regions([region], next: nil)
-        case .region, .transfer: return .region(region)
-        case .list, .join, .remove, .drain:
+        case .region, .transfer, .move: return .region(region)
+        case .moves: return .moves(nil)
+        case .settings(_, let rest): return .settings(then: rest)
+        case .list, .join, .remove, .drain, .undrain, .setEmptying:
             let own = StoreReport(
                 store: StoreID(1), address: "http://a:1", role: .leader, isReachable: true)
             return .stores(
@@ -111,11 +119,11 @@ struct RawNode {
 
     private func carryOut(_ transaction: Transaction) throws -> Outcome {
         var readVersion = Timestamp.newest
-        if let readSet = transaction.readSet, readSet.version > versions.oracle.last {
-            return .refused(.versionUnknown(at: versions.oracle.last.rawValue))
+        if let readSet = transaction.readSet, readSet.version > state.oracle.last {
+            return .refused(.versionUnknown(at: state.oracle.last.rawValue))
         }
         if transaction.asOf != .latest {
-            let newest = versions.oracle.readVersion(at: wall)
+            let newest = state.oracle.readVersion(at: wall)
             let named = transaction.asOf.version(upTo: newest, now: wall)
             guard let named else {
                 let isTime = if case .time = transaction.asOf { true } else { false }
@@ -156,10 +164,10 @@ struct RawNode {
     ) throws -> Outcome {
         guard !decision.writes.isEmpty || transaction.identity != nil else {
             let version =
-                readVersion == .newest ? versions.oracle.readVersion(at: wall) : readVersion
+                readVersion == .newest ? state.oracle.readVersion(at: wall) : readVersion
             return .transaction(decision.outcome(at: version))
         }
-        let version = versions.oracle.next(at: wall)
+        let version = state.oracle.next(at: wall)
         let outcome = decision.outcome(at: version)
         var batch = WriteBatch()
         decision.writes.store(at: version, into: &batch)

@@ -1,15 +1,57 @@
 /// `GET` and `PATCH /v1/settings`: the settings of the cluster, which apply to all nodes.
+///
+/// The settings of placement belong to the planner, and the others travel as a transaction, which
+/// leaders of earlier programs understand. A request goes to the planner first.
 internal import Base
 internal import Commands
+package import Placement
 internal import Transactions
 
 extension Router {
+    private static let placementNames = FieldNames(
+        .replicas, .spreadBy, .replaceAfter, .moveRate, .balance)
+    private static let settingNames = placementNames.union(FieldNames(.historySeconds))
+
+    /// Puts the question to the planner before the transaction of the request.
+    func settings(_ request: Request, then rest: CommandRequest) throws(Problem) -> Operation {
+        let change =
+            request.method == .patch ? try Self.placement(request) : PlacementSettings.Change()
+        guard request.headers[.idempotencyKey] != nil else {
+            return .stores(.settings(change, then: rest), pretty: rest.answer.isPretty)
+        }
+        // A repetition gets the recorded response, and the planner records none.
+        guard change.isEmpty else {
+            throw .mistake(
+                .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
+                "Only a change of history_seconds takes it. Leave it out: this request can be "
+                    + "repeated as it is.")
+        }
+        return .commands(rest)
+    }
+
     func settings(_ request: Request) throws(Problem) -> CommandRequest {
         guard request.method == .patch else { return Self.configure(ClusterSettings()) }
-        return try Self.readBody(request, allowed: FieldNames(.historySeconds)) {
+        return try Self.readBody(request, allowed: Self.settingNames) {
             (_, fields) throws(Problem) in
             let history = try fields.integer(.historySeconds, in: Limits.historySeconds)
             return Self.configure(ClusterSettings(historySeconds: history))
+        }
+    }
+
+    private static func placement(_ request: Request) throws(Problem) -> PlacementSettings.Change {
+        try readBody(request, allowed: settingNames) { (_, fields) throws(Problem) in
+            var change = PlacementSettings.Change()
+            change.spreadBy = try fields.texts(.spreadBy)
+            if let problem = change.problem {
+                throw fields.mistake(.invalidArgument, .spreadBy, problem)
+            }
+            change.replicas = try fields.integer(.replicas, in: 1...UInt64(Limits.replicasMax))
+                .map { Int($0) }
+            change.replaceAfterSeconds = try fields.integer(
+                .replaceAfter, in: Limits.replaceAfterSeconds)
+            change.moveBytesPerSecond = try fields.integer(.moveRate, in: Limits.moveBytesPerSecond)
+            change.balances = try fields.flag(.balance)
+            return change
         }
     }
 
@@ -18,6 +60,27 @@ extension Router {
             commands: [.transaction(Transaction(then: [.configure(change)]))],
             answer: AnswerFormat(.versioned(.settings)))
     }
+}
+
+extension CommandRequest {
+    /// The same request for the settings, whose response also has those of placement.
+    package func adding(_ placement: PlacementSettings, hasChanged: Bool) -> CommandRequest {
+        var request = self
+        request.answer.lane = .versioned(.allSettings(placement, hasChanged: hasChanged))
+        return request
+    }
+}
+
+extension Problem {
+    /// Replaces a failure that says that nothing was done, after the planner has changed settings.
+    static let halfOfSettings: Problem = {
+        var problem = Problem(
+            .outcomeUnknown,
+            "The settings of placement were changed, and then region 1 did not answer. Repeat "
+                + "the request.")
+        problem.mayRepeat = true
+        return problem
+    }()
 }
 
 extension VersionedWriter {

@@ -1,6 +1,7 @@
 /// Responses about the service itself.
 package import Base
 private import COpenAPI
+internal import Placement
 package import Telemetry
 
 extension Response {
@@ -36,6 +37,7 @@ extension Response {
             json.member("stored_versions", VersionedRoute.storedVersions.rawValue + "?key=")
             json.member("stores", Route.stores.template)
             json.member("regions", Route.regions.template)
+            json.member("moves", Route.moves.template)
             json.member("limits", Route.limits.template)
             json.member("status", Route.status.template)
             json.member("liveness", Route.liveness.template)
@@ -88,6 +90,14 @@ extension Response {
             json.member("idempotency_answer_bytes", Limits.outcomeBytes)
             json.member("idempotency_seconds", Limits.outcomeKeptSeconds)
             json.member("regions", Limits.regionsPerStore)
+            json.member("stores", Limits.storesMax)
+            json.member("replicas", Limits.replicasMax)
+            json.member("labels", Limits.labelsPerStore)
+            json.member("label_bytes", Limits.labelBytes)
+            json.member("replace_after_seconds_min", Limits.replaceAfterSeconds.lowerBound)
+            json.member("replace_after_seconds_max", Limits.replaceAfterSeconds.upperBound)
+            json.member("move_bytes_per_second_min", Limits.moveBytesPerSecond.lowerBound)
+            json.member("move_bytes_per_second_max", Limits.moveBytesPerSecond.upperBound)
             json.endObject()
         }
     }

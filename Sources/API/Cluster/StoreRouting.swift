@@ -1,5 +1,6 @@
-/// `/v1/stores` and `/v1/regions`: converts requests to commands and reports to JSON.
+/// `/v1/stores`, `/v1/regions` and `/v1/moves`: converts requests to commands.
 package import Base
+package import Placement
 package import Replication
 
 /// A command that concerns the stores of a cluster.
@@ -10,115 +11,26 @@ package enum StoreCommand: Hashable, Sendable {
     case remove(StoreID)
     /// Moves all leaders off the store until it restarts.
     case drain(StoreID)
+    /// Ends a drain, and the emptying of the store.
+    case undrain(StoreID)
+    /// Whether the store gives all its replicas to others.
+    case setEmptying(StoreID, Bool)
     case regions(RegionQuery)
     case region(UInt64)
     /// Gives the keys before the border to a new region.
     case split(region: UInt64, border: Key)
     case transfer(region: UInt64, to: StoreID)
+    case move(region: UInt64, from: StoreID, to: StoreID)
+    case moves
+    /// Reads or changes the settings of placement. The request for the other settings follows.
+    case settings(PlacementSettings.Change, then: CommandRequest)
 
     package var changes: Bool {
         switch self {
-        case .list, .regions, .region: false
-        case .join, .remove, .drain, .transfer, .split: true
+        case .list, .regions, .region, .moves: false
+        case .join, .remove, .drain, .undrain, .setEmptying, .transfer, .split, .move: true
+        case .settings(let change, _): !change.isEmpty
         }
-    }
-}
-
-/// A region from the view of one of its replicas.
-package struct RegionReport: Hashable, Sendable {
-    package struct Replica: Hashable, Sendable {
-        package var store: StoreID
-        package var role: StoreReport.Role
-        /// Whether the responding store can reach it.
-        package var isReachable: Bool
-        /// The last entry that is known to be on its disk; nil if the responding store does not
-        /// know it.
-        package var matchIndex: UInt64?
-
-        package init(
-            store: StoreID, role: StoreReport.Role, isReachable: Bool, matchIndex: UInt64?
-        ) {
-            self.store = store
-            self.role = role
-            self.isReachable = isReachable
-            self.matchIndex = matchIndex
-        }
-    }
-
-    package var region: RegionDescriptor
-    package var leader: StoreID?
-    package var term: UInt64
-    package var commit: UInt64
-    package var applied: UInt64
-    package var replicas: [Replica]
-
-    package init(
-        region: RegionDescriptor, leader: StoreID?, term: UInt64, commit: UInt64, applied: UInt64,
-        replicas: [Replica]
-    ) {
-        self.region = region
-        self.leader = leader
-        self.term = term
-        self.commit = commit
-        self.applied = applied
-        self.replicas = replicas
-    }
-}
-
-package enum ClusterReport: Hashable, Sendable {
-    case stores(StoresReport)
-    /// `next` is the border at which the next page starts.
-    case regions([RegionReport], next: Key?)
-    case region(RegionReport)
-}
-
-package struct StoreReport: Hashable, Sendable {
-    package enum Role: String, Hashable, Sendable {
-        case leader, voter, learner
-    }
-
-    package var store: StoreID
-    /// Empty if the address is unknown.
-    package var address: String
-    package var role: Role
-    /// Whether the responding store can reach it now; always true for itself.
-    package var isReachable: Bool
-    /// Whether the store transfers its leaderships to others; nil if only that store knows it.
-    package var isDraining: Bool?
-    /// True if the disk has no space for further data. The leader knows this about all stores, any
-    /// other store only about itself.
-    package var isDiskFull: Bool
-
-    package init(
-        store: StoreID, address: String, role: Role, isReachable: Bool, isDraining: Bool? = nil,
-        isDiskFull: Bool = false
-    ) {
-        self.store = store
-        self.address = address
-        self.role = role
-        self.isReachable = isReachable
-        self.isDraining = isDraining
-        self.isDiskFull = isDiskFull
-    }
-}
-
-/// The stores from the view of the responding one.
-package struct StoresReport: Hashable, Sendable {
-    package var cluster: String
-    package var clusterName: String
-    /// The responding store; for a join, the new store.
-    package var store: StoreID
-    package var stores: [StoreReport]
-    /// Why the responding store is not a member of a serving cluster, with the next step.
-    package var outsider: String?
-
-    package init(
-        cluster: String, clusterName: String, store: StoreID, stores: [StoreReport]
-    ) {
-        self.cluster = cluster
-        self.clusterName = clusterName
-        self.store = store
-        self.stores = stores
     }
 }
 
@@ -128,31 +40,54 @@ extension Router {
     ) throws(Problem) -> Operation {
         guard route != .regions else { return try Self.regions(query) }
         let pretty = try pretty(query)
-        switch route {
-        case .store: return .stores(.remove(try Self.store(tail)), pretty: pretty)
-        case .drain: return .stores(.drain(try Self.store(tail)), pretty: pretty)
-        case .region: return .stores(.region(try Self.region(tail)), pretty: pretty)
-        case .split:
-            let region = try Self.region(tail)
-            return .stores(
-                .split(region: region, border: try Self.splitBorder(request)), pretty: pretty)
-        case .transferLeader:
-            let region = try Self.region(tail)
-            let store = try Self.readBody(request, allowed: FieldNames(.storeID)) {
+        return .stores(try Self.command(route, request, tail: tail), pretty: pretty)
+    }
+
+    private static func command(
+        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>
+    ) throws(Problem) -> StoreCommand {
+        switch (route, request.method) {
+        case (.store, .patch): return .setEmptying(try store(tail), try isEmptying(request))
+        case (.store, _): return .remove(try store(tail))
+        case (.drain, .delete): return .undrain(try store(tail))
+        case (.drain, _): return .drain(try store(tail))
+        case (.region, _): return .region(try region(tail))
+        case (.split, _): return .split(region: try region(tail), border: try splitBorder(request))
+        case (.transferLeader, _):
+            let region = try region(tail)
+            return try readBody(request, allowed: FieldNames(.storeID)) {
                 (_, fields) throws(Problem) in
-                let text = try fields.text(.storeID) { String(decoding: $0, as: UTF8.self) }
-                guard let store = text.flatMap(Self.number(_:)).flatMap(UInt32.init(exactly:))
-                else {
-                    throw fields.mistake(
-                        .invalidArgument, .storeID,
-                        "Must be the number of a store as text, such as \"3\".")
-                }
-                return StoreID(store)
+                .transfer(region: region, to: try store(.storeID, fields))
             }
-            return .stores(.transfer(region: region, to: store), pretty: pretty)
-        default: break
+        case (.move, _): return try move(try region(tail), request)
+        case (.moves, _): return .moves
+        case (_, .post): return try join(request)
+        default: return .list
         }
-        guard request.method == .post else { return .stores(.list, pretty: pretty) }
+    }
+
+    private static func isEmptying(_ request: Request) throws(Problem) -> Bool {
+        try readBody(request, allowed: FieldNames(.empty)) { (_, fields) throws(Problem) in
+            guard let isEmptying = try fields.flag(.empty) else {
+                throw fields.mistake(.invalidArgument, .empty, "Must be true or false.")
+            }
+            return isEmptying
+        }
+    }
+
+    private static func move(_ region: UInt64, _ request: Request) throws(Problem) -> StoreCommand {
+        try readBody(request, allowed: FieldNames(.fromStoreID, .toStoreID)) {
+            (_, fields) throws(Problem) in
+            let (from, to) = (try store(.fromStoreID, fields), try store(.toStoreID, fields))
+            guard from != to else {
+                throw fields.mistake(
+                    .invalidArgument, .toStoreID, "Must be another store than from_store_id.")
+            }
+            return .move(region: region, from: from, to: to)
+        }
+    }
+
+    private static func join(_ request: Request) throws(Problem) -> StoreCommand {
         let asked = try Self.readBody(request, allowed: FieldNames(.address, .nonce)) {
             (_, fields) throws(Problem) in
             let text = try fields.text(.address) { String(decoding: $0, as: UTF8.self) }
@@ -169,9 +104,16 @@ extension Router {
             }
             return (text, nonce)
         }
-        let join = StoreCommand.join(
-            address: asked.0, nonce: asked.1, shown: request.shown)
-        return .stores(join, pretty: pretty)
+        return .join(address: asked.0, nonce: asked.1, shown: request.shown)
+    }
+
+    private static func store(_ name: FieldName, _ fields: Fields) throws(Problem) -> StoreID {
+        let text = try fields.text(name) { String(decoding: $0, as: UTF8.self) }
+        guard let store = text.flatMap(number(_:)).flatMap(UInt32.init(exactly:)) else {
+            throw fields.mistake(
+                .invalidArgument, name, "Must be the number of a store as text, such as \"3\".")
+        }
+        return StoreID(store)
     }
 
     /// Reads a positive number without sign and leading zeros.
@@ -220,84 +162,5 @@ extension Router {
                 UInt8(ascii: "a")...UInt8(ascii: "z") ~= byte | 0x20
                     || UInt8(ascii: "0")...UInt8(ascii: "9") ~= byte || others.contains(byte)
             }
-    }
-}
-
-extension Response {
-    package static func cluster(
-        _ report: ClusterReport, pretty: Bool, requestID: Bytes
-    ) -> Response {
-        .json(pretty: pretty, requestID: requestID, capacity: 1024) { json in
-            switch report {
-            case .stores(let report): report.write(to: &json)
-            case .region(let report): report.write(to: &json)
-            case .regions(let reports, let next):
-                json.beginObject()
-                json.name("regions")
-                json.beginArray()
-                for report in reports { report.write(to: &json) }
-                json.endArray()
-                if let next { json.member("next_cursor", RegionQuery.cursor(at: next)) }
-                json.endObject()
-            }
-        }
-    }
-}
-
-extension StoresReport {
-    fileprivate func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.member("cluster_id", cluster)
-        json.member("cluster_name", clusterName)
-        json.member("store_id", "\(store)")
-        if let outsider { json.member("not_member", outsider) }
-        json.name("stores")
-        json.beginArray()
-        for store in stores {
-            json.beginObject()
-            json.member("store_id", "\(store.store)")
-            json.member("address", store.address)
-            json.member("role", store.role.rawValue)
-            json.member("reachable", store.isReachable)
-            if let isDraining = store.isDraining { json.member("draining", isDraining) }
-            if store.isDiskFull { json.member("disk_full", true) }
-            json.endObject()
-        }
-        json.endArray()
-        json.endObject()
-    }
-}
-
-extension RegionReport {
-    fileprivate func write(to json: inout JSONWriter) {
-        json.beginObject()
-        json.member("region_id", "\(region.route.region)")
-        if region.range.start != .least {
-            let (space, key) = KeySpace.position(of: region.range.start)
-            json.twin("start", "start_base64", key.bytes)
-            json.member("start_space", space.rawValue)
-        }
-        if let end = region.range.end {
-            let (space, key) = KeySpace.position(of: end)
-            json.twin("end", "end_base64", key.bytes)
-            json.member("end_space", space.rawValue)
-        }
-        json.member("epoch", region.route.epoch)
-        if let leader { json.member("leader_store_id", "\(leader)") }
-        json.member("term", term)
-        json.member("commit_index", commit)
-        json.member("applied_index", applied)
-        json.name("replicas")
-        json.beginArray()
-        for replica in replicas {
-            json.beginObject()
-            json.member("store_id", "\(replica.store)")
-            json.member("role", replica.role.rawValue)
-            json.member("reachable", replica.isReachable)
-            if let index = replica.matchIndex { json.member("match_index", index) }
-            json.endObject()
-        }
-        json.endArray()
-        json.endObject()
     }
 }

@@ -273,6 +273,19 @@ struct Fields {
         }
     }
 
+    /// Returns the elements of an array of strings, or nil if the field is absent.
+    func texts(_ name: FieldName) throws(Problem) -> [String]? {
+        guard let value = value(name) else { return nil }
+        let invalid = mistake(.invalidArgument, name, "Must be an array of strings.")
+        guard case .member(let list) = value, list.kind == .array else { throw invalid }
+        var texts: [String] = []
+        try list.forEachElement { (element) throws(Problem) in
+            guard let text = element.text else { throw invalid }
+            texts.append(String(decoding: text, as: UTF8.self))
+        }
+        return texts
+    }
+
     /// Returns the bytes of `name` or of its base64 variant; nil if neither is present.
     func bytes(_ name: FieldName) throws(Problem) -> Bytes? {
         let plain: Bytes? =

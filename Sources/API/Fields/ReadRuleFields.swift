@@ -57,7 +57,8 @@ extension Route {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+            .failpoints,
             .failpoint, .page, .unknown:
             false
         }

@@ -73,7 +73,7 @@ extension ProblemCode {
                 + "remove those that will not return: martlet stores --remove, or DELETE "
                 + "/v1/stores/N."
         case .changeInProgress:
-            "The stores change one at a time, and another change is in progress; nothing was done. "
+            "Another change of the stores or of this region is in progress; nothing was done. "
                 + "Repeat the request after Retry-After."
         case .notLeader:
             "Only the leader changes the stores, and another store leads now; nothing was done. "

@@ -30,7 +30,7 @@ extension Router {
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
-                .split, .failpoints, .failpoint, .page, .unknown:
+                .split, .move, .moves, .failpoints, .failpoint, .page, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -112,7 +112,8 @@ extension Router {
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .failpoints,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+            .failpoints,
             .failpoint, .page, .unknown:
             return []
         }

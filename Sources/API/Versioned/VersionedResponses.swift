@@ -1,6 +1,7 @@
 /// Outcomes of transactions to responses.
 internal import Base
 internal import Commands
+package import Placement
 internal import Raw
 internal import Transactions
 
@@ -18,6 +19,8 @@ package enum VersionedAnswer: Hashable, Sendable {
     case rangeDeleted
     case undone
     case settings
+    /// The settings with those of placement, which the request may have changed already.
+    indirect case allSettings(PlacementSettings, hasChanged: Bool)
     /// Stored locks and versions.
     case inspection
     case version
@@ -48,7 +51,8 @@ private func respond(
     let outcome: TransactionOutcome
     switch decided.result(of: request.transaction) {
     case .success(let found): outcome = found
-    case .failure(let problem):
+    case .failure(var problem):
+        if case .allSettings(_, hasChanged: true) = answer { problem = .halfOfSettings }
         return Response(problem.encoded(as: request.answer), requestID: requestID)
     }
     if answer == .outcome {

@@ -39,6 +39,7 @@ struct VersionedWriter {
             let operation = transaction?.then.first
         {
             writeMembers(of: result, operation, to: &json)
+            if case .allSettings(let placement, _) = kind { return json.write(placement) }
             // An entry has the version at which it was written. The other two have none.
             if kind == .entry || kind == .settings || kind == .inspection { return }
         }

@@ -1,8 +1,9 @@
-/// Handles `/v1/stores` and `/v1/regions`: reports stores and regions from the view of this node
-/// and, on a leader, changes them one at a time.
+/// Carries out the commands about stores, regions and moves, on the event loop of core 0.
 ///
-/// It runs on the event loop of core 0. A new store is added to the table of stores and then
-/// becomes a learner. The leader makes it a voter when it has all data.
+/// While every store has every region, the leader of region 1 changes the stores one at a time
+/// (`StoreChanges`): a new store is added to the table of stores, becomes a learner, and votes when
+/// it has all data. In an active cluster any store passes these commands to the planner. Splits,
+/// transfers and drains stay with the store that leads.
 internal import API
 internal import Base
 internal import Failpoints
@@ -15,19 +16,16 @@ internal import Placement
 internal import Raft
 internal import Replication
 internal import RocksStorage
-internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
 final class StoreDirectory: @unchecked Sendable {
-    private let identity: StoreIdentity
-    private let applied: AppliedStores
     private let peers: PeerHub
     private let switchboard: Switchboard
+    private let planner: AdminCaller
+    private let reader: ClusterReader
     private var changes = StoreChanges()
-    /// The changes that `changes` has not answered yet.
-    private var pending: [StoreChanges.Asker: StoreChanges.Change] = [:]
-    /// Who waits for the answer to a `PlacementEvent.asked`, by its number.
-    private var questions: [UInt64: (AdminAnswer) -> Void] = [:]
+    /// The changes that have no answer yet.
+    private var pending: [StoreChanges.Asker: StoreCommand] = [:]
     private var timer: Scheduled<Void>?
     private var ending: EventLoopPromise<Void>?
 
@@ -35,16 +33,17 @@ final class StoreDirectory: @unchecked Sendable {
         identity: StoreIdentity, applied: AppliedStores, peers: PeerHub,
         switchboard: Switchboard
     ) {
-        self.identity = identity
-        self.applied = applied
         self.peers = peers
         self.switchboard = switchboard
+        planner = AdminCaller(peers)
+        reader = ClusterReader(identity: identity, applied: applied, peers: peers, planner: planner)
     }
 
     private typealias Asker = StoreChanges.Asker
 
     private var failpoints: FailpointRegistry { peers.settings.failpoints }
-    private var own: StoreID { StoreID(UInt32(clamping: identity.store)) }
+    private var own: StoreID { reader.own }
+    private var isActive: Bool { reader.state != nil }
 
     /// Executes a command. Can be called from any core, but not within a step of its units.
     func perform(_ command: StoreCommand, core: Int, _ token: ScrapeToken) {
@@ -60,6 +59,8 @@ final class StoreDirectory: @unchecked Sendable {
         switchboard.post(asker.core, [Delivery(to: .gateway, .stores(asker.token, result))])
     }
 
+    private func reply(to asker: Asker) -> ClusterReader.Reply { { self.answer($0, asker) } }
+
     private func answerFailure(_ asker: Asker, of body: () throws(Problem) -> Void) {
         do throws(Problem) {
             try body()
@@ -69,58 +70,184 @@ final class StoreDirectory: @unchecked Sendable {
     }
 
     private func begin(_ command: StoreCommand, _ asker: Asker) throws(Problem) {
-        guard let status = switchboard.all.first?.groupStatus else {
-            throw Problem(.notReady, "The node is stopping.")
-        }
+        guard !switchboard.all.isEmpty else { throw ClusterReader.stopping }
+        if case .join(_, _, let shown) = command { try mayAsk(shown) }
+        if command.changes { pending[asker] = command }
         switch command {
-        case .list: answer(.success(.stores(report(status, try readTable(), about: own))), asker)
-        case .regions(let query):
-            let found = regions(from: query.extent.start, limit: query.extent.count)
-            let (count, next) = query.select(from: found)
-            report(found.prefix(count), next: next, to: asker)
-        case .region(let region): report(region: region, to: asker)
+        case .list: reader.stores(about: own, reply(to: asker))
+        case .regions(let query): reader.regions(query, reply(to: asker))
+        case .region(let region): reader.region(GroupID(region), reply(to: asker))
+        case .moves: listMoves(asker)
+        case .settings(let change, let rest): configure(change, then: rest, asker)
         case .split(let region, let key):
-            inspect(region: region, for: asker) { [self] found throws(Problem) in
-                try mustContain(key, found.status.region)
-                try ask(.split(region: region, border: key), found.status, asker)
-            }
+            change(GroupID(region), .split(region: region, border: key), asker)
         case .transfer(let region, let store):
-            inspect(region: region, for: asker) { [self] found throws(Problem) in
-                try ask(.transfer(region: region, to: store), found.status, asker)
+            change(GroupID(region), .transfer(region: region, to: store), asker)
+        case .move(let region, let from, let to):
+            carryOut(.move(GroupID(region), from: from, to: to), asker) { [self] in
+                reader.region(GroupID(region), reply(to: asker))
             }
-        case .join(let address, let nonce, let shown):
-            try mayAsk(shown)
-            try ask(.join(address: address, nonce: nonce), status, asker)
-        case .remove(let store): try ask(.remove(store), status, asker)
-        case .drain(let store): try ask(.drain(store), status, asker)
+        case .join(let address, let nonce, _): try join(address, nonce, asker)
+        case .remove(let store):
+            guard isActive else { return try changeMembers(.remove(store), asker) }
+            carryOut(.remove(store), asker) { [self] in
+                reader.stores(about: own, reply(to: asker))
+            }
+        case .drain(let store):
+            guard isActive else { return try changeMembers(.drain(store), asker) }
+            try mustBeOwn(store)
+            step(.drains(own, asker))
+        case .undrain(let store):
+            // Only the emptying is recorded in the cluster. A drain is in its store's memory.
+            if !isActive { try mustBeOwn(store) }
+            if store == own { switchboard.post(0, [Delivery(to: .shard, .placement(.undrained))]) }
+            setEmptying(store, false, asker)
+        case .setEmptying(let store, let isEmptying): setEmptying(store, isEmptying, asker)
         }
     }
 
-    private func ask(
-        _ change: StoreChanges.Change, _ status: GroupStatus, _ asker: Asker
-    ) throws(Problem) {
-        let view = try view(status)
-        pending[asker] = change
-        step(.asked(change, asker, view))
+    /// Checks the certificate of a joining store, because it will receive stored data.
+    private func mayAsk(_ shown: ShownCertificate) throws(Problem) {
+        guard let fault = peers.settings.trust.fault(of: .init(shown)) else { return }
+        peers.note(refusal: fault)
+        throw fault.problem
+    }
+
+    private func mustBeOwn(_ store: StoreID) throws(Problem) {
+        guard store != own else { return }
+        let table = try reader.readTable()
+        guard table[store] != nil else { throw StoreChanges.notFound(store, in: table) }
+        throw StoreChanges.yieldsByItself(store, at: reader.address(of: store))
+    }
+
+    // MARK: Through the planner
+
+    /// The answer to a `PlacementEvent.asked`; called on the event loop of core 0.
+    func answered(_ number: UInt64, _ answer: AdminAnswer) {
+        peers.loop.execute { self.planner.answered(number, answer) }
+    }
+
+    private func carryOut(
+        _ request: AdminRequest, _ asker: Asker, then report: @escaping @Sendable () -> Void
+    ) {
+        planner.ask(request, wait: Limits.adminChangeWait) { [self] result in
+            result == .done ? report() : answer(.failure(result.problem(of: request)), asker)
+        }
+    }
+
+    private func setEmptying(_ store: StoreID, _ isEmptying: Bool, _ asker: Asker) {
+        let request = AdminRequest.setEmptying(store, isEmptying)
+        planner.ask(request, wait: Limits.adminChangeWait) { [self] result in
+            switch result {
+            case .done: break
+            // No store is being emptied before the activation.
+            case .notActive, .refused(.outdated, _), .unanswered:
+                guard isEmptying || isActive else { break }
+                fallthrough
+            default: return answer(.failure(result.problem(of: request)), asker)
+            }
+            reader.stores(about: own, reply(to: asker))
+        }
+    }
+
+    private func listMoves(_ asker: Asker) {
+        guard isActive else { return answer(.success(.moves(nil)), asker) }
+        planner.ask(.overview, wait: Limits.adminElectionWait) { [self] result in
+            guard case .overview(let overview) = result else {
+                return answer(.failure(result.problem(of: .overview)), asker)
+            }
+            answer(.success(.moves(overview)), asker)
+        }
+    }
+
+    private func configure(
+        _ change: PlacementSettings.Change, then rest: CommandRequest, _ asker: Asker
+    ) {
+        let wait = change.isEmpty ? Limits.adminElectionWait : Limits.adminChangeWait
+        planner.ask(.configure(change), wait: wait) { [self] result in
+            var request = rest
+            if case .settings(let settings) = result {
+                request = rest.adding(settings, hasChanged: !change.isEmpty)
+            } else if !change.isEmpty {
+                return answer(.failure(result.problem(of: .configure(change))), asker)
+            } else if let state = reader.state {
+                request = rest.adding(state.settings, hasChanged: false)
+            }
+            answer(.success(.settings(then: request)), asker)
+        }
+    }
+
+    private func join(_ address: String, _ nonce: String?, _ asker: Asker) throws(Problem) {
+        let change = StoreChanges.Change.join(address: address, nonce: nonce)
+        // The first join also records the address of the founder, which the planner does not know.
+        let isRecorded = try reader.readTable()[own] != nil
+        guard isActive || switchboard.all.first?.groupStatus?.isServing == true && isRecorded else {
+            return try changeMembers(change, asker)
+        }
+        let request = AdminRequest.join(address: address, nonce: nonce)
+        planner.ask(request, wait: Limits.adminBriefWait) { [self] result in
+            answerFailure(asker) { () throws(Problem) in
+                if case .joined(let store) = result {
+                    execute(.learn(store, address: address))
+                    return reader.stores(about: store, reply(to: asker))
+                }
+                // If the activation has begun meanwhile, the shard refuses the change.
+                guard !isActive, result == .notActive || result == .unanswered else {
+                    throw result.problem(of: request)
+                }
+                try changeMembers(change, asker)
+            }
+        }
+    }
+
+    // MARK: Through the local leader
+
+    private func changeMembers(_ change: StoreChanges.Change, _ asker: Asker) throws(Problem) {
+        guard let status = switchboard.all.first?.groupStatus else { throw ClusterReader.stopping }
+        step(.asked(change, asker, try view(status)))
+    }
+
+    private func change(_ group: GroupID, _ change: StoreChanges.Change, _ asker: Asker) {
+        InspectedRegion.collect([group], on: peers) { [self] found in
+            answerFailure(asker) { () throws(Problem) in
+                guard let status = found.first?.status else { return refer(asker, to: group) }
+                if case .split(_, let key) = change { try mustContain(key, status.region) }
+                step(.asked(change, asker, try view(status)))
+            }
+        }
+    }
+
+    /// Names the leader of a region that has no local replica.
+    private func refer(_ asker: Asker, to group: GroupID) {
+        reader.region(group) { [self] result in
+            guard case .success(.region(let region)) = result else { return answer(result, asker) }
+            var addresses: [StoreID: String] = [:]
+            if let leader = region.leader { addresses[leader] = reader.address(of: leader) }
+            answer(.failure(StoreChanges.elsewhere(region.leader, own, addresses)), asker)
+        }
+    }
+
+    /// Ranges only shrink, so this refusal is also right on a store that lags.
+    private func mustContain(_ key: Key, _ region: RegionDescriptor) throws(Problem) {
+        guard !region.range.contains(key) else { return }
+        throw Problem(
+            .wrongRegion,
+            "The key is not in region \(region.route.region). Nothing was done. "
+                + "GET /v1/regions?key=KEY&space=SPACE returns its region.")
     }
 
     private func view(_ status: GroupStatus) throws(Problem) -> StoreChanges.View {
-        let table = try readTable()
+        let table = try reader.readTable()
+        let members = status.membership.everyone.map(\.store)
         var addresses: [StoreID: String] = [:]
-        for replica in status.membership.everyone {
-            addresses[replica.store] =
-                peers.addresses.address(of: replica.store) ?? table[replica.store]
+        for store in members {
+            addresses[store] = peers.addresses.address(of: store) ?? table[store]
         }
         return StoreChanges.View(
             own: own, ownAddress: peers.ownAddress, status: status, table: table,
             addresses: addresses, called: peers.table.called,
-            absent: Set(
-                status.membership.everyone.map(\.store).filter {
-                    $0 != own && !peers.reaches($0)
-                }))
+            absent: Set(members.filter { !reader.reaches($0) }))
     }
-
-    // MARK: Changes
 
     private func step(_ event: StoreChanges.Event) {
         var effects: [StoreChanges.Effect] = []
@@ -148,8 +275,7 @@ final class StoreDirectory: @unchecked Sendable {
                     "address": "\(peers.addresses.address(of: store) ?? "unknown")",
                 ])
             peers.forget(store)
-        case .done(let asker, let store):
-            answerFailure(asker) { () throws(Problem) in try reportChange(to: asker, about: store) }
+        case .done(let asker, let store): reportChange(to: asker, about: store ?? own)
         case .refused(let asker, let problem): answer(.failure(problem), asker)
         case .yielded:
             ending?.succeed()
@@ -162,135 +288,16 @@ final class StoreDirectory: @unchecked Sendable {
         peers.loop.execute { self.step(.told(id, result)) }
     }
 
-    /// The answer to a `PlacementEvent.asked`; called on the event loop of core 0.
-    func answered(_ number: UInt64, _ answer: AdminAnswer) {
-        peers.loop.execute { self.questions.removeValue(forKey: number)?(answer) }
-    }
-
-    private func reportChange(to asker: Asker, about store: StoreID?) throws(Problem) {
-        guard let status = switchboard.all.first?.groupStatus else {
-            throw Problem(.outcomeUnknown, "It was done, and this node is stopping.")
+    private func reportChange(to asker: Asker, about store: StoreID) {
+        guard !switchboard.all.isEmpty else {
+            let problem = Problem(.outcomeUnknown, "It was done, and this node is stopping.")
+            return answer(.failure(problem), asker)
         }
         switch pending[asker] {
-        case .transfer(let region, _): report(region: region, to: asker)
-        case .split(_, let key): report(regions(around: key), next: nil, to: asker)
-        case .join, .remove, .drain, nil:
-            answer(.success(.stores(report(status, try readTable(), about: store ?? own))), asker)
+        case .transfer(let region, _): reader.localRegion(GroupID(region), reply(to: asker))
+        case .split(_, let key): reader.halves(at: key, reply(to: asker))
+        default: reader.stores(about: store, reply(to: asker))
         }
-    }
-
-    /// Checks the certificate of a joining store, because it will receive all stored data.
-    private func mayAsk(_ shown: ShownCertificate) throws(Problem) {
-        guard let fault = peers.settings.trust.fault(of: .init(shown)) else { return }
-        peers.note(refusal: fault)
-        throw fault.problem
-    }
-
-    private func readTable() throws(Problem) -> StoreTable {
-        do throws(StorageError) {
-            return try applied.table
-        } catch {
-            throw Problem(.internal, "The table of stores cannot be read: \(error).")
-        }
-    }
-
-    private func report(
-        _ status: GroupStatus, _ table: StoreTable, about store: StoreID
-    ) -> StoresReport {
-        let full = switchboard.all.first?.inspect { $0.fullReplicas } ?? []
-        let stores = status.membership.everyone.map { replica -> StoreReport in
-            let address =
-                replica.store == own
-                ? peers.ownAddress : peers.addresses.address(of: replica.store)
-            return StoreReport(
-                store: replica.store, address: address ?? table[replica.store] ?? "",
-                role: role(of: replica, status),
-                isReachable: replica.store == own || peers.reaches(replica.store),
-                isDraining: replica.store == own ? status.hasYielded : nil,
-                isDiskFull: full.contains(replica))
-        }
-        return StoresReport(
-            cluster: identity.cluster, clusterName: identity.clusterName, store: store,
-            stores: stores)
-    }
-
-    // MARK: Regions
-
-    private func inspect(
-        region: UInt64, for asker: Asker,
-        then body: @escaping @Sendable (InspectedRegion) throws(Problem) -> Void
-    ) {
-        InspectedRegion.collect([GroupID(region)], on: peers) { [self] found in
-            answerFailure(asker) { () throws(Problem) in
-                guard let first = found.first else {
-                    throw Problem(.regionNotFound, "There is no region \(region).")
-                }
-                try body(first)
-            }
-        }
-    }
-
-    private func regions(from key: Key, limit: Int) -> [RegionDescriptor] {
-        switchboard.all.first?.inspect { $0.regions(from: key, limit: limit) } ?? []
-    }
-
-    /// Ranges only shrink, so this refusal is also right on a store that lags.
-    private func mustContain(_ key: Key, _ region: RegionDescriptor) throws(Problem) {
-        guard !region.range.contains(key) else { return }
-        throw Problem(
-            .wrongRegion,
-            "The key is not in region \(region.route.region). Nothing was done. "
-                + "GET /v1/regions?key=KEY&space=SPACE returns its region.")
-    }
-
-    private func report(region: UInt64, to asker: Asker) {
-        inspect(region: region, for: asker) { [self] in
-            answer(.success(.region(report($0))), asker)
-        }
-    }
-
-    private func report(_ regions: some Sequence<RegionDescriptor>, next: Key?, to asker: Asker) {
-        let descriptors = Array(regions)
-        InspectedRegion.collect(descriptors.map(\.route.region), on: peers) { [self] found in
-            let ranges = Dictionary(uniqueKeysWithValues: descriptors.map { ($0.route.region, $0) })
-            let reports = found.map { region in
-                // The ranges are those of one moment, although a region may have split since.
-                var region = region
-                region.status.region = ranges[region.status.group] ?? region.status.region
-                return report(region)
-            }
-            answer(.success(.regions(reports, next: next)), asker)
-        }
-    }
-
-    /// The region that ends at the stored key and the one that starts there.
-    private func regions(around key: Key) -> [RegionDescriptor] {
-        // A lower key such that no key of a legal length lies between the two.
-        var below = key.bytes
-        if let last = below.popLast(), last > 0 {
-            below += [last - 1] + Bytes(repeating: 0xFF, count: Limits.storedKeyBytes)
-        }
-        return regions(from: Key(below), limit: 2).filter { $0.range.start <= key }
-    }
-
-    private func report(_ region: InspectedRegion) -> RegionReport {
-        let (status, indexes) = (region.status, region.matchIndexes)
-        return RegionReport(
-            region: status.region, leader: status.leader?.store, term: status.term,
-            commit: status.commit, applied: status.applied,
-            replicas: status.membership.everyone.map {
-                let isReachable = $0.store == own || peers.reaches($0.store)
-                return RegionReport.Replica(
-                    store: $0.store, role: role(of: $0, status), isReachable: isReachable,
-                    // A new leader knows no position of a store that has been down since before the
-                    // election, and zero would say that it lacks everything.
-                    matchIndex: indexes[$0].flatMap { isReachable || $0 > 0 ? $0 : nil })
-            })
-    }
-
-    private func role(of replica: ReplicaID, _ status: GroupStatus) -> StoreReport.Role {
-        if replica == status.leader { return .leader }
-        return status.membership.isVoter(replica) ? .voter : .learner
     }
 }
 
@@ -299,25 +306,27 @@ final class StoreDirectory: @unchecked Sendable {
 extension StoreDirectory {
     func isAlone() async throws -> Bool {
         try await peers.loop.submit {
+            if let state = self.reader.state { return state.stores.count <= 1 }
             let status = self.switchboard.all.first?.groupStatus
             return status.map { $0.membership.everyone == [$0.replica] } ?? true
         }.get()
     }
 
-    /// Transfers the leadership to another store, so that no election timeout is needed after the
+    /// Transfers the leaderships to other stores, so that no election timeout is needed after the
     /// shutdown. Returns when this is done, impossible, or takes too long.
     func yield() async throws {
         try await peers.loop.flatSubmit { self.beginToYield() }.get()
     }
 
     private func beginToYield() -> EventLoopFuture<Void> {
-        guard let status = switchboard.all.first?.groupStatus else {
+        let status = switchboard.all.first?.groupStatus
+        guard reader.state.map({ $0.stores.count > 1 }) ?? (status != nil) else {
             return peers.loop.makeSucceededVoidFuture()
         }
         if let ending { return ending.futureResult }
         let promise = peers.loop.makePromise(of: Void.self)
         ending = promise
-        step(.ends(status))
+        step(.ends(isActive ? nil : status))
         return promise.futureResult
     }
 }

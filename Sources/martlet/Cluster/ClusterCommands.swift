@@ -1,4 +1,4 @@
-/// `martlet stores`, `transfer-leader` and `drain`: show and change a cluster.
+/// `martlet stores` and `transfer-leader`: show and change a cluster.
 ///
 /// The user may name any node. A command that needs the leader or a particular store finds its
 /// address in `/v1/stores`.
@@ -17,6 +17,9 @@ struct StoresCommand: AsyncParsableCommand {
         discussion: """
               martlet stores
               martlet stores --remove 3
+
+            If regions are on a subset of the stores, a removal first copies the store's
+            replicas to others. It continues if the command is interrupted.
 
             A store that was removed cannot come back under its number: move its
             directory away and join it as a new store.
@@ -47,17 +50,22 @@ struct StoresCommand: AsyncParsableCommand {
 
     private func show(_ answer: ClusterView.Answer) throws {
         if output.isDocument { return try output.emitDocument(answer.bytes) }
+        let view = try ClusterView(answer)
         var table = Table("store", "address", "role", "reachable")
-        for store in try ClusterView(answer).stores {
-            table.add(
+        if view.isActive { table.header += PlacedStore.columns }
+        for store in view.stores {
+            let cells = [
                 "\(store.id)", store.address.isEmpty ? "-" : store.address, store.role,
-                store.isReachable ? "yes" : "no")
+                store.isReachable ? "yes" : "no",
+            ]
+            table.add(cells + (store.placement?.cells(isForPeople: output.isAligned) ?? []))
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 
     private func perform(_ store: StoreNumber) async throws -> ClusterView.Answer {
         let asked = try await ClusterView.current(connection, output).view
+        if asked.isActive { return try await removePlaced(store, asked) }
         var leader = try asked.leader(connection)
         // The leader's connections determine how many voters may fail afterwards.
         let view = try ClusterView(try await ClusterView.list(leader, output))
@@ -75,6 +83,41 @@ struct StoresCommand: AsyncParsableCommand {
                 "store \(store) was removed; \(tolerated)"
                     + (rest.toleratedFailures() < 1 ? "\n     try: \(joining)" : ""),
                 to: STDERR_FILENO)
+        }
+        return answer
+    }
+
+    /// Removes a store of an active cluster, and waits until its replicas are elsewhere.
+    private func removePlaced(
+        _ store: StoreNumber, _ view: ClusterView
+    ) async throws -> ClusterView.Answer {
+        // With few stores, each still has every region.
+        if view.stores.count <= view.placement?.replicas ?? 0 { try confirm(store, view) }
+        // The removed store would not hear of the end.
+        let other = view.stores.first { $0.id != store.id && $0.isReachable }
+        let asked = view.own == store.id ? other?.id ?? view.own : view.own
+        let server = try view.connect(to: asked, connection)
+        var wait = PlacementWait("the removal of store \(store)", server, connection, output)
+        var answer = ClusterView.Answer(bytes: [], origin: server.origin)
+        let target = "/v1/stores/\(store)"
+        if let body = try await wait.begin("DELETE", target) {
+            answer.bytes = body
+        } else {
+            try await wait.run { wait in
+                answer = try await ClusterView.list(server, output)
+                let view = try ClusterView(answer)
+                guard let found = view.stores.first(where: { $0.id == store.id }) else {
+                    return nil
+                }
+                if found.placement?.state != "leaving" {
+                    _ = try await wait.begin("DELETE", target)
+                }
+                return found.leftovers
+            }
+        }
+        if !output.isDocument {
+            let tolerated = ClusterVerdict.tolerated(try ClusterView(answer).toleratedFailures())
+            writeLine("store \(store) was removed; \(tolerated)", to: STDERR_FILENO)
         }
         return answer
     }
@@ -140,30 +183,6 @@ struct TransferLeaderCommand: AsyncParsableCommand {
 
     /// The number of polls, 50 ms apart: long enough for an election.
     private static let pollsMax = 60
-}
-
-struct DrainCommand: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "drain",
-        abstract: "Move all leaders off a store until it restarts.",
-        discussion: """
-              martlet drain 2
-
-            The store continues to answer requests. A node drains itself on SIGTERM.
-            """)
-
-    @Argument(help: "The store.") var store: StoreNumber
-    @OptionGroup var output: OutputOptions
-    @OptionGroup var connection: ConnectionOptions
-
-    func run() async throws {
-        let view = try await ClusterView.current(connection, output).view
-        let server = try view.connect(to: store.id, connection)
-        let response = try await server.call(
-            "POST", Bytes("/v1/stores/\(store)/drain".utf8), changes: .stores, json: output.isJSON)
-        if output.isDocument { return try output.emitDocument(response.body) }
-        printLine("store \(store) is drained: it only leads if no other store can")
-    }
 }
 
 /// The positive number of a store or region.

@@ -20,7 +20,7 @@ struct ClusterVerdict {
     func show() {
         if let diagnosis { return report(diagnosis, format: .text) }
         guard StandardStream.isInteractive(STDOUT_FILENO) else { return }
-        writeLine(summary, to: STDERR_FILENO)
+        writeLine(summary + (hint.map { "\n     try: \($0)" } ?? ""), to: STDERR_FILENO)
     }
 
     /// The most serious problem, or nil if there is none.
@@ -50,6 +50,7 @@ struct ClusterVerdict {
         }
         let full = view.stores.filter { $0.isDiskFull && $0.isReachable }
         guard full.isEmpty else { return disksFull(full, missing, tolerated) }
+        if view.isActive { return placementProblem(missing, tolerated) }
         guard !missing.isEmpty else { return nil }
         let way = missing.map { "--remove \($0.id)" }[0]
         return Diagnosis(
@@ -60,10 +61,45 @@ struct ClusterVerdict {
                 + command("stores \(way)", "then let a new one join"))
     }
 
+    /// The problems of a cluster whose regions have different stores.
+    private func placementProblem(_ missing: [ClusterView.Store], _ tolerated: Int) -> Diagnosis? {
+        guard let placement = view.placement else {
+            return Diagnosis(
+                .warning, "no_leader",
+                "the leader of region 1 has not answered, so store \(view.own) shows what it knows",
+                advice: command("stores", "again in a second"))
+        }
+        let absent = missing.isEmpty ? "" : "; missing: \(Self.list(missing))"
+        guard tolerated >= 0 else {
+            return Diagnosis(
+                .error, "no_leader", "requests fail for regions without a majority" + absent,
+                advice: "start those again as before, and nothing is lost; only if they are lost "
+                    + "for good: martlet recover --help")
+        }
+        let lacking =
+            "\(counted(placement.regionsLackingReplicas, "region")) with too few copies"
+        guard let first = missing.first else {
+            guard placement.regionsLackingReplicas > 0 else { return nil }
+            return Diagnosis(
+                .warning, "replicas_lacking", "\(lacking); \(Self.tolerated(tolerated))",
+                advice: command("moves", "shows the repairs, and what blocks them"))
+        }
+        let repair =
+            placement.isRepairPaused
+            ? "repairs wait, because so many stores are absent"
+            : "its copies are replaced after replace_after_seconds"
+        return Diagnosis(
+            .warning, "stores_unreachable",
+            "store \(view.own) cannot reach \(Self.list(missing)); \(lacking); writes go on, and "
+                + Self.tolerated(tolerated),
+            advice: "start it again as before; \(repair); if it is lost for good: "
+                + command("stores --remove \(first.id)", "replaces its copies now"))
+    }
+
     /// Most voters are down, or this store is cut off from them.
     private func majorityLost(_ missing: [ClusterView.Store]) -> Diagnosis {
         let voters = view.voters.count
-        let missing = missing.filter(\.isVoter)
+        let missing = missing.filter(\.isSystemVoter)
         return Diagnosis(
             .error, "no_leader",
             "writes fail because no store can lead: store \(view.own) reaches "
@@ -100,7 +136,22 @@ struct ClusterVerdict {
         return address.isEmpty ? "\(view.origin)" : address
     }
 
+    /// How to gain capacity, if more than three stores have the same data.
+    private var hint: String? {
+        let count = view.stores.count
+        guard count > 3, view.placement?.replicas ?? count >= count else { return nil }
+        return command("settings --replicas 3", "more capacity; one store may then fail")
+    }
+
     private var summary: String {
+        if let placement = view.placement {
+            let copies = min(placement.replicas ?? .max, view.stores.count)
+            return "ok: \(counted(view.stores.count, "store")), "
+                + "\(counted(placement.regions, "region")) with \(copies) "
+                + "\(copies == 1 ? "copy" : "copies"); "
+                + Self.tolerated(placement.toleratedFailures)
+                + (placement.moves == 0 ? "" : "; \(counted(placement.moves, "move")) in progress")
+        }
         let count = view.voters.count
         if count == 1, view.stores.count == 1 { return "ok: one store; no other has its data" }
         let learners = view.stores.count - count

@@ -14,8 +14,10 @@ struct ClusterView {
         var isReachable: Bool
         /// True if the queried store knows that the disk has no space for further data.
         var isDiskFull: Bool
-
-        var isVoter: Bool { role != "learner" }
+        /// Whether it votes in region 1, without which no transaction commits.
+        var isSystemVoter: Bool
+        /// nil while every store has every region.
+        var placement: PlacedStore?
     }
 
     struct Answer {
@@ -33,6 +35,10 @@ struct ClusterView {
     /// True if this view comes from a member instead of the queried store.
     private(set) var isFromMember = false
     let origin: Origin
+    /// Whether regions are placed on a subset of the stores.
+    let isActive: Bool
+    /// nil unless the cluster is active and the leader of region 1 has answered.
+    let placement: PlacedCluster?
 
     static func list(
         _ server: Connection, _ output: OutputOptions
@@ -49,11 +55,17 @@ struct ClusterView {
         clusterName = list.text("cluster_name") ?? ""
         own = Self.store(list)
         outsider = list.text("not_member")
+        let isActive = list.flag("placement_active") ?? false
+        self.isActive = isActive
+        placement = PlacedCluster(list)
         stores = list.objects("stores").map {
             Store(
                 id: Self.store($0), address: $0.text("address") ?? "", role: $0.text("role") ?? "",
                 isReachable: $0.flag("reachable") ?? false,
-                isDiskFull: $0.flag("disk_full") ?? false)
+                isDiskFull: $0.flag("disk_full") ?? false,
+                isSystemVoter: isActive
+                    ? $0.flag("system_voter") ?? false : $0.text("role") != "learner",
+                placement: PlacedStore($0))
         }
     }
 
@@ -152,7 +164,8 @@ extension ClusterView {
         }
     }
 
-    var voters: [Store] { stores.filter(\.isVoter) }
+    /// The voters of region 1.
+    var voters: [Store] { stores.filter(\.isSystemVoter) }
 
     var reachesMajority: Bool { voters.count(where: \.isReachable) > voters.count / 2 }
 
@@ -160,6 +173,7 @@ extension ClusterView {
     /// voter with a full disk stores no writes.
     /// - Parameter removed: as if that store were no member any more.
     func toleratedFailures(without removed: StoreID? = nil) -> Int {
+        if let placement, removed == nil { return placement.toleratedFailures }
         let voters = voters.filter { $0.id != removed }
         return voters.count { $0.isReachable && !$0.isDiskFull } - (voters.count / 2 + 1)
     }

@@ -1,22 +1,27 @@
-/// `martlet region`: shows, lists and splits the regions of a cluster.
+/// `martlet region`: shows, lists, splits and moves the regions of a cluster.
 internal import ArgumentParser
 internal import Base
 internal import HTTP
+internal import Settings
 internal import Terminal
 
 struct RegionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "region",
-        abstract: "Show, list or split the regions: key ranges with their own leaders.",
+        abstract: "Show, list, split or move regions: key ranges with their own leaders.",
         discussion: """
               martlet region
               martlet region list
               martlet region split users/m
+              martlet region move 12 --from 2 --to 7
 
             Without a subcommand, it shows region 1 or the region with the given number.
             All forms take --url, --timeout, --tls-ca, --output and --json.
             """,
-        subcommands: [ShowRegionCommand.self, ListRegionsCommand.self, SplitRegionCommand.self],
+        subcommands: [
+            ShowRegionCommand.self, ListRegionsCommand.self, SplitRegionCommand.self,
+            MoveRegionCommand.self,
+        ],
         defaultSubcommand: ShowRegionCommand.self)
 }
 
@@ -64,13 +69,17 @@ struct ShowRegionCommand: AsyncParsableCommand {
         let progress = leader ?? answer
         var table = Table("name", "value")
         table.add("region", answer.text("region_id") ?? "-")
+        if answer.flag("system") == true { table.add("keys", "none: the cluster's own records") }
         for name in ["start", "end"] {
             if let key = answer.border(name, shown: { $0 }) { table.addPrintable(name, key) }
         }
         table.add("leader", answer.text("leader_store_id") ?? "-")
+        // A store without a replica knows no indexes.
+        let log = answer.number("commit_index") == 0 ? progress : answer
         for name in ["term", "commit_index", "applied_index"] {
-            table.add(name, answer.number(name).map(String.init) ?? "-")
+            table.add(name, log.number(name).map(String.init) ?? "-")
         }
+        if let bytes = answer.number("bytes") { table.add("bytes", "\(bytes)") }
         for replica in answer.objects("replicas") {
             let store = replica.text("store_id") ?? "-"
             table.add("store \(store)", replica.text("role") ?? "-")
@@ -119,6 +128,14 @@ struct ListRegionsCommand: AsyncParsableCommand {
             if output.isDocument { try output.emitDocument(body, isFirst: regions.isEmpty) }
             let page = try AnswerObject(body, of: server.origin)
             regions += page.objects("regions")
+            if page.flag("partial") == true, !output.isDocument {
+                let fact =
+                    "the leader of region 1 has not answered, so these are only the regions "
+                    + "of \(server.origin)"
+                report(
+                    Diagnosis(.warning, "no_leader", fact, advice: server.command("stores")),
+                    format: .text)
+            }
             query = page.text("next_cursor").map { "cursor=" + percentEncoded($0) }
         }
         if !output.isDocument { Self.show(regions, form, output) }
@@ -179,6 +196,56 @@ struct SplitRegionCommand: AsyncParsableCommand {
         if output.isDocument { return try output.emitDocument(response.body) }
         let halves = try AnswerObject(response.body, of: leader.origin).objects("regions")
         ListRegionsCommand.show(halves, form, output)
+    }
+}
+
+struct MoveRegionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "move",
+        abstract: "Move a replica of a region from one store to another.",
+        discussion: """
+              martlet region move 12 --from 2 --to 7
+
+            Requests continue meanwhile, and the move continues if the command is
+            interrupted. Balancing may move the replica again, unless it is turned off with
+            martlet settings --balance false.
+            """)
+
+    @Argument(help: "The region's number.") var region: StoreNumber
+    @Option(help: ArgumentHelp("The store that has the replica.", valueName: "id"))
+    var from: StoreNumber
+    @Option(help: ArgumentHelp("The store that gets it.", valueName: "id")) var to: StoreNumber
+    @OptionGroup var output: OutputOptions
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if from.id == to.id { throw ValidationError("--from and --to name the same store.") }
+    }
+
+    func run() async throws {
+        let server = try connection.connect()
+        let target = "/v1/regions/\(region)/move"
+        let request = #"{"from_store_id":"\#(from)","to_store_id":"\#(to)"}"#
+        var wait = PlacementWait("the move of region \(region)", server, connection, output)
+        var body = Bytes()
+        try await wait.run { wait in
+            if let step = try await step(server) { return "region \(region): \(step)" }
+            // The request begins the move, or confirms that it is complete.
+            guard let done = try await wait.begin("POST", target, request) else {
+                return "region \(region): waiting"
+            }
+            body = done
+            return nil
+        }
+        try ShowRegionCommand.show(body, of: server.origin, output)
+    }
+
+    /// What the region's current move does; nil if it has none, or region 1 has no leader.
+    private func step(_ server: Connection) async throws(CommandFailure) -> String? {
+        let response = try await server.exchange("GET", Bytes("/v1/moves".utf8))
+        guard response.status == 200 else { return nil }
+        let moves = try AnswerObject(response.body, of: server.origin).objects("moves")
+        return moves.first { $0.text("region_id") == "\(region)" }?.text("step")
     }
 }
 

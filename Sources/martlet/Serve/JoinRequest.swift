@@ -189,7 +189,8 @@ struct JoinRequest {
         do throws(ClientError) {
             var options = options
             options.connectTimeout = .seconds(1)
-            options.responseTimeout = .seconds(1)
+            // A store waits that long for the leader of region 1 before it answers alone.
+            options.responseTimeout = .seconds(2)
             let client = HTTPClient(try origin(url), options: options)
             let list = try await client.send(ClientRequest("GET", "/v1/stores"))
             return view(list, of: client)

@@ -58,6 +58,10 @@ struct NodeStart {
         if shouldWarn { try warnOfRemoval(directory) }
         var nodeSettings = nodeSettings(log)
         nodeSettings.peers = peers.merging(joined?.peers ?? [:]) { $1 }
+        nodeSettings.labels = settings.labels
+        nodeSettings.capacityBytes = settings.capacityBytes.map { UInt64($0) }
+        nodeSettings.replicas = settings.replicas ?? NodeSettings.defaultReplicas
+        if shouldWarn, joined != nil || bytesFound != nil { warnOfIgnoredReplicas() }
         do {
             let node = try await RunningNode.start(
                 nodeSettings, directory: directory, failpoints: failpoints, logger: logger,
@@ -140,6 +144,16 @@ struct NodeStart {
         } catch {
             throw checks.startError(error)
         }
+    }
+
+    private func warnOfIgnoredReplicas() {
+        guard let replicas = settings.replicas else { return }
+        report(
+            Diagnosis(
+                .warning, "replicas_ignored",
+                "--replicas is ignored, because this start does not create a cluster",
+                advice: "martlet settings   # shows the cluster's value; --replicas \(replicas) "
+                    + "changes it"), format: format)
     }
 
     private func nodeSettings(_ log: StandardErrorLog) -> NodeSettings {

@@ -35,8 +35,28 @@ struct ServeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Split a region that needs more disk space. A split cannot be undone. "
-                + "[1GiB, once a split has been requested]", valueName: "size"))
+                + "[1GiB; in an upgraded cluster, once a split has been requested]",
+            valueName: "size"))
     var regionSize: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The disk space that the store may use, as in 2TiB. Stores get data in proportion to "
+                + "it. [the size of the file system]", valueName: "size"))
+    var capacity: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The copies of each region, if this node creates a cluster. Later, martlet settings "
+                + "changes them. [5]", valueName: "n"))
+    var replicas: String?
+
+    @Option(
+        parsing: .singleValue,
+        help: ArgumentHelp(
+            "Where the store is, as in zone=b. The copies of a region are spread over zone, rack "
+                + "and host. Repeat the option for several.", valueName: "name=value"))
+    var label: [String] = []
 
     @Option(
         help: ArgumentHelp(
@@ -123,6 +143,9 @@ struct ServeOptions: ParsableArguments {
             case .cores: flags[name] = cores.map { [$0] }
             case .cacheSize: flags[name] = cacheSize.map { [$0] }
             case .regionSize: flags[name] = regionSize.map { [$0] }
+            case .capacity: flags[name] = capacity.map { [$0] }
+            case .replicas: flags[name] = replicas.map { [$0] }
+            case .label: flags[name] = label.isEmpty ? nil : label
             case .tlsCert: flags[name] = tlsCert.map { [$0] }
             case .tlsKey: flags[name] = tlsKey.map { [$0] }
             case .peerCA: flags[name] = peerCA.map { [$0] }

@@ -91,9 +91,21 @@ extension Gateway {
         else { return }
         let requestID = exchange.context.requestID
         var result = result
-        if case .success(.stores(var report)) = result {
+        switch result {
+        case .success(.stores(var report)):
             report.outsider = health.outsiderReason
+            // The leader of region 1 sees only the disks of that region's members.
+            if let own = report.stores.firstIndex(where: { $0.store == info.store }),
+                report.isActive, health.isDiskFull
+            {
+                report.stores[own].isDiskFull = true
+            }
             result = .success(.stores(report))
+        case .success(.settings(then: let request)):
+            return resume(exchange, with: request, at: now, into: &effects)
+        case .failure where exchange.context.route == .settings:
+            if let problem = health.problemOfOutsider { result = .failure(problem) }
+        case .success, .failure: break
         }
         let response: Response =
             switch result {
@@ -101,5 +113,19 @@ extension Gateway {
             case .failure(let problem): Response(problem, requestID: requestID)
             }
         answer(exchange.context, response, at: now, into: &effects)
+    }
+
+    /// Goes on with the commands of a request whose first part the host has answered.
+    private mutating func resume(
+        _ exchange: ScrapeExchange, with request: CommandRequest, at now: Now,
+        into effects: inout Effects
+    ) {
+        let context = exchange.context
+        let routed = Routed(
+            route: context.route, requestID: context.requestID,
+            timeout: Limits.requestTimeoutDefault, result: .success(.commands(request)))
+        guard var question = begin(routed, context, at: now, into: &effects) else { return }
+        question.deadline = exchange.deadline
+        ask(question, at: now, into: &effects)
     }
 }

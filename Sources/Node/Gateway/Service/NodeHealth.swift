@@ -49,6 +49,8 @@ package struct NodeHealth: Sendable {
         }
     }
 
+    var isDiskFull: Bool { disk?.isFull == true }
+
     /// Why this store is not a member, for an operator; nil for a member of its cluster.
     package var outsiderReason: String? { removal ?? claim?.reason }
 

@@ -1,8 +1,8 @@
 /// The problems with which changes of the stores are refused.
-internal import API
+package import API
 internal import Base
 internal import Raft
-internal import Replication
+package import Replication
 
 extension StoreChanges {
     /// The problem for a result; nil for success.
@@ -42,7 +42,7 @@ extension StoreChanges {
     static let inProgress = Problem(
         .changeInProgress, "Another change of the stores is in progress. Nothing was done.")
 
-    static func elsewhere(
+    package static func elsewhere(
         _ leader: StoreID?, _ own: StoreID?, _ addresses: [StoreID: String]
     ) -> Problem {
         guard let leader, leader != own else {
@@ -51,6 +51,24 @@ extension StoreChanges {
         let place = addresses[leader].map { " at \($0)" } ?? ""
         return Problem(
             .notLeader, "Store \(leader) leads\(place); ask it.", leader: addresses[leader])
+    }
+
+    package static func notFound(_ store: StoreID, in table: StoreTable) -> Problem {
+        let fact = table.hasRemoved(store) ? "has been removed" : "is not one of the cluster's"
+        return Problem(.storeNotFound, "Store \(store) \(fact).")
+    }
+
+    package static func yieldsByItself(_ store: StoreID, at address: String?) -> Problem {
+        let place = address.map { ", at \($0)" } ?? ""
+        return Problem(.membershipConflict, "A store yields by itself: ask store \(store)\(place).")
+    }
+
+    static func hasNoReplica(_ store: StoreID, of status: GroupStatus) -> Problem {
+        Problem(
+            .membershipConflict,
+            "Store \(store) has no replica of region \(status.group). Move one there first: "
+                + "martlet region move \(status.group) --from \(status.replica.store) "
+                + "--to \(store).")
     }
 
     /// A joining store needs the leader's address.

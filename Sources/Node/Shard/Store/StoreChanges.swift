@@ -60,8 +60,10 @@ package struct StoreChanges: Sendable {
         case asked(Change, Asker, View)
         /// The shard reports the result of a change.
         case told(GroupChangeID, GroupChangeResult)
-        /// The node is stopping.
-        case ends(GroupStatus)
+        /// A drain of this store in an active cluster, where it may lack region 1.
+        case drains(StoreID, Asker)
+        /// The node is stopping. nil: the cluster is active, so the store may lead any region.
+        case ends(GroupStatus?)
         case deadlineReached
     }
 
@@ -121,6 +123,12 @@ package struct StoreChanges: Sendable {
             } catch {
                 effects.append(.refused(asker, error))
             }
+        case .drains(let store, let asker):
+            guard waiting.isEmpty else { return effects.append(.refused(asker, Self.inProgress)) }
+            let id = nextID()
+            waiting[id] = Waiting(
+                change: .yield, asker: asker, store: store, own: store, addresses: [:])
+            effects.append(.change(.first, id, .yield, nil))
         case .told(let id, let result): told(id, result, at: now, into: &effects)
         case .ends(let status): end(status, at: now, into: &effects)
         case .deadlineReached: yieldAgain(at: now, into: &effects)
@@ -171,10 +179,7 @@ package struct StoreChanges: Sendable {
         case .drain(let store):
             try mustBeMember(store, view)
             guard store == view.own else {
-                let place = view.addresses[store].map { ", at \($0)" } ?? ""
-                throw Problem(
-                    .membershipConflict,
-                    "A store yields by itself: ask store \(store)\(place).")
+                throw Self.yieldsByItself(store, at: view.addresses[store])
             }
             try mustBeAlone()
             ask(.yield, nil, about: view.own, for: asker, view, into: &effects)
@@ -183,6 +188,11 @@ package struct StoreChanges: Sendable {
             ask(.split(border: key), nil, about: nil, for: asker, view, into: &effects)
         case .transfer(let region, let store):
             try mayChange(region: region, view)
+            if view.status.membership.number > 0, view.table[store] != nil,
+                view.status.membership.member(on: store) == nil
+            {
+                throw Self.hasNoReplica(store, of: view.status)
+            }
             try mustBeMember(store, view)
             ask(.transfer(to: store), nil, about: nil, for: asker, view, into: &effects)
         }
@@ -249,10 +259,7 @@ package struct StoreChanges: Sendable {
 
     private func mustBeMember(_ store: StoreID, _ view: View) throws(Problem) {
         guard view.status.membership.everyone.contains(where: { $0.store == store }) else {
-            let isGone = view.table.hasRemoved(store)
-            throw Problem(
-                .storeNotFound,
-                "Store \(store) " + (isGone ? "has been removed." : "is not one of the cluster's."))
+            throw Self.notFound(store, in: view.table)
         }
     }
 
@@ -305,20 +312,21 @@ package struct StoreChanges: Sendable {
     // MARK: Stopping
 
     private mutating func end(
-        _ status: GroupStatus, at now: Instant, into effects: inout [Effect]
+        _ status: GroupStatus?, at now: Instant, into effects: inout [Effect]
     ) {
-        // After a split, a follower of region 1 may lead other regions.
-        guard status.role == .leader || status.region != .whole,
-            status.membership.everyone.contains(where: {
-                $0 != status.replica && status.membership.isVoter($0)
-            })
-        else {
-            effects.append(.yielded)
-            return
-        }
+        guard status.map(Self.canYield) ?? true else { return effects.append(.yielded) }
         let id = nextID()
-        yield = Yield(id: id, group: status.group, until: now + Limits.leaderYields)
-        effects.append(.change(status.group, id, .yield, nil))
+        let group = status?.group ?? .first
+        yield = Yield(id: id, group: group, until: now + Limits.leaderYields)
+        effects.append(.change(group, id, .yield, nil))
+    }
+
+    private static func canYield(_ status: GroupStatus) -> Bool {
+        // After a split, a follower of region 1 may lead other regions.
+        (status.role == .leader || status.region != .whole)
+            && status.membership.everyone.contains {
+                $0 != status.replica && status.membership.isVoter($0)
+            }
     }
 
     private mutating func yielded(

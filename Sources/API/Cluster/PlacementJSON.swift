@@ -1,0 +1,74 @@
+/// The JSON of what the planner knows: stores, moves and settings.
+internal import Base
+internal import Placement
+internal import Replication
+
+extension JSONWriter {
+    /// The members that `/v1/stores` has in an active cluster.
+    mutating func write(summaryOf overview: ClusterOverview?) {
+        member("placement_active", true)
+        guard let overview else { return member("partial", true) }
+        if let replicas = overview.settings.replicas { member("replicas", replicas) }
+        member("regions", overview.regionCount)
+        member("regions_lacking_replicas", overview.regionsLackingReplicas)
+        member("moves", overview.moves.count)
+        member("tolerated_failures", overview.toleratedFailures)
+        member("repair_paused", overview.isRepairPaused)
+    }
+
+    mutating func write(_ store: ClusterOverview.Store, hasNumbers: Bool) {
+        member("state", store.state.rawValue)
+        name("labels")
+        beginArray()
+        for (key, value) in store.labels.sorted(by: { $0.key < $1.key }) {
+            string("\(key)=\(value)")
+        }
+        endArray()
+        guard hasNumbers else { return }
+        member("regions", store.regions)
+        member("leaders", store.leaders)
+        member("bytes", store.bytes)
+        member("target_bytes", store.targetBytes)
+        member("capacity_bytes", store.capacityBytes)
+        member("free_bytes", store.freeBytes)
+    }
+
+    mutating func write(movesOf overview: ClusterOverview?) {
+        beginObject()
+        name("moves")
+        beginArray()
+        for move in overview?.moves ?? [] {
+            beginObject()
+            member("region_id", "\(move.region)")
+            if let from = move.from { member("from_store_id", "\(from)") }
+            if let to = move.to { member("to_store_id", "\(to)") }
+            member("step", move.step.rawValue)
+            member("reason", move.reason)
+            member("bytes", move.bytes)
+            endObject()
+        }
+        endArray()
+        name("blocked")
+        beginArray()
+        for blocked in overview?.blocked ?? [] {
+            beginObject()
+            member("regions", blocked.regions)
+            member("reason", blocked.reason)
+            endObject()
+        }
+        endArray()
+        member("repair_paused", overview?.isRepairPaused ?? false)
+        endObject()
+    }
+
+    mutating func write(_ settings: PlacementSettings) {
+        if let replicas = settings.replicas { member("replicas", replicas) }
+        name("spread_by")
+        beginArray()
+        for label in settings.spreadBy { string(label) }
+        endArray()
+        member("replace_after_seconds", settings.replaceAfterSeconds)
+        member("move_bytes_per_second", settings.moveBytesPerSecond)
+        member("balance", settings.balances)
+    }
+}

@@ -1,0 +1,45 @@
+/// The metrics of placement. The leader of region 1 reports those about the whole cluster, and no
+/// other store has their series.
+
+extension Metric {
+    package static let placedRegions = Metric(
+        "martlet_placement_regions", .gauge, help: "Regions in the map of the cluster.")
+    package static let regionsLackingReplicas = Metric(
+        "martlet_placement_regions_lacking_replicas", .gauge,
+        help: "Regions with fewer voters on running stores than they should have.")
+    package static let regionsBlocked = Metric(
+        "martlet_placement_regions_blocked", .gauge,
+        help: "Regions that should move and cannot; martlet moves shows why.")
+    package static let movesInProgress = Metric(
+        "martlet_placement_moves", .gauge, help: "Moves of replicas in progress.")
+    package static let movesFinished = Metric(
+        "martlet_placement_moves_finished_total", .counter, labels: ["cause"],
+        help: "Moves that were completed, by their cause.")
+    package static let movesCancelled = Metric(
+        "martlet_placement_moves_cancelled_total", .counter, help: "Moves that were given up.")
+    package static let imbalance = Metric(
+        "martlet_placement_imbalance_ratio", .gauge,
+        help: "How full the fullest store is, divided by the mean; 1 is perfect balance.")
+    package static let placedStores = Metric(
+        "martlet_placement_stores", .gauge, labels: ["state"],
+        help: "Stores of the cluster, by state.")
+    package static let repairPaused = Metric(
+        "martlet_placement_repair_paused", .gauge,
+        help: "1 while so many stores are absent that their replicas are not replaced.")
+    package static let toleratedFailures = Metric(
+        "martlet_placement_tolerated_failures", .gauge,
+        help: "Further stores that may fail before some region has no majority.")
+
+    package static let replicasDestroyed = Metric(
+        "martlet_placement_replicas_destroyed_total", .counter,
+        help: "Replicas that this store deleted after their regions had moved away.")
+    package static let regionLookups = Metric(
+        "martlet_placement_lookups_total", .counter,
+        help: "Times that this store asked region 1 where a region is.")
+
+    static let placement = [
+        placedRegions, regionsLackingReplicas, regionsBlocked, movesInProgress, movesFinished,
+        movesCancelled, imbalance, placedStores, repairPaused, toleratedFailures,
+        replicasDestroyed, regionLookups,
+    ]
+}
