@@ -15,12 +15,10 @@ extension AdminAnswer {
                 "Every store has every region, so no replica can move. Nothing was done. Let "
                     + "another store join, or keep fewer copies: martlet settings --replicas N.")
         case .inProgress(let progress):
-            let fact = progress.hasSuffix(".") ? String(progress.dropLast()) : progress
             if case .join = request {
-                return Problem(.changeInProgress, "The join has to wait: \(fact). Ask again.")
+                return Problem(.changeInProgress, "\(progress) Ask again.")
             }
-            return Self.unknown(
-                "The change is not complete yet: \(fact). It continues: check GET /v1/moves.")
+            return Self.unknown("The change continues; GET /v1/moves shows it. \(progress)")
         case .unanswered where request.isRead:
             return Problem(
                 .noLeader, "No leader of region 1 has answered. GET /v1/stores shows its voters.")

@@ -4,6 +4,7 @@
 /// with the first final answer, or at its deadline with what is known by then.
 package import Base
 package import Placement
+internal import Replication
 
 package struct OperatorCalls: Sendable {
     package enum Event: Sendable {
@@ -31,6 +32,12 @@ package struct OperatorCalls: Sendable {
         var phase: Phase
         /// What the change waits for; nil until the planner has said that it is in progress.
         var progress: String?
+
+        /// A removal that has begun is only observed. History of repeating it: (1) an operator
+        /// interrupts the command, (2) and cancels the removal, (3) the call begins it again.
+        var question: AdminRequest {
+            if case .remove = request, progress != nil { .overview } else { request }
+        }
     }
 
     private var calls: [Call] = []
@@ -68,7 +75,7 @@ package struct OperatorCalls: Sendable {
             calls.removeAll { $0.deadline <= now }
             for index in calls.indices {
                 guard case .pausing(let until) = calls[index].phase, until <= now else { continue }
-                calls[index].phase = ask(calls[index].request, into: &effects)
+                calls[index].phase = ask(calls[index].question, into: &effects)
             }
         }
     }
@@ -88,8 +95,13 @@ package struct OperatorCalls: Sendable {
         case (.refused(.busy, _), _): break
         // A change that has begun survives an election.
         case (.unanswered, _) where call.progress != nil: break
-        // The removal was completed between two repetitions.
-        case (.refused(.storeNotFound, _), .remove) where call.progress != nil: return .done
+        case (.overview(let overview), .remove(let id)):
+            guard let store = overview.stores.first(where: { $0.id == id }) else { return .done }
+            guard store.state == .leaving else {
+                return .refused(
+                    .conflict, "The removal of store \(id) was cancelled by an undrain.")
+            }
+            call.progress = "Store \(id) still has \(store.regions) of its replicas."
         default: return answer
         }
         // The last repetition gets time for its answer, so that a refusal stays a refusal.

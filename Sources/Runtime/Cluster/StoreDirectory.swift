@@ -90,6 +90,8 @@ final class StoreDirectory: @unchecked Sendable {
         case .join(let address, let nonce, _): try join(address, nonce, asker)
         case .remove(let store):
             guard isActive else { return try changeMembers(.remove(store), asker) }
+            let table = try reader.readTable()
+            guard !table.hasRemoved(store) else { throw StoreChanges.notFound(store, in: table) }
             carryOut(.remove(store), asker) { [self] in
                 reader.stores(about: own, reply(to: asker))
             }
@@ -102,7 +104,9 @@ final class StoreDirectory: @unchecked Sendable {
             if !isActive { try mustBeOwn(store) }
             if store == own { switchboard.post(0, [Delivery(to: .shard, .placement(.undrained))]) }
             setEmptying(store, false, asker)
-        case .setEmptying(let store, let isEmptying): setEmptying(store, isEmptying, asker)
+        case .setEmptying(let store, let isEmptying):
+            if !isActive { try mustBeListed(store) }
+            setEmptying(store, isEmptying, asker)
         }
     }
 
@@ -113,10 +117,14 @@ final class StoreDirectory: @unchecked Sendable {
         throw fault.problem
     }
 
+    private func mustBeListed(_ store: StoreID) throws(Problem) {
+        let table = try reader.readTable()
+        if store != own, table[store] == nil { throw StoreChanges.notFound(store, in: table) }
+    }
+
     private func mustBeOwn(_ store: StoreID) throws(Problem) {
         guard store != own else { return }
-        let table = try reader.readTable()
-        guard table[store] != nil else { throw StoreChanges.notFound(store, in: table) }
+        try mustBeListed(store)
         throw StoreChanges.yieldsByItself(store, at: reader.address(of: store))
     }
 

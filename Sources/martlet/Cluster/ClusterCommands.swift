@@ -19,7 +19,8 @@ struct StoresCommand: AsyncParsableCommand {
               martlet stores --remove 3
 
             If regions are on a subset of the stores, a removal first copies the store's
-            replicas to others. It continues if the command is interrupted.
+            replicas to others. It continues if the command is interrupted, and martlet
+            undrain cancels it.
 
             A store that was removed cannot come back under its number: move its
             directory away and join it as a new store.
@@ -103,13 +104,21 @@ struct StoresCommand: AsyncParsableCommand {
         if let body = try await wait.begin("DELETE", target) {
             answer.bytes = body
         } else {
+            var hasBegun = false
             try await wait.run { wait in
                 answer = try await ClusterView.list(server, output)
                 let view = try ClusterView(answer)
-                guard let found = view.stores.first(where: { $0.id == store.id }) else {
-                    return nil
-                }
-                if found.placement?.state != "leaving" {
+                let found = view.stores.first { $0.id == store.id }
+                guard let found, view.placement != nil else { return found?.leftovers }
+                if found.placement?.state == "leaving" {
+                    hasBegun = true
+                } else if hasBegun {
+                    throw CommandFailure(
+                        Diagnosis(
+                            .error, "membership_conflict",
+                            "the removal of store \(store) was cancelled by an undrain",
+                            advice: server.storesAdvice), .no)
+                } else {
                     _ = try await wait.begin("DELETE", target)
                 }
                 return found.leftovers
