@@ -1,6 +1,7 @@
 /// The metrics of a shard.
 internal import Base
 internal import Commands
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -41,6 +42,9 @@ extension Shard {
 
     private func measureReplica(into scrape: inout Scrape) {
         scrape.add(.regionSplits, state.counters.splits)
+        scrape.add(.replicasDestroyed, state.counters.replicasDestroyed)
+        scrape.add(.regionLookups, state.counters.regionLookups)
+        if isPlaced { placement.seat?.director.gauges.measure(into: &scrape) }
         scrape.add(.leadersBalanced, state.counters.leadersBalanced)
         scrape.add(.leaderChanges, state.counters.leaderChanges)
         scrape.add(.leadsOffered, state.counters.leadsOffered)

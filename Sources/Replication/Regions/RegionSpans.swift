@@ -9,6 +9,7 @@
 ///     raw     g + id + name    that region, unless it is region 1: records such as its time
 ///     raw     r, t             the region whose range contains the key
 ///     raw     l, o             the region of the versioned key that they are anchored at
+///     raw     o of settings    region 1 (`SettingsOutcomes`)
 ///     raw     all others       region 1
 package import Base
 internal import Raw
@@ -81,11 +82,14 @@ extension RegionDescriptor {
     }
 
     private static func stored(_ keys: RegionKeys) -> [KeyRange] {
-        [
+        let outcomes = VersionedSpace.range(keys.versioned, under: OutcomeSpace.prefix)
+        let settings = SettingsOutcomes.stored
+        return [
             VersionedSpace.range(keys.versioned, under: PartLock.prefix),
-            VersionedSpace.range(keys.versioned, under: OutcomeSpace.prefix),
+            outcomes.intersection(KeyRange(end: settings.start)),
+            settings.end.map { outcomes.intersection(KeyRange(start: $0)) },
             RawSpace.range(keys.raw), VersionedSpace.range(keys.versioned),
-        ].filter { !$0.isEmpty }
+        ].compactMap(\.self).filter { !$0.isEmpty }
     }
 
     // MARK: The record
