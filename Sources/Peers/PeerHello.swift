@@ -33,6 +33,8 @@ package struct PeerHello: Hashable, Sendable {
     package var lane: PeerLane
     /// The program level of the sender.
     package var level: ProgramLevel
+    /// The estimated size of the snapshot on this stream; 0 if the sender does not tell it.
+    package var snapshotBytes: UInt64 = 0
 
     package init(
         cluster: String, store: StoreID, addressee: StoreID, incarnation: UInt64,
@@ -59,6 +61,7 @@ package struct PeerHello: Hashable, Sendable {
         bytes.appendField(7, varint: wall.milliseconds)
         bytes.appendField(8, varint: lane.rawValue)
         bytes.appendField(9, varint: level.number)
+        bytes.appendField(10, varint: snapshotBytes)
         return bytes
     }
 
@@ -87,6 +90,7 @@ package struct PeerHello: Hashable, Sendable {
                 }
                 lane = read
             case 9: level = ProgramLevel(try reader.varint(field))
+            case 10: snapshotBytes = try reader.varint(field)
             default: try reader.skip(field)
             }
         }

@@ -6,6 +6,14 @@ package struct SnapshotAnswer: Hashable, Sendable {
     /// The number of the next chunk.
     package var wanted: UInt64
     package var isComplete: Bool
+    /// Why the store does not take the snapshot now. An earlier program ignores it, and gives up
+    /// after it has sent the first chunk a few times.
+    package var refusal: String?
+
+    package init(origin: UInt64, refusal: String) {
+        self.init(origin: origin, wanted: 0, isComplete: false)
+        self.refusal = refusal
+    }
 
     package init(origin: UInt64, wanted: UInt64, isComplete: Bool) {
         self.origin = origin
@@ -19,6 +27,7 @@ package struct SnapshotAnswer: Hashable, Sendable {
         bytes.appendField(2, fixed64: origin)
         bytes.appendField(3, varint: wanted)
         bytes.appendField(4, bool: isComplete)
+        if let refusal { bytes.appendField(5, bytes: Bytes(refusal.utf8)) }
         return bytes
     }
 
@@ -32,6 +41,7 @@ package struct SnapshotAnswer: Hashable, Sendable {
             case 2: origin = try reader.fixed64(field)
             case 3: wanted = try reader.varint(field)
             case 4: isComplete = try reader.bool(field)
+            case 5: refusal = try reader.text(field)
             default: try reader.skip(field)
             }
         }

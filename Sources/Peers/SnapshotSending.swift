@@ -98,9 +98,10 @@ package struct SnapshotSending: Sendable {
     private mutating func answered(
         _ answer: SnapshotAnswer, at now: Instant, into effects: inout [Effect]
     ) {
-        guard !answer.isComplete else {
+        // After a refusal the snapshots of other regions go first, which may remove its reason.
+        guard !answer.isComplete, answer.refusal == nil else {
             effects.append(.close)
-            return end(true, into: &effects)
+            return end(answer.isComplete, into: &effects)
         }
         guard answer.wanted <= unsent else {
             // The other store cannot have chunks that were never sent.

@@ -143,7 +143,8 @@ struct NodeParts {
                 return directory.allowsRegions ? .regions : .first
             },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
-            openView: engine.view, snapshotThread: threads.snapshots, failpoints: failpoints)
+            openView: engine.view, measure: engine.bytes(of:), snapshotThread: threads.snapshots,
+            failpoints: failpoints)
         var loops = group.makeIterator()
         guard let loop = loops.next() else { fatalError("a node has a loop") }
         return PeerHub(

@@ -51,13 +51,12 @@ package final class RunningNode: Sendable {
         let tls = try settings.tls.map { files in
             try TLSAcceptor(files.paths, now: Clocks.wall())
         }
-        let diskBytes = try directory.space().capacity
+        let diskBytes = min(try directory.space().capacity, settings.capacityBytes ?? .max)
         let clock = CompactionClock()
-        let (store, recovered) = try Store.open(
-            directory,
-            Self.options(
-                settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock),
-            replicas: settings.replicas)
+        var options = Self.options(
+            settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock)
+        options.quota = settings.capacityBytes.map { DirectoryQuota($0, of: directory) }
+        let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
         let beginning = try StoreBeginning(recovered, in: directory, labels: settings.labels)
         try Self.refuseUnprovable(beginning, settings.tls)
         let parts = NodeParts(

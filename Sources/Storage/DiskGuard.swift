@@ -9,6 +9,9 @@
 ///
 /// Some file systems have a limited number of files (inodes), for which the same three thresholds
 /// exist. Files are not subtracted, because thousands of writes become one file.
+///
+/// A `Quota` withholds part of the free space from writes. Deletes, flushes and compactions may
+/// still use it, because a store at its limit needs them to get below it.
 
 /// The space on the file system of the data, and the decision of `DiskGuard`.
 package struct DiskSpace: Hashable, Sendable {
@@ -78,6 +81,17 @@ package struct DiskGuard: Hashable, Sendable {
         }
     }
 
+    /// The part of a disk that the operator has given to a store.
+    package struct Quota: Hashable, Sendable {
+        package var capacityBytes: UInt64
+        package var usedBytes: UInt64
+
+        package init(capacityBytes: UInt64, usedBytes: UInt64) {
+            self.capacityBytes = capacityBytes
+            self.usedBytes = usedBytes
+        }
+    }
+
     /// Percentage of the capacity that writes leave free, for other data that grows on a large
     /// disk.
     private static let floorPercent: UInt64 = 5
@@ -111,12 +125,19 @@ package struct DiskGuard: Hashable, Sendable {
     private var freeBytes: UInt64 = 0
     private var capacityBytes: UInt64 = 0
     private var freeFiles: UInt64?
+    /// The part of `freeBytes` that lies beyond the quota.
+    private var withheldBytes: UInt64 = 0
     /// Free bytes below which no manual flush starts.
     package private(set) var flushFloor: UInt64 = 0
     /// Free bytes below which deletes are refused.
     package private(set) var deleteFloor: UInt64 = 0
+    /// Free bytes that the engine and the deletes need beside further writes.
+    private var engineFloor: UInt64 = 0
+
     /// Free bytes below which writes are refused.
-    package private(set) var writeFloor: UInt64 = 0
+    package var writeFloor: UInt64 {
+        max(withheldBytes + capacityBytes / 100 * Self.floorPercent, engineFloor)
+    }
 
     /// The size of the batches that this copy has accepted.
     package private(set) var admittedBytes = 0
@@ -125,9 +146,13 @@ package struct DiskGuard: Hashable, Sendable {
 
     package var space: DiskSpace {
         DiskSpace(
-            freeBytes: freeBytes, capacityBytes: capacityBytes,
-            neededBytes: isFull ? resumeMark : writeFloor, freeFiles: freeFiles,
+            freeBytes: withinQuota(freeBytes), capacityBytes: capacityBytes,
+            neededBytes: withinQuota(isFull ? resumeMark : writeFloor), freeFiles: freeFiles,
             neededFiles: filesMark, isFull: isFull)
+    }
+
+    private func withinQuota(_ byteCount: UInt64) -> UInt64 {
+        byteCount - min(byteCount, withheldBytes)
     }
 
     /// Whether there is so much space that it will not be used up within half a second.
@@ -136,7 +161,9 @@ package struct DiskGuard: Hashable, Sendable {
     }
 
     /// Whether the disk is full or nearly full, so that deletes have to be recorded for `reclaim`.
-    package var isTight: Bool { freeBytes < 2 * resumeMark || !has(files: 2 * filesMark) }
+    package var isTight: Bool {
+        withinQuota(freeBytes) < 2 * withinQuota(resumeMark) || !has(files: 2 * filesMark)
+    }
 
     /// Whether there is enough space to reserve `byteCount` bytes and the files of a flush.
     package func maySetAside(_ byteCount: UInt64) -> Bool {
@@ -151,6 +178,11 @@ package struct DiskGuard: Hashable, Sendable {
     /// input is deleted.
     package func mayCompact(_ byteCount: UInt64) -> Bool {
         freeBytes >= flushFloor + byteCount && has(files: Self.filesToDelete)
+    }
+
+    /// Whether there is enough space for `byteCount` bytes that stay, such as a snapshot.
+    package func mayStore(_ byteCount: UInt64) -> Bool {
+        byteCount <= withinQuota(freeBytes) && mayCompact(byteCount)
     }
 
     /// Free bytes from which on a full store accepts writes again.
@@ -171,25 +203,26 @@ package struct DiskGuard: Hashable, Sendable {
     /// Updates the state after a full check of the disk.
     /// - Parameter freeFiles: nil if there is no limit.
     package mutating func observe(
-        freeBytes: UInt64, capacityBytes: UInt64, freeFiles: UInt64?, needs: Needs
+        freeBytes: UInt64, capacityBytes: UInt64, freeFiles: UInt64?, needs: Needs,
+        quota: Quota? = nil
     ) {
-        self.freeBytes = freeBytes
-        self.capacityBytes = capacityBytes
-        self.freeFiles = freeFiles
+        observe(freeBytes: freeBytes, freeFiles: freeFiles, quota: quota)
+        self.capacityBytes = min(capacityBytes, quota?.capacityBytes ?? .max)
         flushFloor = min(Self.spareBytesMax, capacityBytes / 16) + needs.flushBytes
         deleteFloor = flushFloor + needs.compactionBytes
         // The compaction counts twice: while one runs, its output occupies space, and deletes still
         // need space for the next one.
-        writeFloor = max(
-            capacityBytes / 100 * Self.floorPercent,
-            deleteFloor + needs.compactionBytes + Self.memtablesOfDeletes * needs.memtableBytes)
+        engineFloor =
+            deleteFloor + needs.compactionBytes + Self.memtablesOfDeletes * needs.memtableBytes
         isFull = freeBytes < (isFull ? resumeMark : writeFloor) || !has(files: filesMark)
     }
 
     /// Updates the free space only; the needs have not changed much since the last full check.
-    package mutating func observe(freeBytes: UInt64, freeFiles: UInt64?) {
+    package mutating func observe(freeBytes: UInt64, freeFiles: UInt64?, quota: Quota? = nil) {
         self.freeBytes = freeBytes
         self.freeFiles = freeFiles
+        let allowed = quota.map { $0.capacityBytes - min($0.capacityBytes, $0.usedBytes) }
+        withheldBytes = freeBytes - min(freeBytes, allowed ?? .max)
     }
 
     /// Accepts a batch and subtracts its needs, or returns the missing space.
@@ -204,8 +237,10 @@ package struct DiskGuard: Hashable, Sendable {
         let mark = storesNothing ? deleteFloor : isFull ? resumeMark : writeFloor
         let needed = mark + factor * UInt64(byteCount)
         guard freeBytes >= needed else {
+            let withheld = storesNothing ? 0 : min(withheldBytes, freeBytes)
             return SpaceShortage(
-                free: freeBytes, needed: needed, refusesDeletes: storesNothing)
+                free: freeBytes - withheld, needed: needed - withheld,
+                refusesDeletes: storesNothing)
         }
         freeBytes -= factor * UInt64(byteCount)
         admittedBytes += byteCount
@@ -213,10 +248,11 @@ package struct DiskGuard: Hashable, Sendable {
     }
 
     /// Accepts entries that another store has proposed as long as all accepted data can be flushed
-    /// and compacted, because they may contain deletes.
+    /// and compacted, and the quota is not exceeded, because they may contain deletes.
     package mutating func admitReplicated(_ byteCount: Int) -> Bool {
         let taken = Self.bytesPerStoredByte * UInt64(byteCount)
-        guard freeBytes >= deleteFloor + taken, has(files: Self.filesToDelete) else { return false }
+        let floor = max(deleteFloor, withheldBytes)
+        guard freeBytes >= floor + taken, has(files: Self.filesToDelete) else { return false }
         freeBytes -= taken
         admittedBytes += byteCount
         return true

@@ -295,7 +295,9 @@ package final class DataDirectory: Sendable {
     }
 
     /// The size of all files in the directory except the reserve.
-    package func bytesUsed() throws(StorageError) -> UInt64 {
+    package func bytesUsed() throws(StorageError) -> UInt64 { try Self.bytesUsed(in: path) }
+
+    static func bytesUsed(in path: String) throws(StorageError) -> UInt64 {
         try naming { () throws(SystemFailure) in
             var sum: UInt64 = 0
             for name in try SystemFiles.names(in: path) where name != DiskReserve.name {

@@ -209,6 +209,13 @@ enum SystemFiles {
             if failure.isAbsence { return 0 }
             throw failure
         }
-        return status.st_mode & S_IFMT == S_IFDIR ? try bytes(in: path) : UInt64(status.st_size)
+        guard status.st_mode & S_IFMT == S_IFDIR else { return UInt64(status.st_size) }
+        do throws(SystemFailure) {
+            return try bytes(in: path)
+        } catch {
+            // The folder of a snapshot may be deleted at any time.
+            if error.isAbsence { return 0 }
+            throw error
+        }
     }
 }

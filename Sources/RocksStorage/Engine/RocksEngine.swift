@@ -50,7 +50,7 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         path: String, options: RocksOptions, creating: Bool, readOnly: Bool = false,
         lease: any Sendable
     ) throws(StorageError) {
-        space = SpaceGate(path: path)
+        space = SpaceGate(path: path, quota: options.quota)
         self.options = options
         records = RecordCache(byteCount: options.recordCacheBytes)
         database = try RocksDatabase(

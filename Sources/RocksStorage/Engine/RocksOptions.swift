@@ -36,6 +36,8 @@ package struct RocksOptions: Sendable {
     /// invisible to every reader, however old its view is.
     package var isGarbage: [ColumnFamily: @Sendable (UnsafeRawBufferPointer) -> Bool]
 
+    /// nil if the store may fill its file system.
+    package var quota: DirectoryQuota?
     package var failpoints = FailpointRegistry()
 
     /// Memory of an open table outside the cache: its reader, properties and name.
@@ -45,7 +47,7 @@ package struct RocksOptions: Sendable {
 
     /// - Parameters:
     ///   - machine: connections get half of its file descriptors.
-    ///   - diskBytes: the size of the file system that holds the data.
+    ///   - diskBytes: the size of the file system that holds the data, or of the quota.
     package init(for machine: MachineResources, diskBytes: UInt64) {
         let memoryBytes = machine.memoryBytes
         // A quarter of the memory. Another quarter is for connections, requests and memtables, and

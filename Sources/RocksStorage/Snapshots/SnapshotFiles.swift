@@ -24,6 +24,8 @@ package final class SnapshotFiles: @unchecked Sendable {
     private var span = 0
     /// The size of the completed tables of each span, by that index.
     private var spanBytes: [Int: UInt64] = [:]
+    /// The size that the sender has announced.
+    private var expectedBytes: UInt64 = 0
     /// Nil until the snapshot is complete.
     package private(set) var record: SnapshotRecord?
 
@@ -49,11 +51,32 @@ package final class SnapshotFiles: @unchecked Sendable {
         rocksdb_envoptions_destroy(environment)
     }
 
+    /// Claims the space for the whole snapshot, before its first key. Otherwise several snapshots
+    /// that each fit could fill the disk together, and none would be completed.
+    /// - Parameter others: the incoming snapshots, which keep their claims.
+    package func reserve(_ byteCount: UInt64, beside others: [SnapshotFiles]) throws(StorageError) {
+        let claimed = others.reduce(0) { $0 + $1.outstandingBytes }
+        let (sum, isTooLarge) = byteCount.addingReportingOverflow(claimed)
+        guard !isTooLarge, engine.space.mayStore(sum) else {
+            throw .full(
+                "the disk has no space for an incoming snapshot of \(byteCount) bytes, beside "
+                    + "\(claimed) for others; free some space, or add a store")
+        }
+        expectedBytes = byteCount
+    }
+
+    /// The part of the reserved space that is not occupied yet.
+    private var outstandingBytes: UInt64 {
+        guard record == nil else { return 0 }
+        let written = spanBytes.values.reduce(tableIsOpen ? tableBytes : 0, +)
+        return expectedBytes - min(expectedBytes, written)
+    }
+
     /// Appends keys of the region's spans in ascending order. Each span has its own tables: a table
     /// that surrounds the keys of other regions could not be ingested below them.
     package func append(_ batch: WriteBatch, of region: RegionDescriptor) throws(StorageError) {
         invariant(record == nil, "a complete snapshot gets no more keys")
-        guard engine.hasRoom(for: UInt64(2 * batch.byteCount)) else {
+        guard engine.space.mayStore(UInt64(2 * batch.byteCount)) else {
             throw .full("the disk has no space for an incoming snapshot; free some space")
         }
         let starts = region.dataRanges.map(\.start.bytes)

@@ -1,5 +1,6 @@
 /// The size and the free space of a file system.
 private import Glibc
+internal import Storage
 
 package struct FileSystemSpace: Hashable, Sendable {
     /// Bytes that a process without privileges can write.
@@ -7,6 +8,8 @@ package struct FileSystemSpace: Hashable, Sendable {
     package var capacity: UInt64
     /// Number of inodes that are free; nil if there is no limit, as on btrfs.
     package var freeFiles: UInt64?
+    /// The part of it that the store may use, if that is limited.
+    var quota: DiskGuard.Quota?
 
     package init(free: UInt64, capacity: UInt64, freeFiles: UInt64?) {
         self.free = free

@@ -25,13 +25,16 @@ package final class SpaceGate: Sendable {
         self.measure = measure
     }
 
-    convenience init(path: String) {
+    convenience init(path: String, quota: DirectoryQuota?) {
         self.init { () throws(StorageError) in
+            var space: FileSystemSpace
             do throws(SystemFailure) {
-                return try fileSystemSpace(at: path)
+                space = try fileSystemSpace(at: path)
             } catch {
                 throw .unreadable("statvfs \(path): \(error.reason)")
             }
+            space.quota = try quota?.measure()
+            return space
         }
     }
 
@@ -44,7 +47,7 @@ package final class SpaceGate: Sendable {
         return state.withLock { state in
             state.disk.observe(
                 freeBytes: space.free, capacityBytes: space.capacity, freeFiles: space.freeFiles,
-                needs: needs)
+                needs: needs, quota: space.quota)
             return state.disk
         }
     }
@@ -75,13 +78,20 @@ package final class SpaceGate: Sendable {
 
     /// Whether a compaction that writes `byteCount` bytes may start; false if the disk does not
     /// respond.
-    func hasRoom(for byteCount: UInt64) -> Bool {
+    func hasRoom(for byteCount: UInt64) -> Bool { check { $0.mayCompact(byteCount) } }
+
+    /// The same for bytes that stay, and so count against the quota.
+    func mayStore(_ byteCount: UInt64) -> Bool { check { $0.mayStore(byteCount) } }
+
+    private func check(_ fits: (DiskGuard) -> Bool) -> Bool {
         do throws(StorageError) {
             let space = try lookAtSpace()
-            return state.withLock { state in
-                state.disk.observe(freeBytes: space.free, freeFiles: space.freeFiles)
-                return state.disk.mayCompact(byteCount)
+            let disk = state.withLock { state in
+                state.disk.observe(
+                    freeBytes: space.free, freeFiles: space.freeFiles, quota: space.quota)
+                return state.disk
             }
+            return fits(disk)
         } catch {
             return false
         }

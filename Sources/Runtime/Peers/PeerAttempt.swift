@@ -162,7 +162,9 @@ final class PeerAttempt: ClientReceiver {
             return
         }
         if isSnapshot {
-            client?.snapshot(self, .answered(try SnapshotAnswer(decoding: record.rest)))
+            let answer = try SnapshotAnswer(decoding: record.rest)
+            if let refusal = answer.refusal { client?.refusedSnapshot(self, because: refusal) }
+            client?.snapshot(self, .answered(answer))
         } else {
             client?.received(self, record)
         }

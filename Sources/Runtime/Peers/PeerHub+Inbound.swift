@@ -27,6 +27,8 @@ struct InboundStream {
     var clock = ClockRate()
     /// Whether the snapshot thread is writing a chunk.
     var hasChunkUnderWay = false
+    /// Whether the shard has admitted the region of the snapshot.
+    var isAdmitted = false
     var timer: Scheduled<Void>?
 }
 

@@ -131,11 +131,39 @@ extension PeerHub {
             return .malformed("a chunk of a snapshot before the response to the previous one")
         }
         stream.hasChunkUnderWay = true
+        let size = stream.hello?.snapshotBytes ?? 0
+        // While every store has every region, an overlap ends by itself when the parent has caught
+        // up, and the snapshot may arrive meanwhile.
+        guard !stream.isAdmitted, addresses.cluster.state != nil else {
+            store(record, name, size)
+            return nil
+        }
         let hub = NIOLoopBound(self, eventLoop: loop)
-        let receiver = settings.receiver
-        settings.snapshotThread.runIfActive(eventLoop: loop) { receiver.take(record) }
-            .whenSuccess { hub.value.taken(name, $0) }
+        settings.snapshotThread.runIfActive(eventLoop: loop) {
+            SnapshotReceiver.region(beginningWith: record)
+        }.whenSuccess { first in
+            guard let (region, origin) = first, let reason = hub.value.objection(to: region) else {
+                hub.value.inbound[name]?.isAdmitted = first != nil
+                return hub.value.store(record, name, size)
+            }
+            hub.value.taken(name, SnapshotAnswer(origin: origin, refusal: reason))
+        }
         return nil
+    }
+
+    /// Why a snapshot is not worth its transfer. The shard decides again when it is complete.
+    private func objection(to region: RegionDescriptor) -> String? {
+        guard let core = switchboard.all.first, !core.inspect({ $0.admits(snapshotOf: region) })
+        else { return nil }
+        return "store \(settings.identity.store) still has other data in the range of region "
+            + "\(region.route.region); the leader tries again"
+    }
+
+    private func store(_ record: Bytes, _ name: PeerTable.StreamID, _ size: UInt64) {
+        let hub = NIOLoopBound(self, eventLoop: loop)
+        settings.snapshotThread.runIfActive(eventLoop: loop) { [receiver = settings.receiver] in
+            receiver.take(record, ofSnapshotWith: size)
+        }.whenSuccess { hub.value.taken(name, $0) }
     }
 
     private func taken(_ name: PeerTable.StreamID, _ said: SnapshotAnswer?) {

@@ -39,6 +39,8 @@ final class PeerHub: @unchecked Sendable {
         var receiver: SnapshotReceiver
         /// Opens the view of the data for an outgoing snapshot.
         var openView: @Sendable () -> any EngineView
+        /// Estimates the size of a region; may block.
+        var measure: @Sendable (RegionDescriptor) throws(StorageError) -> UInt64
         /// Reads outgoing and writes incoming snapshots.
         var snapshotThread: NIOThreadPool
         var failpoints: FailpointRegistry
@@ -303,10 +305,12 @@ final class PeerHub: @unchecked Sendable {
 
     func hello(to store: StoreID, _ lane: PeerLane) -> PeerHello? {
         guard isStarted else { return nil }
-        return PeerHello(
+        var hello = PeerHello(
             cluster: settings.identity.cluster, store: settings.identity.store,
             addressee: store, incarnation: settings.identity.incarnation,
             address: ownAddress ?? "", wall: Clocks.wall(), lane: lane, level: .current)
+        if lane == .snapshot { hello.snapshotBytes = senders[store]?.byteCount ?? 0 }
+        return hello
     }
 }
 

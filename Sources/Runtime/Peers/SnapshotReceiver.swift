@@ -89,31 +89,47 @@ final class SnapshotReceiver: Sendable {
 
     // MARK: Input, on the snapshot thread
 
-    /// Stores a chunk and returns the response; nil if this failed, with the reason in the log.
-    func take(_ record: Bytes) -> SnapshotAnswer? {
-        do {
-            try failpoints.check(.snapshotArrived)
+    /// The region of a first chunk; nil for every other record, whose faults `take` reports.
+    static func region(beginningWith record: Bytes) -> (region: RegionDescriptor, origin: UInt64)? {
+        do throws(DecodeError) {
             let chunk = try SnapshotChunk(decoding: record)
-            return try answer(in: step(chunk.group, .came(chunk)), to: chunk, record.count)
+            var arrival = SnapshotArrival(of: chunk.group, chunk.snapshot, origin: chunk.origin)
+            return try arrival.take(chunk).map { _ in (arrival.region, chunk.origin) }
         } catch {
-            logger.warning(
-                "a chunk of a snapshot cannot be stored",
-                metadata: ["event": "snapshot_refused", "reason": "\(error)"])
             return nil
         }
     }
 
+    /// Stores a chunk and returns the response; nil if this failed, with the reason in the log.
+    /// - Parameter size: of the whole snapshot, as its sender has announced it.
+    func take(_ record: Bytes, ofSnapshotWith size: UInt64) -> SnapshotAnswer? {
+        var origin: UInt64?
+        do {
+            try failpoints.check(.snapshotArrived)
+            let chunk = try SnapshotChunk(decoding: record)
+            origin = chunk.origin
+            return try answer(in: step(chunk.group, .came(chunk)), to: chunk, record.count, size)
+        } catch {
+            logger.warning(
+                "a chunk of a snapshot cannot be stored",
+                metadata: ["event": "snapshot_refused", "reason": "\(error)"])
+            guard let origin, case StorageError.full(let reason) = error else { return nil }
+            return SnapshotAnswer(origin: origin, refusal: reason)
+        }
+    }
+
     private func answer(
-        in effects: [IncomingSnapshots.Effect], to chunk: SnapshotChunk, _ byteCount: Int
+        in effects: [IncomingSnapshots.Effect], to chunk: SnapshotChunk, _ byteCount: Int,
+        _ size: UInt64
     ) throws -> SnapshotAnswer? {
         for effect in effects {
             switch effect {
             case .answer(let answer): return answer
             case .refuse(let refusal): throw StorageError.unreadable("\(refusal)")
             case .write(let number, let arrival):
-                let done = try write(chunk, to: number, arrival)
+                let done = try write(chunk, to: number, arrival, size)
                 let effects = step(chunk.group, .written(number, done, byteCount: byteCount))
-                return try answer(in: effects, to: chunk, byteCount)
+                return try answer(in: effects, to: chunk, byteCount, size)
             case .tell, .install, .remove: break
             }
         }
@@ -121,7 +137,7 @@ final class SnapshotReceiver: Sendable {
     }
 
     private func write(
-        _ chunk: SnapshotChunk, to number: UInt64, _ arrival: SnapshotArrival
+        _ chunk: SnapshotChunk, to number: UInt64, _ arrival: SnapshotArrival, _ size: UInt64
     ) throws -> SnapshotArrival {
         var arrival = arrival
         do {
@@ -129,6 +145,10 @@ final class SnapshotReceiver: Sendable {
                 throw DecodeError(expected: "the chunk that is wanted", offset: 0)
             }
             let files = try files(of: number, arrival)
+            if chunk.number == 0 {
+                let all = regions.withLock { $0.values.flatMap(\.files.values) }
+                try files.reserve(size, beside: all)
+            }
             try files.append(batch, of: arrival.region)
             if arrival.isComplete { try finish(arrival, files) }
             return arrival

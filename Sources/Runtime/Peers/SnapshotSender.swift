@@ -22,6 +22,8 @@ final class SnapshotSender {
     private let reader: SnapshotReader
     /// nil until the position of the view was read.
     private var identity: SnapshotIdentity?
+    /// The estimated size, which the other store reserves.
+    private(set) var byteCount: UInt64 = 0
     private var sending: SnapshotSending
     private var record: Bytes?
     private var timer: Scheduled<Void>?
@@ -41,11 +43,12 @@ final class SnapshotSender {
 
     func start() {
         let bound = NIOLoopBound(self, eventLoop: hub.loop)
-        reader.open(on: hub.loop).whenComplete { result in
+        reader.open(on: hub.loop, measure: hub.settings.measure).whenComplete { result in
             let sender = bound.value
             guard !sender.isStopped else { return }
             switch result {
-            case .success(let identity):
+            case .success(let (identity, byteCount)):
+                sender.byteCount = byteCount
                 sender.identity = identity
                 sender.step(.deadlineReached)
             case .failure(let error):
@@ -135,8 +138,11 @@ final class SnapshotReader: @unchecked Sendable {
         self.failpoints = failpoints
     }
 
-    /// Opens the snapshot and returns its identity.
-    func open(on loop: any EventLoop) -> EventLoopFuture<SnapshotIdentity> {
+    /// Opens the snapshot and returns its identity and its size.
+    func open(
+        on loop: any EventLoop,
+        measure: @escaping @Sendable (RegionDescriptor) throws(StorageError) -> UInt64
+    ) -> EventLoopFuture<(SnapshotIdentity, UInt64)> {
         thread.runIfActive(eventLoop: loop) { [self] in
             let source = try SnapshotSource(
                 of: wanted.group, from: view, origin: origin, leaderTerm: wanted.term)
@@ -144,7 +150,7 @@ final class SnapshotReader: @unchecked Sendable {
                 throw StorageError.failed("the data does not yet contain entry \(wanted.atLeast)")
             }
             self.source = source
-            return source.snapshot
+            return (source.snapshot, try measure(source.region))
         }
     }
 

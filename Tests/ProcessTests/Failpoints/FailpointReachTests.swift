@@ -14,7 +14,9 @@ import Testing
     ]
 
     /// They take several nodes, and are reached by the tests of those.
-    private static let ofClusters = ["snapshot.", "join.", "change.", "lead.", "peer.", "forward."]
+    private static let ofClusters = [
+        "snapshot.", "join.", "change.", "lead.", "peer.", "forward.", "destroy.", "erase.",
+    ]
 
     @Test func everyPointIsReached() throws {
         try withFolder { folder in

@@ -167,9 +167,9 @@ import Testing
         let body =
             String(decoding: identity.encoded, as: UTF8.self)
             .split(separator: "\n").dropLast().joined(separator: "\n")
-            .replacingOccurrences(of: "format: 2", with: "format: 4") + "\nnew: thing\n"
+            .replacingOccurrences(of: "format: 2", with: "format: 5") + "\nnew: thing\n"
         try write(body + "checksum: \(checksum(body))\n", "IDENTITY")
-        #expect(refusal() == .newerFormat(path: path, found: 4, supported: 3))
+        #expect(refusal() == .newerFormat(path: path, found: 5, supported: 4))
     }
 
     /// An unreleased format is not converted.
