@@ -83,7 +83,7 @@ extension ActiveCluster {
 
 extension ClusterMap {
     static func notFound(_ region: GroupID) -> AdminAnswer {
-        .refused(.regionNotFound, "There is no region \(region). List them: martlet regions.")
+        .refused(.regionNotFound, "There is no region \(region). List them: martlet region list.")
     }
 
     func list(from key: Key, limit: Int) -> AdminAnswer {

@@ -61,8 +61,10 @@ struct ClusterMap: Sendable {
         }
     }
 
-    /// The inverse of the part by which a size has to change before it is written again.
-    private static let sizeStep: UInt64 = 32
+    /// A size is written again when it has changed by this part, and by so many bytes. Each new
+    /// leader measures a slightly different one.
+    private static let sizeShare: UInt64 = 16
+    private static let sizeStepMin: UInt64 = 4 << 10
 
     let mutations: PlacementMutations
     private var entries = SortedRegions()
@@ -110,10 +112,19 @@ struct ClusterMap: Sendable {
             return entry.range.end != new.region.range.end
         }
         guard replaced.allSatisfy({ supersedes(new, $0) }) else { return nil }
-        if let old = replaced.first, old.region == new.region, old.membership == new.membership,
-            max(old.bytes, new.bytes) - min(old.bytes, new.bytes) <= old.bytes / Self.sizeStep
-        {
-            return nil
+        var region = region
+        if let old = replaced.first {
+            // A leader reports no size before it has measured one.
+            if new.bytes == 0 {
+                region.record.bytes = old.bytes / (old.region.range == new.region.range ? 1 : 2)
+            }
+            let bytes = region.record.bytes
+            let step = old.bytes == 0 ? 0 : max(old.bytes / Self.sizeShare, Self.sizeStepMin)
+            if old.region == new.region, old.membership == new.membership,
+                max(old.bytes, bytes) - min(old.bytes, bytes) <= step
+            {
+                return nil
+            }
         }
         return MapEdit(region: region, reporter: store, replaced: replaced)
     }

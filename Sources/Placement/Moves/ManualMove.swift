@@ -26,7 +26,7 @@ struct ManualMove {
         let members = entry.record.membership
         let isThere = members.member(on: target).map(members.isVoter) ?? false
         guard members.member(on: source).map(members.isVoter) == true else {
-            let text = "Store \(source) has no voter of region \(region). See martlet regions."
+            let text = "Store \(source) has no voter of region \(region). See martlet region list."
             return (isThere ? .done : conflict(text), nil)
         }
         let progress = AdminAnswer.inProgress("Region \(region) is moving to store \(target).")
