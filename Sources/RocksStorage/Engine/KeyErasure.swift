@@ -71,8 +71,9 @@ package struct KeyErasure: Sendable {
     /// or what finds no space to be compacted, is left to `GarbageCensus`. Blocks for a long time.
     package func reclaim() throws(StorageError) {
         let least = UInt64(engine.options.tableBytes / Self.tableShareCompacted)
-        let large = try ranges.filter { range throws(StorageError) in
-            try engine.approximateBytes(of: range) >= least
+        var large: [KeyRange] = []
+        for range in ranges where try engine.approximateBytes(of: range) >= least {
+            large.append(range)
         }
         guard !large.isEmpty, engine.hasSpareRoom(for: 0) else { return }
         try engine.flush()
