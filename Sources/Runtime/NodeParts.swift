@@ -87,7 +87,9 @@ struct NodeParts {
         let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)
         let replicas = beginning.replicas.map {
-            $0.start(Self.raftSettings, generator: generator.split(), at: Clocks.monotonic())
+            $0.start(
+                Self.raftSettings, logBytesKept: beginning.logBytesKept,
+                generator: generator.split(), at: Clocks.monotonic())
         }
         cores = group.makeIterator().enumerated().map { index, loop in
             loop.execute { EngineStatistics.countNothingOnThisThread() }

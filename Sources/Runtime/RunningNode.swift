@@ -57,7 +57,7 @@ package final class RunningNode: Sendable {
             settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock)
         options.quota = settings.capacityBytes.map { DirectoryQuota($0, of: directory) }
         let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
-        let beginning = try StoreBeginning(recovered, in: directory, labels: settings.labels)
+        let beginning = try StoreBeginning(recovered, in: directory, settings)
         try Self.refuseUnprovable(beginning, settings.tls)
         let parts = NodeParts(
             settings, directory: directory, store: store, beginning: beginning, tls: tls,

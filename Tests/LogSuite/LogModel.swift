@@ -83,6 +83,13 @@ package struct LogModel: Sendable {
         }
     }
 
+    package mutating func destroy(in batch: inout LogBatch) {
+        batch.destroy(base.replica, of: group)
+        base.snapshot = SnapshotIdentity(position: .start, membership: Membership())
+        base.isDestroyed = true
+        (state, entries, records) = (.initial, [], [])
+    }
+
     private mutating func install(
         at index: LogIndex, _ generator: inout SeededGenerator, _ batch: inout LogBatch
     ) {

@@ -62,6 +62,13 @@ package enum LogSuite {
             batch = LogBatch()
             for _ in 0..<Int.random(in: 1...6, using: &generator) {
                 let index = Int.random(in: 0..<models.count, using: &generator)
+                if models[index].base.isDestroyed, generator.chance(2, in: 3) {
+                    models[index] = LogModel(models[index].group, in: &batch)
+                }
+                guard !models[index].base.isDestroyed, !generator.chance(1, in: 30) else {
+                    models[index].destroy(in: &batch)
+                    continue
+                }
                 // Mostly appends, so that there is something to compact and to replace.
                 let moves = LogMove.allCases + [.appendOne, .appendThree, .appendThree]
                 let move = moves[Int.random(in: 0..<moves.count, using: &generator)]
@@ -98,6 +105,35 @@ package enum LogSuite {
             try subject.log.write(batch)
             try check(subject, models, "long logs while entries are deleted")
         }
+    }
+
+    /// Logs that are longer than one write deletes are erased, with compacted entries among them.
+    /// One begins again in the same write, one in the next, one after a start, and one never.
+    package static func checkErasedLogs(_ subject: any LogSubject) throws {
+        var generator = SeededGenerator(seed: 3)
+        var batch = LogBatch()
+        var models = [1, 2, 3, 4, 5].map { LogModel(GroupID($0), in: &batch) }
+        for index in models.indices {
+            for round in 0..<2 * Limits.logEntriesDeletedPerWrite {
+                models[index].make(.appendThree, &generator, in: &batch)
+                if round == 700 { models[index].make(.compact, &generator, in: &batch) }
+            }
+            models[index].make(.voteOnly, &generator, in: &batch)
+        }
+        try subject.log.write(batch)
+        batch = LogBatch()
+        for index in 0..<4 { models[index].destroy(in: &batch) }
+        for index in 0..<3 {
+            models[index] = LogModel(models[index].group, in: &batch)
+            models[index].make(.appendThree, &generator, in: &batch)
+            try subject.log.write(batch)
+            batch = LogBatch()
+            try check(subject, models, "erased log \(index) has begun again")
+            let rest = try subject.log.entries(of: GroupID(4), in: 6_000..<6_001, byteLimit: 1)
+            guard rest.isEmpty else { throw LogMismatch("an erased entry can be read") }
+            if index > 0 { try subject.reopen() }
+        }
+        try check(subject, models, "erased logs reopened")
     }
 
     package static func check(

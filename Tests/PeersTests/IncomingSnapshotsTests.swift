@@ -273,4 +273,14 @@ import Testing
         #expect(host.step(.deadlineReached) == [.remove(1)])
         #expect(host.folders.isEmpty)
     }
+
+    /// The replica will never decide about them, and they would keep later snapshots out.
+    @Test func theSnapshotsOfADestroyedReplicaAreDeleted() throws {
+        var host = Host()
+        _ = try host.come(Self.chunk(Self.early, origin: 1, term: 1, 0, of: 1))
+        _ = host.step(.told(Self.early))
+        #expect(host.folders.count == 1)
+        _ = host.step(.abandoned)
+        #expect(host.folders.isEmpty && host.incoming.isEmpty)
+    }
 }

@@ -20,6 +20,19 @@ import Testing
 
     static func name(_ number: UInt64) -> PeerTable.StreamID { PeerTable.StreamID(number) }
 
+    @Test func anEarlierProgramIsRefusedOncePlacementBegins() throws {
+        var table = PeerTable(own: Self.own)
+        table.levelMin = .placement
+        let earlier = Self.hello { $0.level = .comparisons }
+        let verdict = table.open(Self.name(1), on: 1, earlier, at: .origin)
+        #expect(verdict == .refused(.lacksPlacement(earlier.store)))
+        let current = Self.hello(.snapshot) { ($0.level, $0.snapshotBytes) = (.placement, 9) }
+        #expect(try PeerHello(decoding: current.encoded) == current)
+        #expect(table.open(Self.name(2), on: 1, current, at: .origin) == .welcome(ending: []))
+        #expect(table.streams(of: current.store) == [Self.name(2)])
+        #expect(table.close(Self.name(2)) == nil && table.connected.isEmpty)
+    }
+
     @Test func strangersAreRefused() {
         let cases: [(PeerFault, (inout PeerHello) -> Void)] = [
             (.version(own: 1, theirs: 2), { $0.version = 2 }),

@@ -44,6 +44,22 @@ import Testing
         }
     }
 
+    @Test func aRefusalEndsTheTransferAtOnce() throws {
+        var host = Host()
+        #expect(host.wait() == [.open])
+        #expect(host.step(.welcomed) == [.read(0)])
+        host.send()
+        let refusal = try SnapshotAnswer(decoding: SnapshotAnswer(origin: 7, refusal: "no").encoded)
+        #expect(host.step(.answered(refusal)) == [.close, .ended(isThere: false)])
+    }
+
+    @Test func theRateCanBeChanged() {
+        var pace = SnapshotPace()
+        pace.bytesPerSecond = 1 << 20
+        #expect(pace.take(2 << 20, at: .origin) == .origin)
+        #expect(pace.take(1, at: .origin) == .origin + .seconds(2))
+    }
+
     @Test func oneChunkAfterTheOther() {
         var host = Host()
         #expect(host.wait() == [.open])

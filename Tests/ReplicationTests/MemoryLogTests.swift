@@ -21,6 +21,8 @@ private final class MemorySubject: LogSubject {
 
     @Test func longLogs() throws { try LogSuite.checkLongLog(MemorySubject()) }
 
+    @Test func erasedLogs() throws { try LogSuite.checkErasedLogs(MemorySubject()) }
+
     /// History: (1) a leader's append was to be read, (2) its successor overwrote those entries,
     /// (3) they left under the old term.
     @Test func anAppendTakesOnlyItsOwnEntries() throws {

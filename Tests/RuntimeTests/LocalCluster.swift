@@ -23,13 +23,17 @@ final class LocalCluster {
     private let folder = RunningNodeTests.temporaryFolder()
     private var members: [Int: Member] = [:]
 
+    private var replicas = NodeSettings.defaultReplicas
+
     var nodes: [Int] { members.keys.sorted() }
 
     /// Runs a test with a cluster in which all nodes are voters.
     static func with(
-        _ count: Int, _ body: (LocalCluster) async throws -> Void
+        _ count: Int, replicas: Int = NodeSettings.defaultReplicas,
+        _ body: (LocalCluster) async throws -> Void
     ) async throws {
         let cluster = LocalCluster()
+        cluster.replicas = replicas
         defer { try? FileManager.default.removeItem(atPath: cluster.folder) }
         do {
             for node in 1...count { try await cluster.start(node) }
@@ -70,13 +74,14 @@ final class LocalCluster {
                     cluster: $0.cluster, clusterName: $0.name, store: UInt64($0.store) ?? 0,
                     created: now)
             })
-        let settings = NodeSettings(
+        var settings = NodeSettings(
             dataDirectory: path, listen: [NodeSettings.Endpoint(host: "127.0.0.1", port: 0)],
             cores: 2, tls: nil, takesClearFromAnywhere: false, cacheBytes: 16 << 20,
             connections: 100, allowedHosts: [],
             build: BuildInfo(version: "0.0.0", revision: "abc", swift: "6.3"),
             logLinesDropped: { 0 }, servesFailpoints: false,
             peers: members.reduce(into: [:]) { $0[StoreID(UInt32($1.key))] = $1.value.url })
+        settings.replicas = replicas
         let failpoints = FailpointRegistry(
             try FailpointSetting.list(text), generator: SeededGenerator(seed: UInt64(number))
         ) { _ in }
@@ -89,6 +94,10 @@ final class LocalCluster {
             node: node, failpoints: failpoints,
             client: HTTPClient(Origin(scheme: .http, host: "127.0.0.1", port: port)),
             url: "http://127.0.0.1:\(port)")
+    }
+
+    func file(_ name: String, of number: Int) throws -> Data {
+        try Data(contentsOf: URL(filePath: "\(folder)/n\(number)/\(name)"))
     }
 
     /// As a signal does it.
@@ -128,7 +137,7 @@ final class LocalCluster {
         at node: Int
     ) async throws -> ClientResponse {
         var headers = [ClientHeader("request-timeout", timeout)]
-        if body != nil, method == "POST" {
+        if body != nil, method != "PUT" {
             headers.append(ClientHeader("content-type", "application/json"))
         }
         return try await #require(members[node]).client.send(

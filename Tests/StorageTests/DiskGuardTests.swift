@@ -122,4 +122,36 @@ import Testing
         #expect(disk(free: capacity, of: capacity, files: 192).maySetAside(mebibyte))
         #expect(!disk(free: capacity, of: capacity, files: 191).maySetAside(mebibyte))
     }
+
+    private func disk(using used: UInt64, ofQuota quota: UInt64, free: UInt64) -> DiskGuard {
+        var disk = DiskGuard()
+        disk.observe(
+            freeBytes: free * mebibyte, capacityBytes: 1 << 40, freeFiles: nil, needs: needs(),
+            quota: .init(capacityBytes: quota * mebibyte, usedBytes: used * mebibyte))
+        return disk
+    }
+
+    /// The engine's needs fit beside the quota, so nearly all of it is for data.
+    @Test func aQuotaLimitsWritesButNotWhatFreesSpace() {
+        var roomy = disk(using: 60, ofQuota: 64, free: 1_000)
+        #expect(!roomy.isFull && roomy.isTight)
+        #expect(roomy.space.capacityBytes == 64 * mebibyte && roomy.space.freeBytes == 4 * mebibyte)
+        #expect(roomy.mayStore(4 * mebibyte) && !roomy.mayStore(5 * mebibyte))
+        #expect(roomy.admit(1 << 20, storesNothing: false)?.free == 4 * mebibyte)
+        #expect(roomy.admit(1 << 10, storesNothing: false) == nil)
+        #expect(!disk(using: 10, ofQuota: 64, free: 1_000).isTight)
+
+        var beyond = disk(using: 70, ofQuota: 64, free: 1_000)
+        #expect(beyond.isFull && beyond.space.freeBytes == 0)
+        #expect(beyond.mayFlush && beyond.mayCompact(100 * mebibyte))
+        #expect(beyond.admit(1 << 10, storesNothing: true) == nil)
+        #expect(beyond.admit(1, storesNothing: false)?.free == 0)
+        let isReplicated = beyond.admitReplicated(1)
+        #expect(!isReplicated)
+    }
+
+    @Test func aQuotaDoesNotHideAFullDisk() {
+        let disk = disk(using: 1, ofQuota: 64, free: 20)
+        #expect(disk.isFull && disk.space.freeBytes == 20 * mebibyte)
+    }
 }

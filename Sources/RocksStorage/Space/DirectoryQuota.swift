@@ -2,7 +2,7 @@
 ///
 /// It adds up the sizes of all files. That takes long in a large store, so a sum is used again
 /// until the next one costs only a small share of the time.
-package import Storage
+internal import Storage
 private import Synchronization
 
 package final class DirectoryQuota: Sendable {

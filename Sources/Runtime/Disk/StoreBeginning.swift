@@ -12,13 +12,21 @@ struct StoreBeginning: Sendable {
     let replicas: [RecoveredReplica]
     let past: StorePast
     private(set) var placement = PlacementOptions()
+    private(set) var logBytesKept = LogBytesKept()
+
+    /// The shares of a small capacity that logs may keep for other stores, as divisors. Beyond
+    /// them a store gets a snapshot, which is small too.
+    private static let logShares = (leader: 8, follower: 32)
 
     init(
-        _ recovered: RecoveredStore, in directory: DataDirectory, labels: [String: String]
+        _ recovered: RecoveredStore, in directory: DataDirectory, _ settings: NodeSettings
     ) throws(StorageError) {
         replicas = recovered.replicas
         past = StorePast(recovered, cluster: try KeptCluster.read(in: directory))
-        placement.labels = labels
+        let capacity = Int(clamping: settings.capacityBytes ?? .max)
+        logBytesKept.byLeader = min(logBytesKept.byLeader, capacity / Self.logShares.leader)
+        logBytesKept.byFollower = min(logBytesKept.byFollower, capacity / Self.logShares.follower)
+        placement.labels = settings.labels
         placement.founding = try directory.readFounding().map { PlacementSettings(replicas: $0) }
     }
 

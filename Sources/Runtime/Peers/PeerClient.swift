@@ -22,7 +22,7 @@ final class PeerClient {
     private var timer: (at: Instant, task: Scheduled<Void>)?
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
     private var complaint: String?
-    private(set) var isSought = false
+    private var isSought = false
     /// The last time of an envelope, or the deadline of a request if that is later.
     private(set) var usedUntil = Clocks.monotonic()
     /// The envelopes that wait for the first attempt, in order; nil when the wait is over.

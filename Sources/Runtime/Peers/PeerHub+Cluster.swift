@@ -34,23 +34,14 @@ extension PeerHub {
         for store in known.sorted() where state.table.hasRemoved(store) { forget(store) }
         for (store, address) in state.table.addresses where store != own {
             // An address from a greeting is newer than one that has been in the table all along.
-            let earlier = before?.table[store]
-            if let earlier, earlier != address { addresses.learn(store, address) }
-            if earlier == nil, hasMoved(from: state) { client(for: store)?.seek() }
+            guard let earlier = before?.table[store], earlier != address else { continue }
+            addresses.learn(store, address)
         }
         guard idleCheck == nil else { return }
         let pause = TimeAmount(Limits.peerIdleCheck)
         idleCheck = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { [self] _ in
             closeUnused(at: Clocks.monotonic())
         }
-    }
-
-    /// Whether other stores have a wrong address of this one until it greets them.
-    private func hasMoved(from state: ClusterState) -> Bool {
-        guard let ownAddress, let listed = state.table[settings.identity.store] else {
-            return false
-        }
-        return listed != ownAddress
     }
 
     private func refuseEarlierPrograms() {
@@ -65,11 +56,10 @@ extension PeerHub {
         switchboard.all.first?.inspect { $0.sharesRegion(with: store) } ?? false
     }
 
-    func closeUnused(at now: Instant) {
-        guard isStarted, let state = addresses.cluster.state else { return }
+    private func closeUnused(at now: Instant) {
+        guard isStarted else { return }
         for (store, client) in clients where client.usedUntil + Limits.peerIdle <= now {
-            let owesGreeting = client.isSought && hasMoved(from: state)
-            guard !owesGreeting, senders[store] == nil, !sharesRegion(with: store) else {
+            guard senders[store] == nil, !sharesRegion(with: store) else {
                 client.use(until: now)
                 continue
             }

@@ -18,6 +18,27 @@ import Testing
 
     @Test func longLogs() throws { try LogSuite.checkLongLog(RocksLogSubject()) }
 
+    @Test func erasedLogs() throws { try LogSuite.checkErasedLogs(RocksLogSubject()) }
+
+    /// Also if no write follows the tombstone.
+    @Test func anErasedLogGivesItsSpaceBack() throws {
+        let subject = try RocksLogSubject()
+        var generator = SeededGenerator(seed: 9)
+        var batch = LogBatch()
+        var model = LogModel(GroupID(1), in: &batch)
+        while batch.byteCount < 512 << 10 { model.make(.appendThree, &generator, in: &batch) }
+        try subject.log.write(batch)
+        try subject.reclaim()
+        batch = LogBatch()
+        model.destroy(in: &batch)
+        try subject.log.write(batch)
+        try subject.reopen()
+        #expect(try subject.isMostlyGarbage())
+        try subject.reclaim()
+        #expect(try !subject.isMostlyGarbage())
+        try LogSuite.check(subject, [model], "after the space was given back")
+    }
+
     /// A store in place of one that is gone would hide that it is gone.
     @Test func aMissingLogIsNotMadeAnew() throws {
         let folder = TemporaryFolder()

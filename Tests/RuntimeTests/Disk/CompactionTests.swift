@@ -38,6 +38,30 @@ import Testing
         clock.advance(at: .origin + .seconds(second)) { OpenViews(newestSequence: 1) }
     }
 
+    /// An arriving region may have an earlier time than all others.
+    @Test func afterASuspensionOnlyTheNewTimeCounts() {
+        let clock = CompactionClock()
+        let isGarbage = clock.isGarbage(FailpointRegistry())
+        func drops(_ expiry: UInt64) -> Bool {
+            RawRecord.encode([], expiresAt: WallTime(milliseconds: expiry))
+                .withUnsafeBytes(isGarbage)
+        }
+        let kept = Limits.expiredSecondsKept
+        clock.note(WallTime(milliseconds: 5_000))
+        for seconds in [0, kept] { advance(clock, toSecond: seconds) }
+        #expect(drops(2_000))
+        clock.suspend()
+        clock.note(nil)
+        advance(clock, toSecond: 2 * kept)
+        #expect(!drops(2_000) && !drops(500))
+        clock.note(WallTime(milliseconds: 1_000))
+        for seconds in [3 * kept, 4 * kept] { advance(clock, toSecond: seconds) }
+        #expect(!drops(2_000) && drops(500))
+        // A later time waits for the horizon again, although it has once been further.
+        clock.note(WallTime(milliseconds: 3_000))
+        #expect(!drops(2_000))
+    }
+
     /// The next compaction drops the values that a failpoint has kept.
     @Test func expiredValuesGoUnlessKept() throws {
         try withEngine("compaction.expired=1*return(kept);compaction.begin=yield") {
