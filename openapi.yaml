@@ -1063,6 +1063,11 @@ paths:
       description: |
         A change applies to all nodes at once and needs no restart. A longer history does not return
         versions that are removed already: `oldest_time` stays until the history is as long as the setting.
+
+        The settings other than `history_seconds` concern the placement of replicas. They need a leader
+        of region 1 that knows them (`store_outdated`), and are changed first. A request with one of them
+        can be repeated as it is, and takes no `Idempotency-Key`. The response to a request with that
+        field omits them.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -1175,7 +1180,10 @@ paths:
       operationId: listStores
       tags: [Cluster]
       summary: The stores of the cluster
-      description: The view of the node that responds, which may be slightly outdated.
+      description: |
+        The view of the node that responds, which may be slightly outdated. Once regions are placed on a
+        subset of the stores (`placement_active`), the node asks the leader of region 1. Without an answer
+        within a second, it returns what it knows itself (`partial`).
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       responses:
@@ -1190,6 +1198,9 @@ paths:
         store gets a number that was never used before, receives all data, and becomes a voter when
         it has caught up. Send the request to the leader; other stores respond with `not_leader` and
         its address. In a cluster with TLS the client needs the certificate of a store.
+
+        With `placement_active`, any node accepts the request. The new store is a `learner` until its first
+        report, and then receives its share of the regions.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
       requestBody:
@@ -1214,11 +1225,39 @@ paths:
         Removes a store that has failed or is no longer needed. Its number is never used again. Send
         the request to the leader; other stores respond with `not_leader`. The leader itself cannot
         be removed (`store_leads`): transfer the leadership to another store first.
+
+        With `placement_active`, any node accepts the request for any store, and the store's replicas are
+        copied to others first. If that takes longer than the request may, the response is
+        `outcome_unknown` and the removal continues. `DELETE /v1/stores/{store_id}/drain` cancels it.
       parameters:
         - { $ref: '#/components/parameters/StoreId' }
         - { $ref: '#/components/parameters/Pretty' }
       responses:
         '200': { $ref: '#/components/responses/StoreList' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    patch:
+      operationId: changeStore
+      tags: [Cluster]
+      summary: Empty a store, or let it have data again
+      description: |
+        With `empty: true`, all replicas of the store move to others, and it gets none, also after a
+        restart. It still responds to requests. The response comes as soon as this is recorded; the store's
+        `state` is `emptying` and then `empty`. At least `replicas` other stores have to remain
+        (`membership_conflict`). Any node accepts the request.
+      parameters:
+        - { $ref: '#/components/parameters/StoreId' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/StoreChange' }
+      responses:
+        '200': { $ref: '#/components/responses/StoreList' }
+        '400': { $ref: '#/components/responses/Problem' }
         '404': { $ref: '#/components/responses/Problem' }
         '409': { $ref: '#/components/responses/Problem' }
         '503': { $ref: '#/components/responses/Problem' }
@@ -1243,14 +1282,48 @@ paths:
         '409': { $ref: '#/components/responses/Problem' }
         '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+    delete:
+      operationId: undrainStore
+      tags: [Cluster]
+      summary: Let a store have leaders and data again
+      description: |
+        Ends the emptying or the removal of the store; any node accepts the request for that. If it is sent
+        to this store, it also ends a drain of its leaders.
+      parameters:
+        - { $ref: '#/components/parameters/StoreId' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200': { $ref: '#/components/responses/StoreList' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/moves:
+    get:
+      operationId: listMoves
+      tags: [Cluster]
+      summary: The replicas that are moving between stores
+      description: |
+        Up to 1000 moves with their reasons, and what keeps other regions from moving. Both lists are empty
+        while every store has every region.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The moves, as the leader of region 1 knows them.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/MoveList' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/regions:
     get:
       operationId: listRegions
       tags: [Cluster]
       summary: The regions of the cluster
       description: |
-        The regions that the responding node has, in key order: all raw keys precede the keys of
-        `/v1/kv`. With `key`, only the region that contains this key.
+        The regions in key order: all raw keys precede the keys of `/v1/kv`. With `key`, only the region
+        that contains this key. Every node lists all regions, including those of which it has no replica.
       parameters:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }
@@ -1302,12 +1375,41 @@ paths:
         '409': { $ref: '#/components/responses/Problem' }
         '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/regions/{region_id}/move:
+    post:
+      operationId: moveRegion
+      tags: [Cluster]
+      summary: Move a replica of a region to another store
+      description: |
+        Copies the region to one store and then removes it from the other. Requests for its keys continue.
+        The response comes when the move is complete. If that takes longer than the request may, it is
+        `outcome_unknown` and the move continues; the request can be repeated. Any node accepts it.
+
+        The cluster needs more stores than `replicas` (`membership_conflict`). Balancing may move the
+        replica again, unless the setting `balance` is false.
+      parameters:
+        - { $ref: '#/components/parameters/RegionId' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RegionMove' }
+      responses:
+        '200': { $ref: '#/components/responses/Region' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/regions/{region_id}/transfer-leader:
     post:
       operationId: transferLeader
       tags: [Cluster]
       summary: Transfer the leadership of a region
-      description: Send the request to the leader; other stores respond with `not_leader` and its address.
+      description: |
+        Send the request to the leader; other stores respond with `not_leader` and its address. The new
+        leader needs a replica of the region (`membership_conflict`).
       parameters:
         - { $ref: '#/components/parameters/RegionId' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -1987,15 +2089,53 @@ components:
           minimum: 60
           maximum: 2592000
           description: How long old versions of `/v1/kv` remain readable.
+        replicas:
+          type: integer
+          format: int32
+          minimum: 1
+          maximum: 7
+          description: |
+            The copies of each region; 5 in a new cluster. Once there are more stores than this, no node can
+            return to a version in which every store has every region.
+        spread_by:
+          type: array
+          maxItems: 8
+          items: { type: string, pattern: '^[A-Za-z0-9._/-]{1,63}$' }
+          description: |
+            The labels over whose values the copies of a region are spread, each once and the most important
+            first; `zone`, `rack` and `host` by default.
+        replace_after_seconds:
+          type: integer
+          format: int64
+          minimum: 5
+          maximum: 31536000
+          description: How long a store may be absent before its replicas are replaced; 600 by default.
+        move_bytes_per_second:
+          type: integer
+          format: int64
+          minimum: 65536
+          maximum: 1099511627776
+          description: The rate at which one store sends regions to others; 128 MiB/s by default.
+        balance:
+          type: boolean
+          description: With false, replicas move only to repair a region or to empty a store.
       additionalProperties: false
       example: { history_seconds: 3600 }
     Settings:
       type: object
+      description: |
+        See `SettingsChange`. The settings from `replicas` on are absent if the leader of region 1 runs an
+        earlier version, or has not sent them in time.
       required: [history_seconds]
       properties:
         history_seconds: { type: integer, format: int64 }
         oldest_version: { type: string, description: The oldest version that can be read. Absent while no version has been removed. }
         oldest_time: { type: string, format: date-time, description: The time of `oldest_version`. }
+        replicas: { type: integer, format: int32, description: Absent if every store keeps every region. }
+        spread_by: { type: array, items: { type: string } }
+        replace_after_seconds: { type: integer, format: int64 }
+        move_bytes_per_second: { type: integer, format: int64 }
+        balance: { type: boolean }
       example: { history_seconds: 600 }
     KvChange:
       type: object
@@ -2563,7 +2703,15 @@ components:
         idempotency_key_bytes: { type: integer, format: int64 }
         idempotency_answer_bytes: { type: integer, format: int64, description: 'The results of a request with an Idempotency-Key.' }
         idempotency_seconds: { type: integer, format: int64, description: 'How long the outcome of such a request is kept.' }
-        regions: { type: integer, format: int64, description: 'The regions of a cluster.' }
+        regions: { type: integer, format: int64, description: 'The regions of a store.' }
+        stores: { type: integer, format: int64, description: 'The stores of a cluster with `placement_active`.' }
+        replicas: { type: integer, format: int64, description: 'The copies of a region.' }
+        labels: { type: integer, format: int64, description: 'The labels of a store, and the names in `spread_by`.' }
+        label_bytes: { type: integer, format: int64, description: 'The name of a label, and its value.' }
+        replace_after_seconds_min: { type: integer, format: int64 }
+        replace_after_seconds_max: { type: integer, format: int64 }
+        move_bytes_per_second_min: { type: integer, format: int64 }
+        move_bytes_per_second_max: { type: integer, format: int64 }
       example:
         key_bytes: 4096
         value_bytes: 4194304
@@ -2593,6 +2741,14 @@ components:
         idempotency_answer_bytes: 65536
         idempotency_seconds: 86400
         regions: 16384
+        stores: 2048
+        replicas: 7
+        labels: 8
+        label_bytes: 63
+        replace_after_seconds_min: 5
+        replace_after_seconds_max: 31536000
+        move_bytes_per_second_min: 65536
+        move_bytes_per_second_max: 1099511627776
     NodeStatus:
       type: object
       required: [version, revision, node_id, store_id, started_at, uptime_seconds, ready, store, checks]
@@ -2654,6 +2810,27 @@ components:
           description: |
             What happened and what to do, if this store was removed from its cluster, or if another
             cluster uses its address. `stores` is then the last known list.
+        placement_active:
+          type: boolean
+          description: |
+            True once regions are placed on a subset of the stores. While it is absent, every store has every
+            region, and the following members and those of `Store` from `system_voter` on are absent too.
+        partial:
+          type: boolean
+          description: |
+            True if the leader of region 1 has not answered. The list is then the node's own copy, without
+            the following members and without the numbers of each store.
+        replicas: { type: integer, format: int32, description: The setting of this name. }
+        regions: { type: integer, format: int64, description: 'The regions of the cluster, including the system region.' }
+        regions_lacking_replicas: { type: integer, format: int64, description: 'The regions with fewer voters on running stores than they should have.' }
+        moves: { type: integer, format: int64, description: 'The moves in progress, up to 1000.' }
+        tolerated_failures:
+          type: integer
+          format: int32
+          description: How many more stores may fail before some region has no majority; negative if one has none.
+        repair_paused:
+          type: boolean
+          description: True while so many stores are absent that their replicas are not replaced.
         stores: { type: array, items: { $ref: '#/components/schemas/Store' } }
       example:
         cluster_id: 0195f2c4a7e04c6d9a70d6a2c2f0e7b1
@@ -2671,11 +2848,13 @@ components:
           type: string
           description: |
             `leader`, `voter`, or `learner`, which receives all data but does not vote yet. Later
-            versions may add others.
+            versions may add others. With `placement_active`, `leader` is the leader of region 1, and a store
+            is a `learner` until its first report.
         reachable:
           type: boolean
           description: |
-            Whether the store that responds has a connection to it. Always true for itself.
+            Whether the store that responds has a connection to it. Always true for itself. If the two share
+            no region, whether its reports reach the leader of region 1.
         draining:
           type: boolean
           description: |
@@ -2685,13 +2864,72 @@ components:
           type: boolean
           description: |
             True if its disk has no space for further data, otherwise absent. The leader knows it for
-            all stores, other stores only for themselves.
+            the members of region 1, other stores only for themselves.
+        system_voter: { type: boolean, description: 'True if it votes in region 1, otherwise absent.' }
+        state:
+          type: string
+          description: |
+            `up`; `down` while its reports are missing; `dead` once its replicas are being replaced;
+            `emptying`, `empty`, or `leaving` during its removal. Later versions may add others.
+        labels: { type: array, items: { type: string }, description: 'Each as in `--label`: `name=value`.' }
+        regions: { type: integer, format: int64, description: 'The regions of which it has a replica.' }
+        leaders: { type: integer, format: int64, description: 'The regions that it leads.' }
+        bytes: { type: integer, format: int64, description: 'The estimated size of its regions.' }
+        target_bytes: { type: integer, format: int64, description: 'About what `bytes` will be when the cluster is in balance.' }
+        capacity_bytes: { type: integer, format: int64, description: 'Its `--capacity`, or the size of its file system; 0 before its first report.' }
+        free_bytes: { type: integer, format: int64, description: 'The unused part of `capacity_bytes`.' }
       example: { store_id: '2', address: 'http://10.0.0.2:7171', role: learner, reachable: true }
+    StoreChange:
+      type: object
+      additionalProperties: false
+      required: [empty]
+      properties:
+        empty: { type: boolean, description: Whether the store gives all its replicas to others. }
+      example: { empty: true }
+    MoveList:
+      type: object
+      required: [moves, blocked, repair_paused]
+      properties:
+        moves: { type: array, items: { $ref: '#/components/schemas/ReplicaMove' } }
+        blocked: { type: array, items: { $ref: '#/components/schemas/BlockedRegions' } }
+        repair_paused: { type: boolean, description: 'As in `StoreList`.' }
+      example:
+        moves:
+          - { region_id: '12', from_store_id: '2', to_store_id: '7', step: copying, reason: an operator has requested it, bytes: 536870912 }
+        blocked: []
+        repair_paused: false
+    ReplicaMove:
+      type: object
+      required: [region_id, step, reason, bytes]
+      properties:
+        region_id: { type: string }
+        from_store_id: { type: string, description: Absent if the region only gains a replica. }
+        to_store_id: { type: string, description: Absent if the region only loses a replica. }
+        step: { type: string, description: '`adding`, `copying` or `removing`. Later versions may add others.' }
+        reason: { type: string, description: A text for people. }
+        bytes: { type: integer, format: int64, description: 'The estimated size of the region.' }
+      example: { region_id: '12', from_store_id: '2', to_store_id: '7', step: copying, reason: an operator has requested it, bytes: 536870912 }
+    BlockedRegions:
+      type: object
+      required: [regions, reason]
+      properties:
+        regions: { type: integer, format: int64, description: 'How many regions should move and cannot.' }
+        reason: { type: string, description: A text for people. }
+      example: { regions: 40, reason: no store has free space }
     RegionList:
       type: object
       required: [regions]
       properties:
-        regions: { type: array, items: { $ref: '#/components/schemas/Region' } }
+        regions:
+          type: array
+          items: { $ref: '#/components/schemas/Region' }
+          description: |
+            The regions with keys. Once region 1 is the system region, it is not among them: the last page
+            has it as `system_region`.
+        system_region: { $ref: '#/components/schemas/Region' }
+        partial:
+          type: boolean
+          description: True if the leader of region 1 has not answered, and only the node's own regions are listed.
         next_cursor: { type: string, description: Absent on the last page. }
       example:
         regions:
@@ -2706,6 +2944,11 @@ components:
       required: [region_id, term, commit_index, applied_index, replicas]
       properties:
         region_id: { type: string }
+        system:
+          type: boolean
+          description: |
+            True for region 1 in a cluster with `placement_active`. It then has the records of the cluster
+            and no keys, so it has neither a start nor an end.
         start: { type: string, description: The first key. Absent in the first region. }
         start_base64: { type: string }
         start_space: { type: string, description: 'The key space of the start: `raw` or `kv`.' }
@@ -2718,11 +2961,12 @@ components:
         commit_index:
           type: integer
           format: int64
-          description: The index of the last log entry that is known to be committed.
+          description: The index of the last log entry that is known to be committed; 0 on a store without a replica.
         applied_index:
           type: integer
           format: int64
           description: The index of the last log entry that the store that responds has applied.
+        bytes: { type: integer, format: int64, description: 'The estimated size. Present only with `placement_active`.' }
         replicas: { type: array, items: { $ref: '#/components/schemas/RegionReplica' } }
       example:
         region_id: '1'
@@ -2753,6 +2997,14 @@ components:
         key_base64: { type: string, minLength: 1 }
         space: { type: string, pattern: '^(raw|kv)$', description: The key space; `raw` by default. }
       example: { key: users/m }
+    RegionMove:
+      type: object
+      additionalProperties: false
+      required: [from_store_id, to_store_id]
+      properties:
+        from_store_id: { type: string, pattern: '^[1-9][0-9]{0,8}$', description: The store that has the replica. }
+        to_store_id: { type: string, pattern: '^[1-9][0-9]{0,8}$', description: 'Another store, which gets it.' }
+      example: { from_store_id: '2', to_store_id: '7' }
     LeaderTransfer:
       type: object
       additionalProperties: false

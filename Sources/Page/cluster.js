@@ -4,15 +4,18 @@ import { capitalised, counted, named, size } from "./format.js";
 
 /**
  * @typedef {{store_id: string, address: string, role: string, reachable: boolean,
- *   draining?: boolean, disk_full?: boolean}} Store
+ *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
+ *   regions?: number, leaders?: number, bytes?: number}} Store
+ * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
+ *   regions_lacking_replicas?: number, tolerated_failures?: number}} Placement
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
- *   term: number, commit_index: number, applied_index: number,
+ *   system?: boolean, term: number, commit_index: number, applied_index: number,
  *   replicas: {store_id: string, role: string}[]}} Region
  * @typedef {{version: string, revision: string, store_id: string, started_at: string,
  *   uptime_seconds: number, store: {disk_free_bytes: number, disk_capacity_bytes: number},
  *   checks: {name: string, ok: boolean, detail: string}[]}} Status
  * @typedef {{name: string, status: Status, stores: Store[], regions: Region[],
- *   isDiskSlow: boolean}} Cluster
+ *   placement: Placement, isDiskSlow: boolean}} Cluster
  * @typedef {{level: import("./parts.js").Level, text: string, next: string}} Verdict
  * @typedef {{level: import("./parts.js").Level, text: string}} Change
  */
@@ -37,14 +40,15 @@ function sentenceAbout(stores, singular, plural) {
  * How many more voters may fail in the weakest region; negative if it has no majority.
  * @param {Cluster} cluster
  */
-function spareVoters({ stores, regions }) {
+function spareVoters({ stores, regions, placement }) {
   const reachable = new Set(idsOf(stores.filter((store) => store.reachable)));
-  const groups = [stores, ...regions.map((region) => region.replicas)];
+  const first = placement.placement_active ? stores.filter((store) => store.system_voter) : stores;
+  const groups = [first, ...regions.map((region) => region.replicas)];
   return groups.reduce((least, members) => {
     const voters = members.filter((member) => member.role !== "learner");
     const alive = voters.filter((voter) => reachable.has(voter.store_id)).length;
     return voters.length ? Math.min(least, alive - Math.floor(voters.length / 2) - 1) : least;
-  }, Infinity);
+  }, placement.tolerated_failures ?? Infinity);
 }
 
 /** @param {Cluster} cluster @returns {Verdict | undefined} */
@@ -69,6 +73,14 @@ function outage(cluster) {
       level: "bad",
       text: "This store cannot write to its disk.",
       next: `Free some space, and read its log: ${failing.map((c) => c.detail).join("; ")}.`,
+    };
+  }
+  if (cluster.placement.partial) {
+    return {
+      level: "bad",
+      text: "The leader of region 1 does not answer.",
+      next: "Transactions wait, and this page shows only the regions of this store. " +
+        "If this lasts, read the logs of the nodes.",
     };
   }
   const leaderless = regions.filter((region) => !region.leader_store_id).map((r) => r.region_id);
@@ -115,6 +127,11 @@ function warning(cluster) {
     const next = "A store votes once it has all data. Keep the other nodes running until then.";
     return { text: sentenceAbout(learners, "is joining.", "are joining."), next };
   }
+  const lacking = cluster.placement.regions_lacking_replicas;
+  if (lacking) {
+    const text = `${counted(lacking, "region")} with too few copies.`;
+    return { text, next: "martlet moves shows the repairs, and what blocks them." };
+  }
   if (stores.length !== 2) return undefined;
   return { text: "A cluster of two stops if either store fails.", next: "Add a third node." };
 }
@@ -133,8 +150,11 @@ export function verdictOn(cluster) {
     return { level: "good", text: "The node is healthy.", next };
   }
   const spare = spareVoters(cluster);
-  const margin = spare > 0 ? `${counted(spare, "store")} may fail without an outage.`
+  const { placement_active: isPlaced, moves } = cluster.placement;
+  const risk = isPlaced ? "No store may fail."
     : "Some regions are still being copied: keep all nodes running.";
+  const margin = (spare > 0 ? `${counted(spare, "store")} may fail without an outage.` : risk) +
+    (moves ? ` ${counted(moves, "move")} in progress.` : "");
   const text = `All ${count} stores are healthy.`;
   return { level: "good", text, next: `Every region has a leader. ${margin}` };
 }
@@ -167,6 +187,8 @@ export function changesBetween(before, after) {
   if (before.status.started_at !== after.status.started_at) {
     changes.push({ level: "warning", text: "This node restarted" });
   }
+  // A partial list lacks the regions of other stores, which would seem to appear.
+  if (before.placement.partial) return changes;
   const old = new Map(before.regions.map((region) => [region.region_id, region]));
   /**
    * @param {Change["level"]} level @param {(region: Region, was?: Region) => unknown} matches

@@ -15,7 +15,7 @@ const EVENTS_MAX = 100;
 /** The columns of the heat map, and the rates in all of them together. */
 export const ACTIVITY_COLUMNS_MAX = 90;
 const ACTIVITY_RATES_MAX = 200000;
-/** A store has at most 16,384 regions, and a few more while splits run at the same time. */
+/** The page shows the first 40,000 regions. One store has at most 16,384. */
 const REGIONS_PER_PAGE = 1000;
 const REGION_PAGES_MAX = 40;
 
@@ -24,9 +24,10 @@ async function loadRegions() {
   const regions = [];
   let cursor;
   for (let count = 0; count < REGION_PAGES_MAX; count++) {
-    /** @type {{regions: Region[], next_cursor?: string}} */
+    /** @type {{regions: Region[], system_region?: Region, next_cursor?: string}} */
     const page = await request("GET", "v1/regions", { limit: REGIONS_PER_PAGE, cursor });
     regions.push(...page.regions);
+    if (page.system_region) regions.push(page.system_region);
     cursor = page.next_cursor;
     if (!cursor) break;
   }
@@ -84,11 +85,11 @@ export class Monitor {
     }
     if (this.failure) this.#record([{ level: "good", text: "This node responds again" }]);
     this.failure = "";
-    const [status, { cluster_name: name, stores }, { text, time }, loaded] = answers;
+    const [status, { cluster_name: name, stores, ...placement }, { text, time }, loaded] = answers;
     const scrape = parseScrape(text);
     const regions = loaded ?? this.cluster?.regions ?? [];
     const isDiskSlow = total(scrape, "martlet_store_disk_slow") > 0;
-    this.#advance({ name, status, stores, regions, isDiskSlow }, scrape, time);
+    this.#advance({ name, status, stores, regions, placement, isDiskSlow }, scrape, time);
     // On average one page of regions per poll, however many there are.
     if (loaded) this.#pollsUntilRegions = Math.ceil(loaded.length / REGIONS_PER_PAGE);
     this.#pollsUntilRegions -= 1;

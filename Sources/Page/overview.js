@@ -1,7 +1,7 @@
 // The first view: the load of this node, the stores, and recent events.
 import { charts } from "./charts.js";
 import { html } from "./dom.js";
-import { clock, duration, size, whole } from "./format.js";
+import { capitalised, clock, duration, size, whole } from "./format.js";
 import { total } from "./metrics.js";
 import { bar, card, empty, facts, icon, state, table } from "./parts.js";
 
@@ -30,20 +30,30 @@ const CHARTS = [
 function stateOf(store) {
   if (!store.reachable) return state("bad", "Unreachable");
   if (store.disk_full) return state("bad", "Disk full");
+  if (store.state && !["up", "down"].includes(store.state)) {
+    return state(store.state === "empty" ? "neutral" : "warning", capitalised(store.state));
+  }
   if (store.draining) return state("warning", "Drained");
   return store.role === "learner" ? state("warning", "Joining") : state("good", "Up");
 }
 
 /** @param {Cluster} cluster @param {boolean} isOutdated */
-function storeTable({ status, stores, regions }, isOutdated) {
-  return table(["Store", "State", "Address", "#Regions", "Leads"], stores.map((store) => {
+function storeTable({ status, stores, regions, placement }, isOutdated) {
+  const sizes = placement.placement_active ? ["#Size"] : [];
+  return table(["Store", "State", "Address", "#Regions", ...sizes, "Leads"], stores.map((store) => {
     const id = store.store_id;
-    const held = regions.filter((region) => region.replicas.some((r) => r.store_id === id)).length;
-    const led = regions.filter((region) => region.leader_store_id === id).length;
+    const held = store.regions ??
+      regions.filter((region) => region.replicas.some((r) => r.store_id === id)).length;
+    const led = store.leaders ?? regions.filter((region) => region.leader_store_id === id).length;
+    const share = led / (placement.regions || regions.length);
+    // Without the leader of region 1, this node cannot count the regions of other stores.
+    const isUnknown = placement.partial && id !== status.store_id;
     return [
       [html("b", {}, id), id === status.store_id && html("span", { class: "tag" }, "this node")],
       isOutdated ? state("neutral", "Unknown") : stateOf(store),
-      html("code", {}, store.address), whole(held), bar(led / regions.length, whole(led)),
+      html("code", {}, store.address), isUnknown ? "–" : whole(held),
+      ...sizes.map(() => store.bytes === undefined ? "–" : size(store.bytes)),
+      isUnknown ? "–" : bar(share || 0, whole(led)),
     ];
   }));
 }

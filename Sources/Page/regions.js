@@ -19,6 +19,7 @@ const ROWS_PER_PAGE = 50;
 
 /** @param {Region} region @param {"start" | "end"} side */
 function bound(region, side) {
+  if (region.system) return html("span", { class: "faint" }, side === "start" ? "system" : "–");
   const space = region[side === "start" ? "start_space" : "end_space"];
   if (!space) return html("span", { class: "faint" }, side === "start" ? "first key" : "last key");
   const key = shown(field(region, side));
@@ -31,6 +32,7 @@ function bound(region, side) {
  * @param {Region} region @param {string} key
  */
 function contains(region, key) {
+  if (region.system) return false;
   /** @param {"start" | "end"} side @param {string | undefined} space */
   const place = (side, space) => (space === "kv" ? "1" : "0") + field(region, side);
   const start = place("start", region.start_space);
@@ -58,11 +60,18 @@ export class Regions {
 
   /** @param {Monitor} monitor @param {Cluster} cluster */
   draw(monitor, cluster) {
-    return [this.#heatMap(monitor.activity, cluster.regions), this.#table(monitor, cluster)];
+    // Only a local replica knows the log of its region.
+    const local = cluster.regions.filter((region) => region.commit_index > 0);
+    const remark = local.length < cluster.regions.length
+      ? " Only this store's regions are shown." : "";
+    return [this.#heatMap(monitor.activity, local, remark), this.#table(monitor, cluster)];
   }
 
-  /** @param {import("./monitor.js").Activity[]} activity @param {Region[]} regions */
-  #heatMap(activity, regions) {
+  /**
+   * @param {import("./monitor.js").Activity[]} activity @param {Region[]} regions
+   * @param {string} remark
+   */
+  #heatMap(activity, regions, remark) {
     const perBand = Math.ceil(regions.length / BANDS_MAX);
     const firsts = regions.filter((_, index) => index % perBand === 0);
     const bandOf = new Map(regions.map((r, index) => [r.region_id, Math.floor(index / perBand)]));
@@ -104,7 +113,7 @@ export class Regions {
           html("span", {}, activity.length ? clock(activity[activity.length - 1].to) : ""))),
       note(rate === undefined
         ? `${rows}. The colour shows committed log entries; under load, many writes share one. ` +
-          "The last region also logs the time of the cluster."
+          `Region 1 also logs the time of the cluster.${remark}`
         : `${short(rate)} entries/s in region ${firsts[y].region_id}` +
           `${perBand > 1 ? " and its neighbours" : ""}, ` +
           `from ${clock(activity[x].from)} to ${clock(activity[x].to)}.`));
@@ -133,8 +142,9 @@ export class Regions {
     const rows = found.slice(page * ROWS_PER_PAGE, (page + 1) * ROWS_PER_PAGE).map((region) => [
       html("b", {}, region.region_id), bound(region, "start"), bound(region, "end"),
       region.leader_store_id ? `Store ${region.leader_store_id}` : state("bad", "None"),
-      members(region, away), whole(region.term), whole(region.commit_index),
-      bar(rateOf(region) / most, rates ? short(rateOf(region)) : "–"),
+      members(region, away), whole(region.term),
+      region.commit_index ? whole(region.commit_index) : "–",
+      bar(rateOf(region) / most, rates && region.commit_index ? short(rateOf(region)) : "–"),
     ]);
     /** @param {number} to */
     const turn = (to) => {
@@ -154,7 +164,7 @@ export class Regions {
       }));
     const titles = ["Region", "From", "Before", "Leader", "Members", "#Term", "#Log index"];
     return card("regions", counted(regions.length, "region"), tools,
-      rows.length ? table([...titles, "Entries/s"], rows) : empty("This store has no such region."),
+      rows.length ? table([...titles, "Entries/s"], rows) : empty("No such region is known."),
       pages > 1 && html("div", { class: "pager" },
         button("Previous", () => turn(page - 1), { disabled: page === 0 }),
         `Page ${page + 1} of ${pages}`,

@@ -3,6 +3,7 @@
 import API
 import Base
 import Foundation
+import Placement
 import ProcessSupport
 import Testing
 
@@ -125,6 +126,12 @@ import Testing
         #expect(text.contains("maximum: \(Limits.timeToLiveSecondsMax)"))
         #expect(text.contains("minimum: \(Limits.historySeconds.lowerBound)\n"))
         #expect(text.contains("maximum: \(Limits.historySeconds.upperBound)"))
+        for range in [Limits.replaceAfterSeconds, Limits.moveBytesPerSecond] {
+            let bounds = "minimum: \(range.lowerBound)\n          maximum: \(range.upperBound)\n"
+            #expect(text.contains(bounds))
+        }
+        #expect(text.contains("minimum: 1\n          maximum: \(Limits.replicasMax)\n"))
+        #expect(text.contains("maxItems: \(Limits.labelsPerStore)\n"))
         #expect(text.contains("\(Limits.entriesPerPageDefault) by default"))
         #expect(text.contains("at \(Limits.bytesPerPage) bytes"))
         #expect(text.contains("response has at most \(Limits.batchAnswerBytes) bytes"))

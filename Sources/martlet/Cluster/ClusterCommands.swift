@@ -168,12 +168,10 @@ struct TransferLeaderCommand: AsyncParsableCommand {
 
     func run() async throws {
         let view = try await ClusterView.current(connection, output).view
-        let leader = try await view.leader(ofRegion: "\(region)", connection, output)
-        let response = try await leader.call(
-            "POST", Bytes("/v1/regions/\(region)/transfer-leader".utf8),
-            headers: [ClientHeader("content-type", "application/json")],
-            body: Bytes(#"{"store_id":"\#(store)"}"#.utf8), changes: .stores, json: output.isJSON)
-        let body = try await awaitLeader(response.body, leader)
+        let (answer, leader) = try await view.post(
+            "transfer-leader", #"{"store_id":"\#(store)"}"#, toRegion: "\(region)",
+            changes: .stores, connection, output)
+        let body = try await awaitLeader(answer, leader)
         try ShowRegionCommand.show(body, of: leader.origin, output)
     }
 

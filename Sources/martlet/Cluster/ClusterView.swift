@@ -1,4 +1,5 @@
 /// Reads `/v1/stores`, and connects to the stores that it lists.
+internal import API
 internal import Base
 internal import HTTP
 internal import Replication
@@ -99,6 +100,30 @@ struct ClusterView {
         }
         // Without a leader, the queried store explains why it refuses the request.
         return try connect(to: store.map { StoreID($0) } ?? own, options)
+    }
+
+    /// Sends a change to the leader of a region, and follows a refusal that names another leader.
+    /// The map of the cluster learns of a new leader with a delay.
+    func post(
+        _ action: String, _ body: String, toRegion region: String, changes: Connection.Change,
+        _ options: ConnectionOptions, _ output: OutputOptions
+    ) async throws(CommandFailure) -> (body: Bytes, leader: Connection) {
+        func send(to server: Connection) async throws(CommandFailure) -> ClientResponse {
+            try await server.exchange(
+                "POST", Bytes("/v1/regions/\(region)/\(action)".utf8),
+                headers: [ClientHeader("content-type", "application/json")], body: Bytes(body.utf8),
+                changes: changes)
+        }
+        var server = try await leader(ofRegion: region, options, output)
+        var response = try await send(to: server)
+        if ServerProblem(response).code == ProblemCode.notLeader.rawValue,
+            let address = try AnswerObject(response.body, of: server.origin).text("leader"),
+            let next = stores.last(where: { $0.address == address })
+        {
+            server = try connect(to: next.id, options)
+            response = try await send(to: server)
+        }
+        return (try server.success(response, changes: changes, json: output.isJSON).body, server)
     }
 
     func connect(

@@ -186,15 +186,11 @@ struct SplitRegionCommand: AsyncParsableCommand {
         let region =
             try AnswerObject(found, of: server.origin).objects("regions").first?.text("region_id")
             ?? "1"
-        let leader = try await view.leader(ofRegion: region, connection, output)
-        let response = try await leader.call(
-            "POST", Bytes("/v1/regions/\(region)/split".utf8),
-            headers: [ClientHeader("content-type", "application/json")],
-            body: Bytes(#"{"space":"\#(space)","key_base64":"\#(encoded)"}"#.utf8),
-            changes: .regions,
-            json: output.isJSON)
-        if output.isDocument { return try output.emitDocument(response.body) }
-        let halves = try AnswerObject(response.body, of: leader.origin).objects("regions")
+        let (body, leader) = try await view.post(
+            "split", #"{"space":"\#(space)","key_base64":"\#(encoded)"}"#, toRegion: region,
+            changes: .regions, connection, output)
+        if output.isDocument { return try output.emitDocument(body) }
+        let halves = try AnswerObject(body, of: leader.origin).objects("regions")
         ListRegionsCommand.show(halves, form, output)
     }
 }

@@ -47,6 +47,24 @@ struct StoreChangesTests {
         #expect(effects == wanted)
     }
 
+    @Test mutating func aStoreWithoutRegionOneDrainsAndYields() throws {
+        let (first, second) = (GroupChangeID(1), GroupChangeID(2))
+        expect(.drains(StoreID(4), Self.asker(1)), makes: [.change(.first, first, .yield, nil)])
+        let again = step(.drains(StoreID(4), Self.asker(2)))
+        #expect(Self.refusal(again)?.code == .changeInProgress)
+        expect(.told(first, .done), makes: [.done(Self.asker(1), about: StoreID(4))])
+        expect(.ends(nil), makes: [.change(.first, second, .yield, nil)])
+        expect(.told(second, .done), makes: [.yielded])
+    }
+
+    @Test mutating func aTransferNeedsAReplicaOnItsTarget() throws {
+        var view = try Self.view([1, 2, 3], next: 5)
+        view.status.membership.number = 1
+        view.table[StoreID(4)] = "http://four"
+        let effects = step(.asked(.transfer(region: 1, to: StoreID(4)), Self.asker(1), view))
+        #expect(Self.refusal(effects)?.detail.hasSuffix("move 1 --from 1 --to 4.") == true)
+    }
+
     private static func refusal(_ effects: [StoreChanges.Effect]) -> Problem? {
         guard effects.count == 1, case .refused(_, let problem) = effects[0] else { return nil }
         return problem
