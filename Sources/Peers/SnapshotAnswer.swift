@@ -1,5 +1,6 @@
 /// The response of a store to a chunk of an incoming snapshot; see `peers.proto`.
 package import Base
+internal import Replication
 
 package struct SnapshotAnswer: Hashable, Sendable {
     package var origin: UInt64
