@@ -9,6 +9,18 @@ extension Mutation {
             .refusedChangeStays, .readersKeepTheirLease, .leaderGoesByItsClock, .timeIsNotHeard,
             .timestampsWithoutLead, .lostCommitIsRollback, .readsHaveUnknownOutcome:
             true
+        default: isOfPlacement
+        }
+    }
+
+    /// Whether the bug needs a replica to move.
+    package var isOfPlacement: Bool {
+        switch self {
+        case .destroyedReplicaReturns, .outdatedMapDestroys, .erasureMeetsSnapshot,
+            .splitRevivesChild, .skippedKeysStay, .staleReplicasAreNotNamed, .ordersAreUnchecked,
+            .otherStoresHaveNoLocks, .leaderIgnoresClusterTime, .arrivalKeepsFilterTime,
+            .lateCallsJoinGrant, .joinedCallsShareTimestamps:
+            true
         default: false
         }
     }
@@ -48,7 +60,8 @@ extension Mutation {
             .safePointIsNotRecorded, .cleanupPassesSafePoint, .cleanupNeedsSpace,
             .regionsIssueTimestamps, .lateWaitersShareGrant, .latestReadPassesWrite,
             .splitsDivideLocks, .childForgetsSafePoint, .entriesAreUnbounded,
-            .expiriesRestartForever, .inlineWorkIsUnbounded,
+            .expiriesRestartForever, .inlineWorkIsUnbounded, .lateCallsJoinGrant,
+            .joinedCallsShareTimestamps,
             .readsHaveUnknownOutcome:
             true
         default: needsTwoPhases || needsLongCleanup

@@ -253,4 +253,8 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case leaderIgnoresClusterTime
     /// Compactions keep their time when a region with an earlier one arrives.
     case arrivalKeepsFilterTime
+    /// A call for timestamps joins a request that was sent before it arrived.
+    case lateCallsJoinGrant
+    /// The calls of one request for timestamps all begin at its first timestamp.
+    case joinedCallsShareTimestamps
 }

@@ -69,21 +69,21 @@ package struct CrashSweep: Sendable {
         return result
     }
 
-    /// Store 1 keeps the child of a split that it has not flushed, gives the parent away and gets it
-    /// back, and then loses region 1.
+    /// Store 1 keeps the child of a split that it has not flushed, gives the parent away and gets
+    /// it back, and then loses region 1.
     private static let moves = """
         set replicas 3
         set cores 2
         cluster 3 spare 1
         write a=1 at 1
-        write z=1 at 2
-        txn then k=1 at 3
+        write z=9 at 2
+        txn k=1 at 3
         await answers
         join 4
         await placed
         split m
         await splits
-        write b=1 at 2
+        write b=3 at 2
         await answers
         move z from 1 to 4
         await placed

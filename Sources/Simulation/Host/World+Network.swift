@@ -94,7 +94,7 @@ extension World {
     private func shipPlacement(_ message: PlacementMessage, _ link: Link) {
         if case .order = message { targetStepOfMove(on: nodes[link.from]) }
         var bytes = Bytes()
-        message.append(1, to: &bytes)
+        PeerEnvelope(core: 0, body: .placement(message)).encode(into: &bytes, at: events.now)
         let payload = Payload.placement(
             bytes, from: nodes[link.from].store, to: nodes[link.to].store)
         for _ in 0..<(network.isDoubled() ? 2 : 1) {
@@ -106,9 +106,10 @@ extension World {
 
     private func deliverPlacement(_ bytes: Bytes, from store: StoreID, to node: SimNode) {
         do throws(DecodeError) {
-            var reader = WireReader(bytes)
-            guard let field = try reader.next() else { return }
-            let message = try PlacementMessage(reading: reader.message(field))
+            let decoded = try PeerEnvelope(decoding: WireReader(bytes), at: events.now)
+            guard case .placement(let message) = decoded.body else {
+                return violate(.answers, "a message of placement arrives as \(decoded.body)")
+            }
             let envelope = Envelope(
                 from: UnitAddress(core: 0, unit: .shard, store: store),
                 to: UnitAddress(core: 0, unit: .shard), body: .placement(message))

@@ -3,6 +3,7 @@ internal import API
 internal import Base
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -29,6 +30,7 @@ extension World {
         if let placement = shape.placement {
             let isFounder = node.store.number <= shape.nodes
             settings.placement = placement.options(ofNode: node.id, isFounder: isFounder)
+            settings.placement.mutations = options.plannerMutations
             settings.sweepPause = min(settings.sweepPause, placement.reportPause * 4)
         }
         // Five regions stand for thousands.
@@ -37,6 +39,9 @@ extension World {
         }
         settings.cleanup = CleanupSettings(
             historyKept: World.historyKept, roundPause: World.garbageRoundPause)
+        if let kept = shape.placement?.outcomeKept {
+            (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)
+        }
         var commitLimits = CommitLimits(keys: shape.commits.keysPerPart)
         commitLimits.stepTimeout = shape.commits.stepTimeout
         var raft = raftSettings

@@ -122,6 +122,7 @@ extension World {
         note(node.id, .named("disk"), "drops what expired before \(wall.milliseconds)")
         guard node.disk.failure == nil, node.disk.failsNext == nil else { return }
         do throws(StorageError) {
+            if shape.placement != nil { try checkCompaction(upTo: wall, on: node) }
             try node.disk.compact { RawRecord.isExpired($0, at: wall) }
         } catch {
             note(node.id, .named("disk"), "cannot compact: \(error)")

@@ -1,12 +1,14 @@
 /// Known bugs switched on one at a time: which checker finds each, and how many worlds it takes.
 internal import Base
 package import Node
+package import Placement
 package import Raft
 
 /// A bug in a unit of the node, in its consensus core, or in its host.
 package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     case node(Mutation)
     case raft(RaftMutation)
+    case planner(PlacementMutation)
     case host(HostBug)
     /// A host bug in a cluster of several nodes.
     case hostOfCluster(HostBug)
@@ -17,12 +19,15 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         #if MARTLET_MUTATIONS
             let ofNode =
                 Mutation.allCases.map { KnownBug.node($0) }
-                + RaftMutation.allCases.map { .raft($0) }
+                + RaftMutation.allCases.map { .raft($0) } + ofPlanner.map { .planner($0) }
         #else
             let ofNode: [KnownBug] = []
         #endif
         return ofNode + ofOneHost + clusters.map { .hostOfCluster($0) }
     }
+
+    /// The planner's own tests find these and all its other bugs.
+    private static let ofPlanner: [PlacementMutation] = PlacementMutation.allCases
 
     /// The host bugs of a single node.
     package static var ofOneHost: [KnownBug] {
@@ -33,6 +38,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.isOfCluster ? "cluster.\(mutation)" : "\(mutation)"
         case .raft(let mutation): "raft.\(mutation)"
+        case .planner(let mutation): "planner.\(mutation)"
         case .host(let bug): "\(bug)"
         case .hostOfCluster(let bug): "cluster.\(bug)"
         }
@@ -43,6 +49,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.row
         case .raft(let mutation): mutation.row
+        case .planner: nil
         case .host(let bug), .hostOfCluster(let bug): bug.row
         }
     }
@@ -50,7 +57,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Whether the bug needs several nodes.
     package var isOfCluster: Bool {
         switch self {
-        case .raft, .hostOfCluster: true
+        case .raft, .planner, .hostOfCluster: true
         case .node(let mutation): mutation.isOfCluster || mutation.isOfRegions
         case .host: false
         }
@@ -61,7 +68,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .node(let mutation): mutation.isOfRegions
         case .hostOfCluster(let bug): HostBug.ofRegions.contains(bug)
-        case .raft, .host: false
+        case .raft, .planner, .host: false
         }
     }
 
@@ -69,7 +76,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     package var isOfPlacement: Bool {
         switch self {
         case .hostOfCluster(let bug): HostBug.ofPlacement.contains(bug)
-        case .node, .raft, .host: false
+        case .node(let mutation): mutation.isOfPlacement
+        case .planner: true
+        case .raft, .host: false
         }
     }
 
@@ -113,7 +122,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         if isOfCluster { options.nodes = [3, 5, 3, 5, 2, 3, 2, 4][Int(seed % 8)] }
         if isOfPlacement {
             (options.hasPlacement, options.nodes) = (true, 4 + Int(seed % 3))
-            (options.splits, options.versionedSplits) = (nil, nil)
+            // Timestamps of several regions meet in one gateway only under an undisturbed load.
+            options.isCalm = isOfVersions ? true : nil
+            options.splits = isOfVersions ? SplitShape.countMax : nil
         }
         if let steadyLoad {
             (options.isSteady, options.load) = (true, steadyLoad)
@@ -134,6 +145,12 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .raft(let mutation):
             #if MARTLET_MUTATIONS
                 options.raftMutations = RaftMutations(mutation)
+            #else
+                invariant(false, "\(mutation) is not in this build")
+            #endif
+        case .planner(let mutation):
+            #if MARTLET_MUTATIONS
+                options.plannerMutations = PlacementMutations(mutation)
             #else
                 invariant(false, "\(mutation) is not in this build")
             #endif

@@ -59,6 +59,7 @@ extension World {
         let text = "has the snapshot of \(stage.snapshot.position) in place" + replica.group.suffix
         note(node.id, .named("node"), text)
         record("\(node.id + 1) \(text)")
+        recorder.noteStep("snapshot \(node.id + 1)")
         // The log write of the snapshot follows now.
         scheduleTargetedFault(node, TargetedFault.writing, within: 2_000 * shape.syncMicroseconds)
     }

@@ -4,6 +4,7 @@ internal import Base
 internal import Node
 internal import Placement
 internal import Raft
+internal import Raw
 internal import Replication
 internal import Storage
 
@@ -11,7 +12,7 @@ extension World {
     /// The voters of region 1 in a cluster with enough stores.
     private static let systemVoters = 5
     /// The report pauses without a move that count as rest. A store that has returned becomes a
-    /// target after 60.
+    /// target after 60. A scenario waits for that itself.
     private static let quietPauses = 70
 
     // MARK: While replicas move
@@ -104,6 +105,24 @@ extension World {
         report(Violation(.claims, found.map { "node \(node.id) \($0)" }))
     }
 
+    /// A compaction drops only values that have expired by the record of their own region.
+    func checkCompaction(upTo wall: WallTime, on node: SimNode) throws(StorageError) {
+        let view = node.disk.engine.view()
+        for region in storedRegions(of: node) where node[region.route.region].status != nil {
+            let key = TimeRecord.key(of: region.route.region)
+            guard let recorded = try TimeRecord(view.get(.raw, key, tier: .disk))?.expired else {
+                continue
+            }
+            let keys = RawSpace.range(region.rawRange)
+            let outcome = try view.scan(.raw, keys, reverse: false, tier: .disk) { _, value in
+                RawRecord.isExpired(value, at: wall) && !RawRecord.isExpired(value, at: recorded)
+                    ? .stop : .more
+            }
+            guard outcome == .stopped else { continue }
+            violate(.expiry, "node \(node.id) drops a value that \(region.shown) still has")
+        }
+    }
+
     /// No request fails because a region moves.
     func checkIsServed(_ exchange: ExchangeID, _ response: Response) {
         guard shape.placement?.isCalm == true, response.status >= 500 else { return }
@@ -181,7 +200,8 @@ extension World {
         guard let placement = shape.placement, violations.isEmpty, clusterState != nil else {
             return
         }
-        let (begin, quiet) = (events.now, placement.reportPause * Self.quietPauses)
+        let pauses = options.script == nil ? Self.quietPauses : Self.quietPauses / 7
+        let (begin, quiet) = (events.now, placement.reportPause * pauses)
         while events.now < max(members.changedAt, begin) + quiet, violations.isEmpty {
             guard events.now < begin + placement.settlingTime else {
                 return violate(.placement, "replicas move without end")

@@ -2,8 +2,8 @@
 /// hand, and lets stores die.
 ///
 /// Like the command line, it sends each request to any node, and repeats it until the answer is
-/// final. It keeps enough stores for all replicas, and loses only one disk at a time. It has its own
-/// random stream.
+/// final. It keeps enough stores for all replicas, and loses only one disk at a time. It has its
+/// own random stream.
 internal import Base
 internal import Placement
 internal import Raft
@@ -24,6 +24,7 @@ struct PlacementOperator {
         var content: AdminRequest
         /// The machine that joins.
         var joiner: Int?
+        fileprivate var isAbandoned = false
         /// The attempt whose answer is outstanding.
         fileprivate var attempt: (number: UInt64, node: Int)?
     }
@@ -59,12 +60,15 @@ struct PlacementOperator {
         requests.append(Request(content: content, joiner: node))
     }
 
+    mutating func abandon() { for place in requests.indices { requests[place].isAbandoned = true } }
+
     /// Begins an attempt for each request that has none.
     /// - Parameter nodes: those that accept connections.
     mutating func takeAttempts(
         among nodes: [Int]
     ) -> [(number: UInt64, content: AdminRequest, node: Int)] {
         var attempts: [(number: UInt64, content: AdminRequest, node: Int)] = []
+        requests.removeAll { $0.isAbandoned && $0.attempt == nil }
         for place in requests.indices where requests[place].attempt == nil {
             guard let node = nodes.randomElement(using: &generator) else { break }
             lastNumber += 1

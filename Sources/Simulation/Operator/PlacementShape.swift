@@ -24,6 +24,8 @@ package struct PlacementShape: Sendable {
     /// For the planner, a second is one `reportPause`.
     var replaceAfterSeconds: UInt64 = 600
     var balances = false
+    /// How long outcomes and verdicts are kept; nil: as in production.
+    var outcomeKept: Duration?
     /// Whether moves are the only disturbance, so that no request may fail.
     var isCalm = false
     /// A wish is in the list several times to make it more likely.

@@ -70,7 +70,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "regions", "distributed", "async",
+        "regions", "distributed", "async", "placement",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -158,6 +158,7 @@ package struct Scenario {
             shape.placement?.replicas = value
         case "zones": shape.placement?.zones = value
         case "replace-after": shape.placement?.replaceAfterSeconds = UInt64(value)
+        case "outcomes-kept": shape.placement?.outcomeKept = .milliseconds(value)
         case "balance": shape.placement?.balances = value != 0
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)

@@ -1,6 +1,6 @@
 /// The scenario commands for placement. `set replicas 3` before `cluster` switches it on; `set
-/// zones 2`, `set replace-after 20` (reports) and `set balance 1` may follow. Stores and nodes have
-/// the same numbers if the spares join in their order.
+/// zones 2`, `set replace-after 20` (reports), `set outcomes-kept 300` and `set balance 1` may
+/// follow. Stores and nodes have the same numbers if the spares join in their order.
 ///
 ///     await placed          until the operator has all answers and every region has its replicas
 ///     await admin           until the operator has all answers
@@ -11,9 +11,11 @@
 ///     lose 2                machine 2 stops, and its disk is gone
 ///     await step tombstone 2    until node 2 has done a `flush`, `tombstone`, `deletion` or
 ///                           `metadata` step of a destruction or erasure
+///     await step snapshot 2     until node 2 has installed a snapshot
 ///     slow-host 300         each such step, and the state file, waits so long; 0: as before
 ///     compact 2             its engine drops the values that have expired
-///     members               a line for each region
+///     abandon               the operator repeats none of its requests
+///     members / members a   a line for each region, or for that one
 ///     expect written        a violation unless the last line of the output ends with these words
 internal import Base
 internal import Node
@@ -46,6 +48,12 @@ extension World {
         case ("slow-host", _) where numbers.count == 1:
             recorder.hostDelay = numbers[0] == 0 ? nil : UInt64(numbers[0]) * 1_000_000
         case ("compact", let node?): compact(node)
+        case ("abandon", _): admin.abandon()
+        case ("members", _) where words.count == 1:
+            let group = region(named: words[0])
+            for region in regions.current where region.route.region == group {
+                record(shownMembers(of: region))
+            }
         case ("members", _): for region in regions.current { record(shownMembers(of: region)) }
         case ("expect", _):
             let (wanted, line) = (words.joined(separator: " "), recorder.lastLine)

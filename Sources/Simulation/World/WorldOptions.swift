@@ -2,6 +2,7 @@
 internal import Base
 package import Failpoints
 package import Node
+internal import Placement
 package import Raft
 
 package struct WorldOptions: Sendable {
@@ -34,6 +35,7 @@ package struct WorldOptions: Sendable {
     package var versionedSplits: Int?
     package var mutations = Mutations()
     package var raftMutations = RaftMutations()
+    var plannerMutations = PlacementMutations()
     /// How many of the last lines of the trace are kept for a report.
     var traceLines = 0
 
