@@ -285,7 +285,8 @@ let package = Package(
         tests(
             of: "Runtime",
             [
-                "ProcessSupport", "Base", "Placement", "Failpoints", "HTTP", "Injection", "Raw",
+                "ProcessSupport", "Settings", "Base", "Placement", "Failpoints", "HTTP",
+                "Injection", "Raw",
                 "Replication",
                 "RocksStorage", "Storage", log, nio("NIOCore"),
             ]),

@@ -17,10 +17,15 @@ package struct AdminCalls: Sendable {
         let request: AdminRequest
         let end: Instant
         var dueAt: Instant
+        /// It is not repeated earlier, even if two stores name each other as the leader.
+        var restsUntil = Instant.origin
     }
 
     /// Calls that wait at once. Each is one HTTP request, and a healthy leader answers in one sync.
     private static let countMax = 1_024
+
+    /// The inverse of the share of `pause` that lies between two attempts at least.
+    private static let restShare = 25
 
     private let pause: Duration
     private var calls: [Call] = []
@@ -49,7 +54,10 @@ package struct AdminCalls: Sendable {
 
     /// Another store is believed to lead now.
     package mutating func repeatAll(at now: Instant) {
-        for place in calls.indices { (calls[place].dueAt, nextDeadline) = (now, now) }
+        for place in calls.indices {
+            calls[place].dueAt = min(calls[place].dueAt, max(now, calls[place].restsUntil))
+            nextDeadline = min(nextDeadline, calls[place].dueAt)
+        }
     }
 
     package mutating func takeDue(at now: Instant) -> [Step] {
@@ -58,6 +66,7 @@ package struct AdminCalls: Sendable {
         for place in calls.indices where calls[place].dueAt <= now {
             steps.append(.send(number: calls[place].number, calls[place].request))
             calls[place].dueAt = min(now + pause, calls[place].end)
+            calls[place].restsUntil = now + pause / Self.restShare
         }
         nextDeadline = calls.map(\.dueAt).min() ?? .distantFuture
         return steps

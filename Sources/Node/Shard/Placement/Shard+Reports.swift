@@ -46,8 +46,13 @@ extension Shard {
         case .state(let new): if placement.contact.adopt(new) { keep(new, at: now) }
         case .notLeader(let leader):
             guard sender == placement.contact.target else { break }
+            // A store that names itself has won its election, and does not serve yet.
+            guard leader != sender else {
+                placement.reporter.refused(by: sender, at: now.instant)
+                break
+            }
             doubt(sender, at: now)
-            if let leader, leader != sender { hear(leader: leader, at: now) }
+            if let leader { hear(leader: leader, at: now) }
         case .lookUp(let key): locate(from: key, for: sender)
         case .located(let key, let locations):
             placement.lookups.end(key)
