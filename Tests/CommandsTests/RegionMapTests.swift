@@ -52,6 +52,73 @@ import Transactions
         #expect(all.allSatisfy { map.route(ofStored: $0.range.start) == $0.route })
     }
 
+    @Test func aForgottenRegionJoinsItsUnknownNeighbours() {
+        let all = (1_000..<3_000).map { region($0, epoch: 2, "r\($0)", to: "r\($0 + 1)") }
+        var generator = SeededGenerator(seed: 2)
+        var map = RegionMap()
+        map.learn(all)
+        let revision = map.revision
+        for one in all.dropFirst().shuffled(using: &generator) {
+            map.forget(one.route.region, in: one.range)
+        }
+        #expect(
+            map.regions == [region(1, epoch: 1, to: "r1000"), all[0], region(1, epoch: 1, "r1001")])
+        #expect(map.count == 3 && map.revision > revision)
+    }
+
+    @Test func aRegionReplacesRemaindersOnSeveralPages() {
+        var map = RegionMap()
+        map.learn((1_000..<3_000).map { region($0, epoch: 2, "r\($0)", to: "r\($0 + 1)") })
+        let wide = region(7, epoch: 3, "r1100", to: "r2900")
+        map.learn([wide])
+        #expect(map.count == 203 && map.regions.count == 203 && map.regions[101] == wide)
+    }
+
+    // MARK: The system region
+
+    /// Regions 2 and so on, with these borders between versioned keys, and the system region.
+    private func withSystemRegion(_ borders: [String]) -> [RegionDescriptor] {
+        let inner = borders.map { KeySpace.versioned.border(at: Key(utf8: $0)) }
+        let starts = [Key.least] + inner + [KeySpace.systemBorder]
+        return starts.enumerated().map { index, start in
+            let end = starts.dropFirst(index + 1).first
+            let group = GroupID(end == nil ? 1 : UInt64(index + 2))
+            return RegionDescriptor(
+                route: RegionRoute(region: group, epoch: 9), range: KeyRange(start: start, end: end)
+            )
+        }
+    }
+
+    @Test func theSystemRegionHasOnlyTheRecordsOfTheCluster() {
+        let regions = withSystemRegion([])
+        var map = RegionMap()
+        map.learn(regions)
+        let identity = TransactionIdentity(anchor: SettingsOutcomes.anchor, name: [0x41])
+        var settings = Transaction(then: [.configure(ClusterSettings())], identity: identity)
+        settings.identity?.fingerprint = Fingerprint(high: 1, low: 1)
+        let owners: [(Command, Int)] = [
+            (.raw(.count(.all)), 0), (.transaction(Transaction(then: [.count(.all)])), 0),
+            (.transaction(Transaction(then: [.get(SettingsOutcomes.anchor)])), 0),
+            (.commitStep(.timestamp), 1), (.transaction(settings), 1),
+            (.transaction(Transaction(then: [], identity: identity)), 1),
+        ]
+        for (command, owner) in owners {
+            #expect(map.route(ofAll: command)?.region == regions[owner].route.region)
+            #expect(
+                regions.map { RegionKeys(of: $0).contain(command) } == [owner == 0, owner == 1])
+        }
+    }
+
+    @Test func aTransactionHasOnlyTheBordersOfItsOwnRegions() {
+        var map = RegionMap()
+        map.learn(withSystemRegion(["b", "c", "d", "e", "f", "g"]))
+        let range = KeyRange(start: Key(utf8: "e1"), end: Key(utf8: "g"))
+        let gets = ["z", "a", "c1", "c2", "f"].map { Transaction.Operation.get(Key(utf8: $0)) }
+        let borders = map.versionedBorders(
+            in: .transaction(Transaction(then: gets + [.count(range)])))
+        #expect(borders == ["c", "e", "f", "g"].map { Key(utf8: $0) })
+    }
+
     /// News of a child may come before news of its parent.
     @Test func whatANewerRegionLeavesKeepsTheOlderRoute() {
         var map = RegionMap()

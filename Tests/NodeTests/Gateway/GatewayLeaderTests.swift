@@ -35,7 +35,9 @@ struct LoneGateway: ~Copyable {
         stream += 1
         let exchange = ExchangeID(slot: 0, generation: 0, stream: stream)
         var headers = RequestHeaders()
-        if method == .post { headers.append(.contentType, Bytes("application/json".utf8)) }
+        if method == .post || method == .patch {
+            headers.append(.contentType, Bytes("application/json".utf8))
+        }
         if let name { headers.append(.idempotencyKey, Bytes(name.utf8)) }
         let request = Request(
             method: method, target: Bytes(target.utf8), headers: headers,

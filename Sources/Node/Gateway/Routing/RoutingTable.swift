@@ -251,4 +251,9 @@ package struct Bearing: Hashable, Sendable {
     package var route: RegionRoute
     /// nil while the keys have to be looked up.
     package var membership: UInt32?
+
+    package init(route: RegionRoute, membership: UInt32?) {
+        self.route = route
+        self.membership = membership
+    }
 }

@@ -2,6 +2,7 @@
 import Base
 import Commands
 import Node
+import Raft
 import Raw
 import Replication
 
@@ -25,6 +26,22 @@ enum Fixture {
             let route = RegionRoute(region: GroupID(UInt64($0.offset + 1)), epoch: 2)
             return RegionDescriptor(route: route, range: $0.element)
         }
+    }
+
+    static func location(
+        _ region: RegionDescriptor, on stores: [UInt32], leader: UInt32?, number: UInt32 = 1
+    ) -> RegionLocation {
+        let voters = stores.map { ReplicaID(on: StoreID($0)) }
+        return RegionLocation(
+            region, membership: Membership(voters: voters, number: number),
+            leader: leader.map { StoreID($0) })
+    }
+
+    /// A leader's call for timestamps.
+    static func call(of region: UInt64, count: Int) -> OracleCall {
+        var client = OracleClient(number: 0)
+        for _ in 0..<count { _ = client.add(.cleanup) }
+        return client.ask(for: GroupID(region))!
     }
 
     static var splitMap: RegionMap {

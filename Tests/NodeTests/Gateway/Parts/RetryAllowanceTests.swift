@@ -1,6 +1,7 @@
 // How long a run waits for a leader, and how often a read is redirected.
 import Base
 import Node
+import Replication
 import Testing
 
 @Suite struct RetryAllowanceTests {
@@ -12,6 +13,18 @@ import Testing
     }
 
     private func time(_ halves: Int) -> Instant { Fixture.start + Limits.leaderWait / 2 * halves }
+
+    @Test func newsOfTheRegionRenewTheWait() {
+        var allowance = RetryAllowance(at: Fixture.start)
+        let late = Fixture.start + Limits.leaderWait
+        var waits: [Bool] = []
+        for (membership, now): (UInt32?, Instant) in [(nil, Fixture.start), (nil, late), (4, late)]
+        {
+            allowance.note(Bearing(route: .first, membership: membership), at: now)
+            waits.append(allowance.waitForLeader(at: now, hasWaitedAtReplica: false))
+        }
+        #expect(waits == [true, false, true])
+    }
 
     @Test mutating func theWaitCountsFromTheFirstRefusal() {
         let found = waits(at: 4, 5, 6)
