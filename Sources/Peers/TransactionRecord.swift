@@ -121,6 +121,7 @@ enum TransactionRecord {
             case .inspect(let inspection):
                 bytes.appendField(1, varint: Kind.inspect.rawValue)
                 bytes.appendField(2, bytes: inspection.key?.bytes ?? [])
+                if let range = inspection.range { bytes.appendField(6, range: range) }
                 bytes.appendField(8, varint: UInt64(inspection.limit))
             }
         }
@@ -226,6 +227,7 @@ enum TransactionRecord {
         var timeToLive: UInt64?
         var returnPrevious = false
         var scan = Transaction.Scan(range: .all)
+        var range: KeyRange?
         var dryRun = false
         var delta: Int64 = 0
         var until: Timestamp?
@@ -238,7 +240,7 @@ enum TransactionRecord {
             case 3: value = try reader.copied(field)
             case 4: timeToLive = try reader.varint(field)
             case 5: returnPrevious = try reader.bool(field)
-            case 6: scan.range = try reader.range(field)
+            case 6: range = try reader.range(field)
             case 7: scan.reverse = try reader.bool(field)
             case 8: scan.limit = try reader.count(field)
             case 9: scan.keysOnly = try reader.bool(field)
@@ -252,6 +254,7 @@ enum TransactionRecord {
             default: try reader.skip(field)
             }
         }
+        scan.range = range ?? .all
         switch Kind(rawValue: kind) {
         case .get: return .get(Key(key))
         case .put:
@@ -271,7 +274,8 @@ enum TransactionRecord {
             return .undo(Transaction.Undo(range: scan.range, until: until, dryRun: dryRun))
         case .configure: return .configure(settings)
         case .inspect:
-            return .inspect(Inspection(key: key.isEmpty ? nil : Key(key), limit: scan.limit))
+            let key = key.isEmpty ? nil : Key(key)
+            return .inspect(Inspection(key: key, limit: scan.limit, range: range))
         case .expire:
             return .expire(
                 ExpiryIndex.Entry(key: Key(key), version: until ?? .zero, expiresAt: expiresAt))

@@ -13,7 +13,7 @@ extension Transaction.Operation {
         // An undo ends at the end of its region, and its result names the rest.
         case .undo(let undo): KeyRange(only: undo.range.start)
         case .expire(let entry): KeyRange(only: entry.key)
-        case .inspect(let inspection): inspection.key.map { KeyRange(only: $0) }
+        case .inspect(let inspection): inspection.extent
         case .configure: nil
         }
     }
@@ -33,7 +33,10 @@ extension Transaction.Operation {
         case .undo(var undo):
             undo.range = piece
             return .undo(undo)
-        case .get, .put, .delete, .increment, .touch, .expire, .inspect, .configure: return self
+        case .inspect(var inspection):
+            if inspection.key == nil { inspection.range = piece }
+            return .inspect(inspection)
+        case .get, .put, .delete, .increment, .touch, .expire, .configure: return self
         }
     }
 }

@@ -69,18 +69,19 @@ extension Transaction {
 
     /// The first key that the transaction names, whichever branch is carried out.
     package var anchor: Key {
-        // The settings belong to region 1, which always has the highest key.
-        if case .configure? = then.first {
-            return Key(Bytes(repeating: 0xFF, count: Limits.keyBytes))
-        }
+        if case .configure? = then.first { return SettingsOutcomes.anchor }
         let footprint = footprint
         // The footprint lacks empty ranges, which belong to the region of their start.
-        return footprint.keys.first ?? footprint.ranges.first?.start ?? extent?.start ?? .least
+        let first = footprint.keys.first ?? footprint.ranges.first?.start ?? extent?.start ?? .least
+        // Region 1 has the outcomes at the highest key, even if it lacks that key.
+        return first == SettingsOutcomes.anchor ? Key(Bytes(first.bytes.dropLast())) : first
     }
 
     /// The identity at the least key; nil unless that differs from the anchor.
     package var alias: TransactionIdentity? {
-        guard var identity, let least = extent?.start, least != identity.anchor else { return nil }
+        guard var identity, let least = extent?.start, least != identity.anchor,
+            least != SettingsOutcomes.anchor
+        else { return nil }
         identity.anchor = least
         return identity
     }

@@ -16,7 +16,8 @@ extension GarbageSearch {
         guard let ages = scope.outcomes else {
             return try step(from: start, over: view, isWanted: isWanted)
         }
-        let search = OutcomeSearch(safePoint: safePoint, ages: ages, scope: scope)
+        let search = OutcomeSearch(
+            safePoint: safePoint, ages: ages, scope: scope, hasSettings: records == .first)
         return try search.step(from: start, over: view, isWanted: isWanted) {
             () throws(StorageError) in
             max(scope.unlockedBelow, try UnlockedVersions.limit(besides: scope.keys, in: view))

@@ -29,9 +29,15 @@ package struct OutcomeSearch {
     private let safePoint: Timestamp
     private let ages: Ages
     private let scope: GarbageSearch.Scope
+    private let hasSettings: Bool
 
-    /// - Parameter safePoint: the one that the region's data contains.
-    package init(safePoint: Timestamp, ages: Ages, scope: GarbageSearch.Scope) {
+    /// - Parameters:
+    ///   - safePoint: the one that the region's data contains.
+    ///   - hasSettings: whether this is region 1, which alone has the `SettingsOutcomes`.
+    package init(
+        safePoint: Timestamp, ages: Ages, scope: GarbageSearch.Scope, hasSettings: Bool = true
+    ) {
+        self.hasSettings = hasSettings
         self.safePoint = safePoint
         self.ages = ages
         self.scope = scope
@@ -48,6 +54,7 @@ package struct OutcomeSearch {
         var byteCount = 0
         var damage: DecodeError?
         var range = VersionedSpace.range(scope.keys, under: OutcomeSpace.prefix)
+        if hasSettings, scope.keys.isEmpty { range = SettingsOutcomes.stored }
         if range.contains(start.key) { range.start = start.key }
         _ = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
             let isFull = byteCount >= scope.byteLimit || finding.visits >= scope.visitLimit
@@ -70,6 +77,7 @@ package struct OutcomeSearch {
             }
         }
         if let damage { throw .corrupt("a recorded outcome: \(damage)") }
+        if !hasSettings { finding.keys.removeAll(where: SettingsOutcomes.stored.contains) }
         finding.hasOutcomes = finding.visits > 0
         if !primaries.isEmpty {
             let limit = min(safePoint, try unlockedBelow())

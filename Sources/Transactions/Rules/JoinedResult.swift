@@ -8,9 +8,11 @@ package struct JoinedResult: Sendable {
     /// The keys that may still add to the result; nil once a page is full.
     package private(set) var wanted: KeyRange? = .all
     private var builder: PageBuilder?
+    private var lockLimit = 0
 
     package init(_ operation: Transaction.Operation) {
         if case .scan(let scan) = operation { builder = PageBuilder(scan) }
+        if case .inspect(let inspection) = operation { lockLimit = inspection.limit }
     }
 
     /// The pieces of a scan are added in its direction.
@@ -19,6 +21,9 @@ package struct JoinedResult: Sendable {
         case (.counted(let sum), .counted(let count)): result = .counted(sum + count)
         case (.rangeDeleted(let sum, _), .rangeDeleted(let count, let dryRun)):
             result = .rangeDeleted(count: sum + count, dryRun: dryRun)
+        case (.inspected(var report), .inspected(let other)):
+            report.add(other, limit: lockLimit)
+            result = .inspected(report)
         case (_, .page(let page)): add(page)
         default: result = piece
         }
