@@ -45,7 +45,7 @@ package struct Gateway {
     var resolvers = LockResolvers()
     var deletions = HostedDeletions()
     var steps: PendingSteps
-    var oracleCalls = OracleCalls()
+    var oracleCalls: OracleCalls
 
     var streams = ResponseStreams()
     var scans: [ExchangeID: ScanStream] = [:]
@@ -71,6 +71,7 @@ package struct Gateway {
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         commits = HostedCommits(limits: commitLimits, mutations: mutations)
         steps = PendingSteps(address: address)
+        oracleCalls = OracleCalls(mutations: mutations)
     }
 
     /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.

@@ -6,6 +6,7 @@
 internal import Base
 internal import Commands
 internal import Coordination
+internal import DequeModule
 internal import Storage
 internal import Transactions
 
@@ -25,6 +26,18 @@ struct GatewayRules: Sendable {
             .commitStep(.finished(.rolledBack))
         default: PendingSteps.unanswered
         }
+    }
+
+    /// A grant serves only the calls that had arrived when its request was sent.
+    func callsOfGrant<Call>(asked: [Call], later: inout Deque<Call>) -> [Call] {
+        guard mutations.has(.lateCallsJoinGrant) else { return asked }
+        defer { later = [] }
+        return asked + later
+    }
+
+    /// The timestamps of the next call follow those of this one.
+    func timestampsTaken(by call: OracleCall) -> UInt64 {
+        mutations.has(.joinedCallsShareTimestamps) ? 0 : UInt64(call.request.count)
     }
 
     /// A coordinator keeps its locks while it revises the parts whose values have expired. A new

@@ -17,12 +17,13 @@ package struct OracleCalls: Sendable {
         let deadline: Instant
     }
 
+    private let rules: GatewayRules
     /// Oldest first.
     private var waiting: Deque<Waiting> = []
     /// The calls of the request in flight, in the order of their timestamps.
     private var asked: [Waiting] = []
 
-    package init() {}
+    package init(mutations: Mutations = Mutations()) { rules = GatewayRules(mutations: mutations) }
 
     /// - Returns: false if too many calls wait.
     package mutating func add(_ call: OracleCall, at now: Instant) -> Bool {
@@ -55,10 +56,11 @@ package struct OracleCalls: Sendable {
             }
             return ended.map(\.call)
         }
-        return ended.map { waiting in
-            var call = waiting.call
+        return rules.callsOfGrant(asked: ended, later: &waiting).map { served in
+            var call = served.call
             call.grant = grant
-            grant.first = Timestamp(rawValue: grant.first.rawValue + UInt64(call.request.count))
+            grant.first = Timestamp(
+                rawValue: grant.first.rawValue + rules.timestampsTaken(by: call))
             return call
         }
     }
