@@ -64,10 +64,12 @@ extension Limits {
     package static let imbalancePercent: UInt64 = 5
     /// The bytes that a region counts at least, so that small regions are balanced by their number.
     package static let regionWeightMin: UInt64 = 1 << 20
-    /// Records of the map that one step loads or examines: about a millisecond of work.
-    package static let recordsPerStep = 1_024
+    /// Records of the map that one step loads or examines: a millisecond or two of work.
+    package static let recordsPerStep = 512
     /// Stores that the searches for targets compare in one step: about as much work.
     package static let candidatesPerStep = 65_536
+    /// Moves that one step begins or repeats, and records that it writes: about as much work.
+    package static let changesPerStep = 128
     /// Finished moves that the planner remembers in order not to undo them.
     package static let movesRemembered = 65_536
 

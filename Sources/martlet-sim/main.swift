@@ -11,6 +11,7 @@ struct MartletSim: ParsableCommand {
         abstract: "Run simulated nodes, disks, clocks and clients from a seed.",
         subcommands: [
             Run.self, Sweep.self, RunScenarios.self, Mutants.self, Search.self, Trials.self,
+            PlacementModelCommand.self,
         ],
         defaultSubcommand: Run.self)
 }

@@ -55,13 +55,13 @@ import Transactions
     }
 
     @Test func aLargeMapIsWrittenAndReadInPortions() {
-        let cluster = FakeCluster.active(stores: 3, regions: Limits.recordsPerStep + 100)
+        let cluster = FakeCluster.active(stores: 3, regions: Limits.recordsPerStep + 87)
         cluster.send(cluster.regions.keys.sorted(by: >).compactMap { cluster.regions[$0] }, from: 1)
         #expect(cluster.writeCount == 5 && cluster.lastReply?.isRecorded == true)
         cluster.elect()
         #expect(cluster.ask(.overview).refusal == .busy)
         cluster.wait(.milliseconds(50))
-        #expect(cluster.overview.stores.map(\.regions) == [1_125, 1_125, 1_125])
+        #expect(cluster.overview.stores.map(\.regions) == [600, 600, 600])
     }
 
     @Test func onlyAnAppliedRecordIsAcknowledged() throws {

@@ -50,6 +50,20 @@ import Testing
         #expect(cluster.overview.blocked.isEmpty)
     }
 
+    @Test func noMoveBeginsBeforeNewLabelsAreRecorded() {
+        let cluster = FakeCluster.active(stores: 4) { $1.balances = false }
+        cluster.run(seconds: 1)
+        cluster.configure { $0.balances = true }
+        cluster.holdsWrites = true
+        cluster.stores[4]?.labels = ["zone": "b"]
+        cluster.run(seconds: 1)
+        #expect(cluster.orders.isEmpty)
+        cluster.holdsWrites = false
+        cluster.finishWrite()
+        cluster.run(seconds: 2)
+        #expect(cluster.counts == [8, 8, 8, 12])
+    }
+
     @Test func fiveReplicasSurviveTheLossOfAnyOfThreeZones() {
         let cluster = zoned("aaabcbc", replicas: 5)
         cluster.run(seconds: 3)
@@ -205,6 +219,39 @@ import Testing
             let answer = cluster.ask(.move(GroupID(region), from: StoreID(from), to: StoreID(to)))
             #expect(answer.refusal == refusal)
         }
+    }
+
+    @Test(arguments: UInt64(1)...12) func anyClusterComesToRest(seed: UInt64) {
+        var random = SeededGenerator(seed: seed)
+        let count = UInt32.random(in: 4...9, using: &random)
+        let replicas = Int.random(in: 1...5, using: &random)
+        let cluster = FakeCluster.active(stores: count, replicas: replicas, regions: 20)
+        for store in 1...count {
+            cluster.stores[store]?.capacity <<= UInt64.random(in: 0...2, using: &random)
+            cluster.stores[store]?.labels["zone"] =
+                "\(UInt64.random(in: 0...seed % 4, using: &random))"
+        }
+        for id in cluster.userRegions {
+            cluster.regions[id]?.bytes = 1 << UInt64.random(in: 18...30, using: &random)
+        }
+        var lost = random.split()
+        cluster.obeys = { _ in lost.chance(1, in: 2) }
+        for round in UInt64(0)..<4 {
+            cluster.run(seconds: 1)
+            if round == 1 { cluster.ask(.remove(StoreID(count))) }
+            cluster.split(2 + round, child: 50 + round)
+            cluster.elect()
+        }
+        cluster.obeys = { _ in true }
+        cluster.run(seconds: 3)
+        let (orders, overview) = (cluster.orders.count, cluster.overview)
+        #expect(overview.moves.isEmpty && overview.blocked.isEmpty)
+        #expect(overview.stores.count == count - 1)
+        let wanted = min(replicas, Int(count) - 1)
+        #expect(cluster.userRegions.allSatisfy { cluster.voters($0).count == wanted })
+        #expect(Set(cluster.map) == Set(cluster.regions.values))
+        cluster.run(seconds: 1)
+        #expect(cluster.orders.count == orders)
     }
 
     @Test func aVoterOnAnUnknownStoreIsRemoved() {

@@ -26,6 +26,10 @@ struct ActiveCluster: Sendable {
     private var bulletin = Bulletin()
     private var latestExpiry = WallTime(milliseconds: 0)
     private var nextTick: Instant
+    /// The moves whose orders the last tick has not repeated yet, and when it goes on.
+    private var repeating: (regions: ArraySlice<GroupID>, at: Instant) = ([], .distantFuture)
+    /// Reported labels that the applied state lacks. A move without them might have to be undone.
+    private var newLabels: [StoreID: [String: String]] = [:]
     /// The stores that leave according to the applied state.
     private var leaving: [StoreID] = []
 
@@ -39,7 +43,9 @@ struct ActiveCluster: Sendable {
     }
 
     var isLoaded: Bool { unread == nil }
-    var nextDeadline: Instant { isLoaded ? min(nextTick, planner.nextDeadline) : nextTick }
+    var nextDeadline: Instant {
+        isLoaded ? min(nextTick, repeating.at, planner.nextDeadline) : nextTick
+    }
 
     /// The leaving stores that no record names any more.
     var vacatedStores: [StoreID] { isLoaded ? leaving.filter(map.isRid(of:)) : [] }
@@ -53,8 +59,11 @@ struct ActiveCluster: Sendable {
         state = new
         topology = Topology(new)
         leaving = topology.stores.filter { new.stores[$0]?.intent == .leave }
+        newLabels = newLabels.filter { store, labels in
+            new.stores[store].map { $0.labels != labels } ?? false
+        }
         drawChart(at: now)
-        planner.hurry(at: now)
+        planner.reconsiderAll(at: now)
     }
 
     mutating func reachDeadline(
@@ -69,6 +78,8 @@ struct ActiveCluster: Sendable {
             if isLoaded { plan(at: now.instant, into: &effects) }
         } else if now.instant >= nextTick {
             tick(at: now, into: &effects)
+        } else if now.instant >= repeating.at {
+            repeatOrders(at: now.instant, into: &effects)
         } else if now.instant >= planner.nextDeadline {
             plan(at: now.instant, into: &effects)
         }
@@ -84,7 +95,8 @@ struct ActiveCluster: Sendable {
     /// Examines the next portion of the map.
     mutating func plan(at now: Instant, into effects: inout [Director.Effect]) {
         if isChartOld { drawChart(at: now) }
-        for region in planner.examine(map, &chart, &moves, at: now) {
+        for region in planner.examine(map, &chart, &moves, hasAllLabels: newLabels.isEmpty, at: now)
+        {
             advance(region, at: now, into: &effects)
         }
     }
@@ -118,11 +130,21 @@ struct ActiveCluster: Sendable {
         planner.hurry(at: now)
     }
 
+    private mutating func repeatOrders(at now: Instant, into effects: inout [Director.Effect]) {
+        for region in repeating.regions.prefix(Limits.changesPerStep) {
+            advance(region, at: now, into: &effects)
+        }
+        repeating.regions = repeating.regions.dropFirst(Limits.changesPerStep)
+        repeating.at = repeating.regions.isEmpty ? .distantFuture : now + options.portionPause / 2
+    }
+
     private mutating func tick(at now: Now, into effects: inout [Director.Effect]) {
         nextTick = now.instant + options.tick
         drawChart(at: now.instant)
         bulletin.tick(state, chart, liveness, at: now.instant, into: &effects)
-        for region in moves.regions { advance(region, at: now.instant, into: &effects) }
+        planner.watch(chart, at: now.instant)
+        if repeating.regions.isEmpty { repeating.regions = moves.regions[...] }
+        repeatOrders(at: now.instant, into: &effects)
         // A store should hear from the director even while the log is slow.
         let pause = options.reportPause
         for report in reports.take(where: { now.instant >= $0.arrivedAt + pause }) {
@@ -137,6 +159,9 @@ struct ActiveCluster: Sendable {
         into effects: inout [Director.Effect]
     ) {
         if let record = state.stores[store] {
+            let isNew =
+                report.labels != record.labels && StoreLabels.problem(of: report.labels) == nil
+            newLabels[store] = isNew ? report.labels : nil
             if liveness[store] == nil { isChartOld = true }
             liveness.hear(report, from: store, isFirst: !record.hasReported, at: now.instant)
         }

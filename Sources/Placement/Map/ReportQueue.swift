@@ -34,7 +34,7 @@ struct ReportQueue: Sendable {
         var newRanges: [KeyRange] = []
         for report in waiting {
             for region in report.regions {
-                guard writing.count < Limits.regionsPerReport,
+                guard writing.count < Limits.changesPerStep,
                     batch.byteCount < Limits.mapWriteBytes
                 else { return }
                 guard let edit = map.edit(for: region, from: report.store) else { continue }
@@ -65,7 +65,7 @@ struct ReportQueue: Sendable {
     ) -> (regions: [(LedRegion, StoreID)], reports: [Waiting]) {
         var recorded: [(LedRegion, StoreID)] = []
         var unrecorded = 0
-        for index in waiting.indices where unrecorded < Limits.regionsPerReport {
+        for index in waiting.indices where unrecorded < Limits.changesPerStep {
             let store = waiting[index].store
             waiting[index].regions.removeAll { region in
                 guard map.edit(for: region, from: store) == nil else { return false }

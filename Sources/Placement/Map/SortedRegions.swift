@@ -23,12 +23,13 @@ struct SortedRegions: Sendable {
     private typealias Position = (chunk: Int, offset: Int)
 
     private static let entriesPerChunk = 256
-    private static let startParts: UInt64 = 251
+    private static let idsPerPart: UInt64 = 4_096
 
     /// No chunk is empty, and no two entries share a key.
     private var chunks: [[MapEntry]] = []
-    /// The start of each region that is not a remainder.
-    private var starts = [[GroupID: Key]](repeating: [:], count: Int(startParts))
+    /// The start of each region that is not a remainder. A part has consecutive ids, so that the
+    /// parts do not all grow in the same step.
+    private var starts: [UInt64: [GroupID: Key]] = [:]
 
     subscript(region: GroupID) -> MapEntry? {
         position(of: region).map { chunks[$0.chunk][$0.offset] }
@@ -60,7 +61,9 @@ struct SortedRegions: Sendable {
         if offset > 0, let end = chunks[chunk][offset - 1].range.end, end == entry.range.start {
             entry.record.region.range.start = end
         }
-        if !entry.record.isRemainder { starts[Self.part(entry.id)][entry.id] = entry.range.start }
+        if !entry.record.isRemainder {
+            starts[Self.part(entry.id), default: [:]][entry.id] = entry.range.start
+        }
         if chunks.isEmpty || offset == Self.entriesPerChunk && chunk == chunks.count - 1 {
             chunks.append([entry])
             chunks[chunks.count - 1].reserveCapacity(Self.entriesPerChunk + 1)
@@ -78,16 +81,16 @@ struct SortedRegions: Sendable {
         let entry = chunks[chunk].remove(at: offset)
         invariant(entry.range.start == start, "a replaced record is in the map")
         if chunks[chunk].isEmpty { chunks.remove(at: chunk) }
-        if starts[Self.part(entry.id)][entry.id] == start {
-            starts[Self.part(entry.id)][entry.id] = nil
+        if starts[Self.part(entry.id)]?[entry.id] == start {
+            starts[Self.part(entry.id)]?[entry.id] = nil
         }
         return entry
     }
 
-    private static func part(_ region: GroupID) -> Int { Int(region.number % startParts) }
+    private static func part(_ region: GroupID) -> UInt64 { region.number / idsPerPart }
 
     private func position(of region: GroupID) -> Position? {
-        starts[Self.part(region)][region].map(position(behind:))
+        starts[Self.part(region)]?[region].map(position(behind:))
     }
 
     /// The first entry that ends behind the key; the number of chunks if there is none.

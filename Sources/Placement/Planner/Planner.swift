@@ -1,7 +1,8 @@
 /// Goes through the map again and again, a portion in each step, and begins the moves that it can.
 ///
 /// It keeps no list of work: a region that has to wait is found again in the next pass. A pass also
-/// yields the `Census`. A small map is one portion, and a million regions take about ten seconds.
+/// yields the `Census`. A small map is one portion. A million regions take twenty seconds, and ten
+/// times as long while nothing moves and no store changes, so that an idle planner costs little.
 
 internal import Base
 internal import Raft
@@ -9,6 +10,16 @@ internal import Replication
 internal import Transactions
 
 struct Planner: Sendable {
+    /// What changes when a store goes down, dies, returns or may take replicas again.
+    private struct Conditions: Equatable, Sendable {
+        var present = 0
+        var serving = 0
+        var steady = 0
+    }
+
+    /// How many times slower the portions follow each other while nothing happens.
+    private static let calmFactor = 10
+
     private let options: PlacementOptions
     /// The first key of the next portion.
     private var cursor = Key.least
@@ -16,6 +27,9 @@ struct Planner: Sendable {
     /// Whether the map had all keys when this pass began.
     private var isPassComplete = false
     private var last: Census?
+    /// The passes that still go at full speed, this one included.
+    private var briskPasses = 2
+    private var conditions = Conditions()
     private var generator: SeededGenerator
     private(set) var nextDeadline = Instant.distantFuture
     /// The least `LedRegion.unlockedBelow` of all keys, as of the last pass.
@@ -34,19 +48,39 @@ struct Planner: Sendable {
         nextDeadline = min(nextDeadline, now + options.portionPause)
     }
 
+    /// Makes sure that every region is examined soon, because any of them may be affected.
+    mutating func reconsiderAll(at now: Instant) {
+        briskPasses = 2
+        hurry(at: now)
+    }
+
+    mutating func watch(_ chart: StoreChart, at now: Instant) {
+        let stores = chart.stores
+        let new = Conditions(
+            present: stores.count(where: \.isPresent), serving: stores.count(where: \.isServing),
+            steady: stores.count(where: \.isSteady))
+        if new != conditions { reconsiderAll(at: now) }
+        conditions = new
+    }
+
     /// Examines the next portion, and returns the regions whose moves it has begun.
-    /// - Parameter chart: made from this map and these moves.
+    /// - Parameters:
+    ///   - chart: made from this map and these moves.
+    ///   - hasAllLabels: whether the chart has the labels that the stores have reported.
     mutating func examine(
-        _ map: ClusterMap, _ chart: inout StoreChart, _ moves: inout Moves, at now: Instant
+        _ map: ClusterMap, _ chart: inout StoreChart, _ moves: inout Moves, hasAllLabels: Bool,
+        at now: Instant
     ) -> [GroupID] {
         if cursor == .least { isPassComplete = map.isComplete }
-        let mayPlan = map.isComplete && chart.hasHeardAll
+        let mayPlan = map.isComplete && chart.hasHeardAll && hasAllLabels
         let portion = map.entries(from: cursor, limit: Limits.recordsPerStep)
         var begun: [GroupID] = []
         var content: [PlacedRegion] = []
         var (examined, work) = (0, 0)
         for entry in portion {
-            guard work < Limits.candidatesPerStep else { break }
+            guard work < Limits.candidatesPerStep, begun.count < Limits.changesPerStep else {
+                break
+            }
             examined += 1
             let region = PlacedRegion(entry, in: chart)
             current.count(region)
@@ -61,9 +95,10 @@ struct Planner: Sendable {
             }
         }
         if gate == .size { balance(content, &chart, &moves, at: now, &begun) }
+        if moves.count > 0 || !mayPlan { briskPasses = 2 }
         if examined > 0, let end = portion[examined - 1].range.end {
             cursor = end
-            nextDeadline = now + options.portionPause
+            nextDeadline = now + options.portionPause * (briskPasses > 0 ? 1 : Self.calmFactor)
         } else {
             finishPass(map, chart)
             nextDeadline = now + options.tick
@@ -91,7 +126,7 @@ struct Planner: Sendable {
     ) {
         guard var balancer = Balancer(chart) else { return }
         for index in regions.indices.shuffled(using: &generator) {
-            guard balancer.work < Limits.candidatesPerStep, begun.count < Limits.regionsPerReport
+            guard balancer.work < Limits.candidatesPerStep, begun.count < Limits.changesPerStep
             else { return }
             let region = regions[index]
             let mark = moves.recent.mark(of: region.entry.id, at: now)
@@ -112,6 +147,7 @@ struct Planner: Sendable {
         let lack = Balancer.regionsWithoutRoom(in: chart, total: map.total)
         if lack > 0 { current.blocked[.noRoomToBalance] = lack }
         unlockedBelow = isPassComplete ? current.unlockedBelow : .zero
+        briskPasses = max(0, briskPasses - 1)
         (last, current, cursor) = (current, Census(), .least)
     }
 }
