@@ -2095,8 +2095,8 @@ components:
           minimum: 1
           maximum: 7
           description: |
-            The copies of each region; 5 in a new cluster. Once there are more stores than this, no node can
-            return to a version in which every store has every region.
+            The copies of each region; 5 in a new cluster. Responses have it as `replica_count`. Once there
+            are more stores than this, no node can return to a version in which every store has every region.
         spread_by:
           type: array
           maxItems: 8
@@ -2124,14 +2124,14 @@ components:
     Settings:
       type: object
       description: |
-        See `SettingsChange`. The settings from `replicas` on are absent if the leader of region 1 runs an
+        See `SettingsChange`. The settings from `replica_count` on are absent if the leader of region 1 runs an
         earlier version, or has not sent them in time.
       required: [history_seconds]
       properties:
         history_seconds: { type: integer, format: int64 }
         oldest_version: { type: string, description: The oldest version that can be read. Absent while no version has been removed. }
         oldest_time: { type: string, format: date-time, description: The time of `oldest_version`. }
-        replicas: { type: integer, format: int32, description: Absent if every store keeps every region. }
+        replica_count: { type: integer, format: int32, description: The setting `replicas`. Absent if every store keeps every region. }
         spread_by: { type: array, items: { type: string } }
         replace_after_seconds: { type: integer, format: int64 }
         move_bytes_per_second: { type: integer, format: int64 }
@@ -2705,7 +2705,7 @@ components:
         idempotency_seconds: { type: integer, format: int64, description: 'How long the outcome of such a request is kept.' }
         regions: { type: integer, format: int64, description: 'The regions of a store.' }
         stores: { type: integer, format: int64, description: 'The stores of a cluster with `placement_active`.' }
-        replicas: { type: integer, format: int64, description: 'The copies of a region.' }
+        replica_count: { type: integer, format: int64, description: 'The copies of a region.' }
         labels: { type: integer, format: int64, description: 'The labels of a store, and the names in `spread_by`.' }
         label_bytes: { type: integer, format: int64, description: 'The name of a label, and its value.' }
         replace_after_seconds_min: { type: integer, format: int64 }
@@ -2742,7 +2742,7 @@ components:
         idempotency_seconds: 86400
         regions: 16384
         stores: 2048
-        replicas: 7
+        replica_count: 7
         labels: 8
         label_bytes: 63
         replace_after_seconds_min: 5
@@ -2820,7 +2820,7 @@ components:
           description: |
             True if the leader of region 1 has not answered. The list is then the node's own copy, without
             the following members and without the numbers of each store.
-        replicas: { type: integer, format: int32, description: The setting of this name. }
+        replica_count: { type: integer, format: int32, description: The setting `replicas`. }
         regions: { type: integer, format: int64, description: 'The regions of the cluster, including the system region.' }
         regions_lacking_replicas: { type: integer, format: int64, description: 'The regions with fewer voters on running stores than they should have.' }
         moves: { type: integer, format: int64, description: 'The moves in progress, up to 1000.' }

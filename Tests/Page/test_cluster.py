@@ -144,3 +144,19 @@ def test_percentiles_are_interpolated_within_their_bucket(page, node):
     """
     assert page.run(script, [5, 5, 5], [30, 80, 105]) == [1.5, 2]
     assert page.run(script, [5, 5, 5], [5, 5, 5]) == [None, None]
+
+
+def test_a_node_without_replicas_shows_the_whole_cluster(page, start):
+    first = start("--replicas", "1")
+    second = start("--join", first.url)
+    until(lambda: first.get("/v1/stores").get("regions") == 2, "the system region")
+    call(first.url, "PATCH", "/v1/stores/2", {"empty": True})
+    page.open(f"{second.url}/ui/")
+    page.wait("#stores .state", ["Up", "Empty"])
+    page.click("nav a", "Regions")
+    page.wait(f"{ROWS} .member", ["1", "1"])
+    page.wait(f"{ROWS}:last-child", "system")
+    page.wait("#heat", "Only this store's regions are shown")
+
+    first.kill()
+    page.wait(VERDICT, "No majority: this node cannot reach store 1")

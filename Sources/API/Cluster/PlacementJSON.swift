@@ -8,7 +8,7 @@ extension JSONWriter {
     mutating func write(summaryOf overview: ClusterOverview?) {
         member("placement_active", true)
         guard let overview else { return member("partial", true) }
-        if let replicas = overview.settings.replicas { member("replicas", replicas) }
+        if let replicas = overview.settings.replicas { member("replica_count", replicas) }
         member("regions", overview.regionCount)
         member("regions_lacking_replicas", overview.regionsLackingReplicas)
         member("moves", overview.moves.count)
@@ -61,8 +61,9 @@ extension JSONWriter {
         endObject()
     }
 
+    /// In responses, the name `replicas` is taken by the list of a region's members.
     mutating func write(_ settings: PlacementSettings) {
-        if let replicas = settings.replicas { member("replicas", replicas) }
+        if let replicas = settings.replicas { member("replica_count", replicas) }
         name("spread_by")
         beginArray()
         for label in settings.spreadBy { string(label) }

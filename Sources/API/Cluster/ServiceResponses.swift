@@ -91,7 +91,7 @@ extension Response {
             json.member("idempotency_seconds", Limits.outcomeKeptSeconds)
             json.member("regions", Limits.regionsPerStore)
             json.member("stores", Limits.storesMax)
-            json.member("replicas", Limits.replicasMax)
+            json.member("replica_count", Limits.replicasMax)
             json.member("labels", Limits.labelsPerStore)
             json.member("label_bytes", Limits.labelBytes)
             json.member("replace_after_seconds_min", Limits.replaceAfterSeconds.lowerBound)

@@ -54,12 +54,14 @@ struct StoresCommand: AsyncParsableCommand {
         let view = try ClusterView(answer)
         var table = Table("store", "address", "role", "reachable")
         if view.isActive { table.header += PlacedStore.columns }
+        let isMoving = view.placement?.moves ?? 0 > 0
         for store in view.stores {
             let cells = [
                 "\(store.id)", store.address.isEmpty ? "-" : store.address, store.role,
                 store.isReachable ? "yes" : "no",
             ]
-            table.add(cells + (store.placement?.cells(isForPeople: output.isAligned) ?? []))
+            let placed = store.placement?.cells(isForPeople: output.isAligned, isMoving: isMoving)
+            table.add(cells + (placed ?? []))
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }

@@ -14,7 +14,7 @@ struct PlacedCluster {
 
     init?(_ list: AnswerObject) {
         guard list["tolerated_failures"] != nil else { return nil }
-        replicas = list.count("replicas")
+        replicas = list.count("replica_count")
         regions = list.count("regions") ?? 0
         regionsLackingReplicas = list.count("regions_lacking_replicas") ?? 0
         moves = list.count("moves") ?? 0
@@ -51,12 +51,16 @@ struct PlacedStore {
         return Int(Double(bytes) / Double(targetBytes) * 100)
     }
 
-    /// - Parameter isForPeople: adds units and the progress, which scripts would have to parse.
-    func cells(isForPeople: Bool) -> [String] {
+    /// - Parameters:
+    ///   - isForPeople: adds units and the progress, which scripts would have to parse.
+    ///   - isMoving: whether the cluster has moves. Without them the store is not filling.
+    func cells(isForPeople: Bool, isMoving: Bool) -> [String] {
         func size(_ bytes: Int?) -> String {
             bytes.map { isForPeople ? "\(ByteSize(bytes: $0))" : "\($0)" } ?? "-"
         }
-        let progress = percentFilled.flatMap { isForPeople ? ", \($0) % of its share" : nil }
+        let progress = percentFilled.flatMap {
+            isForPeople && isMoving ? ", \($0) % of its share" : nil
+        }
         return [
             state + (progress ?? ""), regions.map(String.init) ?? "-",
             leaders.map(String.init) ?? "-", size(bytes), size(capacityBytes),

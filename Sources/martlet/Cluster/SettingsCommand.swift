@@ -67,8 +67,10 @@ struct SettingsCommand: AsyncParsableCommand {
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)
         var table = Table("name", "value")
-        if answer["replicas"] == nil, answer["balance"] != nil { table.add("replicas", "all") }
-        for member in answer.members {
+        if answer["balance"] != nil {
+            table.add("replicas", answer.number("replica_count").map(String.init) ?? "all")
+        }
+        for member in answer.members where member.name != "replica_count" {
             let name = member.name
             let value =
                 answer.text(name) ?? answer.number(name).map(String.init)

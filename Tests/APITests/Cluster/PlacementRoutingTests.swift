@@ -77,7 +77,7 @@ import Testing
         let response = try node.answer(Self.request(.patch, "/v1/settings", body))
         #expect(
             String(decoding: response.body, as: UTF8.self)
-                == #"{"history_seconds":60,"replicas":3,"spread_by":["rack"],"#
+                == #"{"history_seconds":60,"replica_count":3,"spread_by":["rack"],"#
                 + #""replace_after_seconds":600,"move_bytes_per_second":134217728,"balance":false}"#
                 + "\n")
     }
