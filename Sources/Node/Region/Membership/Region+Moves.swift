@@ -25,6 +25,11 @@ extension Region {
         guard isServing, !isNumbered || group == .first && !descriptor.isSystem else {
             return false
         }
+        // History: (1) a split waits for its id, (2) region 1 grants none until the map has this
+        // region, (3) the region is not reported, because the split keeps it from being numbered.
+        if !isNumbered, let request = leadership?.split.take() {
+            shard.report(request.id, .underWay)
+        }
         guard canChange else { return true }
         if replica?.raft.membership.number == 0 {
             begin(nil, .membership([.beginNumbers]), at: now, on: &shard)

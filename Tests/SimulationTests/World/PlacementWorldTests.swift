@@ -1,0 +1,31 @@
+// Clusters whose regions are on a subset of the stores: replicas move under load, and every
+// property holds. `make sim` runs hundreds of these worlds.
+import Base
+import Simulation
+import Testing
+
+@Suite struct PlacementWorldTests {
+    @Test(arguments: [false, true]) func everyPropertyHoldsWhileReplicasMove(isCalm: Bool) {
+        var changes: [String: Int] = [:]
+        for (stores, seed) in [(4, UInt64(18)), (5, 7), (6, 14)] {
+            var options = WorldOptions(seed: seed, duration: .seconds(3))
+            (options.nodes, options.hasPlacement) = (stores, true)
+            options.isCalm = isCalm ? true : nil
+            let report = Report.run(options)
+            let again = "martlet-sim --seed \(seed) --seconds 3 --stores \(stores)"
+            #expect(report.isGood, "\(report.text(replay: again + (isCalm ? " --calm" : "")))")
+            changes.merge(report.changes, uniquingKeysWith: +)
+        }
+        for change in ["joined", "promoted", "destroyed", "moved by hand"] {
+            #expect(changes[change, default: 0] > 0, "\(change) of \(changes)")
+        }
+    }
+
+    @Test func everyStepOfADestructionMayBeTheLast() {
+        let result = CrashSweep.runDestruction(seed: 1)
+        for report in result.bad {
+            Issue.record("\(report.text(replay: "martlet-sim sweep --moves"))")
+        }
+        #expect(result.clearSteps >= 15 && result.worlds == 1 + 2 * result.clearSteps)
+    }
+}
