@@ -25,22 +25,23 @@ import Testing
         return try JSONDecoder().decode(Listing.self, from: Data(answer.body)).regions.first
     }
 
-    /// Asks for the move from store 1 to store 2 until the condition holds.
+    /// Asks for the move from the other store until the condition holds.
     private func move(
-        _ key: String, _ cluster: LocalCluster, until holds: () async throws -> Bool
+        _ key: String, to store: Int, _ cluster: LocalCluster, until holds: () async throws -> Bool
     ) async throws {
         try await cluster.wait("the region of \(key) to move") {
             if try await holds() { return true }
             guard let id = try await region(of: key, cluster)?.id, id != "1" else { return false }
-            let body = #"{"from_store_id":"1","to_store_id":"2"}"#
-            _ = try await cluster.send("POST", "/v1/regions/\(id)/move", body, "0.2", at: 1)
+            let body = #"{"from_store_id":"\#(3 - store)","to_store_id":"\#(store)"}"#
+            _ = try await cluster.send("POST", "/v1/regions/\(id)/move", body, "0.1", at: 1)
             return false
         }
     }
 
-    private func move(_ key: String, _ cluster: LocalCluster) async throws {
-        try await move(key, cluster) {
-            try await region(of: key, cluster)?.replicas.map(\.store) == ["2"]
+    private func move(_ key: String, to store: Int, _ cluster: LocalCluster) async throws {
+        try await move(key, to: store, cluster) {
+            let found = try await region(of: key, cluster)
+            return found?.id != "1" && found?.replicas.map(\.store) == ["\(store)"]
         }
     }
 
@@ -57,22 +58,23 @@ import Testing
             let manual = try await cluster.send(
                 "PATCH", "/v1/settings", #"{"balance":false}"#, at: 1)
             #expect(manual.status == 200, "\(manual.text)")
-            try cluster.set("destroy.done=yield;erase.step=yield", at: 1)
             try await cluster.start(2)
-            try await move("a", cluster)
+            try await move("a", to: 2, cluster)
+            try await move("z", to: 1, cluster)
+            try cluster.set("destroy.done=yield;erase.step=yield", at: 1)
 
             try cluster.set("snapshot.cleared=pause", at: 2)
             defer { try? cluster.set("", at: 2) }
-            try await move("z", cluster) { cluster.hits(.snapshotCleared, at: 2) > 0 }
+            try await move("z", to: 2, cluster) { cluster.hits(.snapshotCleared, at: 2) > 0 }
             // A small value is applied on the event loop, a large one on the data thread.
             for value in ["new", String(repeating: "v", count: 100_000)] {
                 #expect(try await cluster.put("a", value, at: 1).status == 200)
                 #expect(try await cluster.get("a", at: 2) == value)
             }
             try cluster.set("", at: 2)
-            try await move("z", cluster)
-            try await cluster.wait("store 1 to destroy both replicas and erase their keys") {
-                cluster.hits(.destroyDone, at: 1) >= 2 && cluster.hits(.eraseStep, at: 1) >= 2
+            try await move("z", to: 2, cluster)
+            try await cluster.wait("store 1 to destroy its replica and erase its keys") {
+                cluster.hits(.destroyDone, at: 1) > 0 && cluster.hits(.eraseStep, at: 1) > 0
             }
             for node in [1, 2] {
                 #expect(try await cluster.get("z", at: node) == "old")
