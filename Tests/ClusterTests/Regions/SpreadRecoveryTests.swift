@@ -1,4 +1,4 @@
-// `martlet recover` with two survivors of four stores, each of which lacks some regions.
+// `martlet recover` with two survivors of four stores, of which only one has the keys.
 import Foundation
 import Glibc
 import HTTP
@@ -13,10 +13,10 @@ import Testing
             node == 1 ? program.with(["--replicas", "3"]) : program
         }
         var voters: [Int] = []
-        try await nodes.wait("three copies of the keys") {
-            let regions = try await nodes.regions(at: 1)
-            voters = regions.first?.voters ?? []
-            return regions.count == 2 && regions.allSatisfy { $0.replicas.count == 3 }
+        try await nodes.wait("region 1 to give up its keys") {
+            guard let region = try await nodes.regions(at: 1).first else { return false }
+            voters = region.voters
+            return region.regionId != "1" && region.replicas.count == 3 && voters.count == 3
         }
         // With one voter gone, both others have every acknowledged write.
         try nodes.signal(voters[0], SIGKILL)
@@ -49,7 +49,7 @@ import Testing
             try await nodes.wait("the key") { try await nodes.get("k", at: node) == "v" }
         }
         try await nodes.wait("a copy on each survivor") {
-            try await nodes.regions(at: survivors[0]).allSatisfy { $0.voters.sorted() == survivors }
+            try await nodes.regions(at: survivors[0]).map { $0.voters.sorted() } == [survivors]
         }
     }
 }
