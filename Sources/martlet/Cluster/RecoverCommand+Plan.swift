@@ -82,7 +82,8 @@ extension RecoverCommand {
     }
 
     private func readDescription(_ path: String) throws -> Survivor {
-        let advice = "martlet recover --data-dir DIR --describe > \(shellQuoted(path))"
+        // The advice does not name the path, which may be that of another file.
+        let advice = "martlet recover --data-dir DIR --describe > FILE   # then --plan FILE"
         let content: Bytes
         switch readFile(path, limit: Self.descriptionBytesMax) {
         case .success(let bytes): content = bytes
