@@ -3,6 +3,7 @@
 MARTLET_BINARY selects the program.
 """
 
+import collections
 import contextlib
 import random
 import re
@@ -11,7 +12,7 @@ import socket
 import subprocess
 import time
 
-from cluster import PROGRAM, WAIT_SECONDS, Client, Failure, require, target, wait_for
+from cluster import MIB, PROGRAM, WAIT_SECONDS, Client, Failure, require, target, wait_for
 
 OPTIONS = ("--cores", "1", "--cache-size", "16MiB")
 # A store reports a change of size that exceeds a sixteenth of this.
@@ -289,14 +290,22 @@ class Cluster:
     def wait_until_settled(self, copies=3, without=()):
         self.wait_for(f"{copies} copies of each region", lambda: self.is_settled(copies, without))
 
+    def weights(self):
+        """The bytes of each store as the balance counts them: a region has at least 1 MiB."""
+        weights = collections.Counter()
+        for region in self.regions():
+            weight = 0 if is_system(region) else max(region.get("bytes", 0), MIB)
+            weights.update(dict.fromkeys(voters(region), weight))
+        return weights
+
     def wait_until_balanced(self, without=()):
-        """Waits until no move is left, and each store has at least half of its share of bytes."""
+        """Waits until no move is left, and each store has about its share."""
 
         def is_balanced():
-            stores = self.stores()
-            sizes = [stores[n.id].get("bytes", 0) for n in self.serving() if n not in without]
+            weights = self.weights()
+            sizes = [weights[node.id] for node in self.serving() if node not in without]
             mean = sum(sizes) / len(sizes)
-            is_even = 0 < mean / 2 <= min(sizes) and max(sizes) <= mean * 1.4
+            is_even = mean * 0.7 <= min(sizes) and max(sizes) <= mean * 1.3
             return is_even and not self.moves()["moves"] and self.is_settled(3, without)
 
         self.wait_for("an even spread", is_balanced)

@@ -27,8 +27,8 @@ def test_three_stores_grow_to_nine(cluster, start_load):
     before = cluster.placement()
     cluster.add(6)
     cluster.wait_until_balanced()
-    sizes = [store["bytes"] for store in cluster.stores().values()]
-    assert max(sizes) <= 0.45 * sum(sizes) / 3
+    sizes = cluster.weights().values()
+    assert max(sizes) <= 0.40 * sum(sizes) / 3
     # Two thirds of the replicas have to move, and region 1 gains two.
     assert len(cluster.placement() - before) <= 1.2 * len(before) * 2 / 3 + 2
     assert cluster.tolerated_failures() == 1
@@ -79,7 +79,7 @@ def test_the_founder_is_emptied_restarted_and_filled_again(cluster, start_load):
 
 def test_each_region_has_a_replica_in_each_zone(cluster, start_load):
     def is_spread():
-        zones = {number: store["labels"]["zone"] for number, store in cluster.stores().items()}
+        zones = {number: tuple(store["labels"]) for number, store in cluster.stores().items()}
         regions = cluster.regions()
         return all(len({zones[number] for number in voters(each)}) == 3 for each in regions)
 
