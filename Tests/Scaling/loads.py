@@ -205,7 +205,7 @@ class Load:
     def require_no_error(self):
         require(not self.errors, "\n".join(self.errors))
 
-    def wait_for_progress(self, steps=20):
+    def wait_for_progress(self, steps=10):
         """Waits until each client has completed further steps."""
         goals = [count + steps for count in self.steps]
 

@@ -231,7 +231,7 @@ class Cluster:
 
     def regions(self):
         """All regions, the system region too. A node may list only its own during an election."""
-        view = self.complete_view("/v1/regions?limit=1000")
+        view = self.complete_view("/v1/regions")
         return view["regions"] + ([view["system_region"]] if "system_region" in view else [])
 
     def region_of(self, key, space="raw"):

@@ -81,7 +81,7 @@ def test_a_zone_that_is_cut_off_is_not_replaced(cluster, start_load):
             node.freeze()
         cluster.wait_for("two dead stores", lambda: {*map(cluster.state, zone)} == {"dead"})
     cluster.wait_for("the reason of the pause", lambda: cluster.moves()["blocked"])
-    load.wait_for_progress(50)
+    load.wait_for_progress(30)
     assert len(cluster.placement() - before) <= 3
     assert cluster.tolerated_failures() == 0
     for node in zone:

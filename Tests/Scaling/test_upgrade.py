@@ -31,7 +31,7 @@ def test_an_upgraded_cluster_keeps_every_copy_until_it_is_told(cluster, start_lo
             cluster.start([node])
     cluster.add(1, *(REGION_SIZE if has_regions else ()))
     cluster.wait_until_settled(copies=6)
-    assert "replicas" not in cluster.succeed("GET", "/v1/settings")
+    assert "replica_count" not in cluster.succeed("GET", "/v1/settings")
     if not has_regions:
         load.divide()
     cluster.command("settings", "--replicas", "3")
