@@ -20,8 +20,10 @@ extension Shard {
         case .raft(let message): slot = route(message, from: envelope.from, at: now)
         case .shard(let message): return receive(message.content, at: now)
         case .placement(let message):
-            guard let store = envelope.from.store, state.failure == nil else { return }
-            return receive(message, from: store, at: now)
+            guard state.failure == nil else { return }
+            if let store = envelope.from.store { return receive(message, from: store, at: now) }
+            if case .lookUp(let key) = message { lookUp(key, at: now) }
+            return
         default: break
         }
         guard let slot else { return }

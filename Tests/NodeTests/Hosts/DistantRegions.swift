@@ -3,6 +3,7 @@ import API
 import Base
 import Commands
 import Node
+import Placement
 import Raft
 import Raw
 import Replication
@@ -97,6 +98,10 @@ final class DistantRegions {
     }
 
     private func answer(_ envelope: Envelope) throws {
+        if case .placement(.lookUp(let key)) = envelope.body {
+            asked.append(1)
+            return lookUp(key)
+        }
         guard case .request(let request) = envelope.body else { return }
         let store = envelope.to.store
         asked.append(store?.number ?? 1)
@@ -115,7 +120,7 @@ final class DistantRegions {
             reply.stamp = ReplicaStamp(role: .leader, version: 100 * request.route.region.number)
         }
         tell(.reply(reply), from: store)
-        if store == nil, answersLookups { lookUp(request.commands[0].storedExtent?.start) }
+        if store == nil { lookUp(request.commands[0].storedExtent?.start) }
     }
 
     private func refusal(
@@ -132,6 +137,7 @@ final class DistantRegions {
     }
 
     private func lookUp(_ key: Key?) {
+        guard answersLookups else { return }
         let found = map.drop { !$0.region.range.contains(key ?? KeySpace.systemBorder) }
         tell(.located(Array(found.prefix(Limits.regionsPerRefusal))))
     }

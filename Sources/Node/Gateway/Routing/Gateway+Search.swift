@@ -7,7 +7,7 @@ internal import API
 internal import Base
 internal import Commands
 internal import DequeModule
-internal import Raw
+internal import Placement
 internal import Replication
 internal import Transactions
 
@@ -135,18 +135,10 @@ extension Gateway {
         return true
     }
 
-    /// Makes the local shard look up the regions from a stored key on. The request names an epoch
-    /// that no replica accepts, and a number that belongs to no exchange.
-    private func lookUp(_ stored: Key, into effects: inout Effects) {
-        let (space, key) = KeySpace.position(of: stored)
-        let range = KeyRange(start: key)
-        let count: Command =
-            space == .raw ? .raw(.count(range)) : .transaction(Transaction(then: [.count(range)]))
-        let request = RegionRequest(
-            number: RegionRequest.Number(Int32.max), deadline: .distantFuture, commands: [count],
-            route: RegionRoute(region: .first, epoch: .max))
+    /// Makes the local shard look up the regions from a stored key on.
+    private func lookUp(_ key: Key, into effects: inout Effects) {
         let shard = routing.shard(of: .first)
-        effects.append(.send(Envelope(from: address, to: shard, body: .request(request))))
+        effects.append(.send(Envelope(from: address, to: shard, body: .placement(.lookUp(key)))))
     }
 }
 
