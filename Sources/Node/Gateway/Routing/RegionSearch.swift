@@ -52,6 +52,9 @@ package struct RegionSearch: Sendable {
     package mutating func learn(_ new: RegionDescriptor) {
         guard !new.range.isEmpty else { return }
         if extent.isEmpty || new.range.start < extent.start { extent = new.range }
+        // The cluster state has no epoch, and names region 1 at its first one and without keys. But
+        // until its split, region 1 has all keys at that epoch.
+        if new.route == descriptor.route, new.range.start > descriptor.range.start { return }
         if new.route.epoch >= descriptor.route.epoch { descriptor = new }
     }
 

@@ -216,7 +216,9 @@ package struct RoutingTable: Sendable {
 
     /// Whether the map has a current region for a stored key, as far as this gateway can tell.
     package func knows(_ key: Key, in route: RegionRoute) -> Bool {
-        known[route.region]?.descriptor.range.contains(key) == true
+        guard let descriptor = known[route.region]?.descriptor else { return false }
+        // Any other region shows that region 1 has split.
+        return descriptor.range.contains(key) && (descriptor.route != .first || regions.count == 1)
     }
 
     /// What is known of the region of a command. A request that sees it change makes progress.
@@ -230,7 +232,7 @@ package struct RoutingTable: Sendable {
         guard let search = known[route.region] else { return nil }
         if route == search.descriptor.route, route != .first { return search }
         guard let key = command.storedExtent?.start else { return search }
-        return search.descriptor.range.contains(key) ? search : nil
+        return knows(key, in: route) ? search : nil
     }
 
     /// The store and the level of a target that has announced an earlier program than this one.

@@ -88,6 +88,17 @@ import Testing
         #expect(target("101") == 3)
     }
 
+    @Test func regionOneHasAllKeysUntilAnotherRegionIsKnown() {
+        var routing = RoutingTable(store: StoreID(1), core: 0, cores: 1)
+        let get = Command.raw(.get(Fixture.key("a")))
+        let system = RegionDescriptor(route: .first, range: KeyRange(start: KeySpace.systemBorder))
+        routing.follow(LeaderPlace.store(StoreID(2)))
+        routing.learn(lookup: [Fixture.location(system, on: [1, 2], leader: 2)])
+        #expect(routing.target(of: get, by: .first).store == StoreID(2))
+        routing.learn(lookup: [Fixture.location(region, on: [3], leader: 3)])
+        #expect(routing.target(of: get, by: .first).store == nil)
+    }
+
     @Test func theRemainderOfARegionIsLookedUpAndSparesItsLeader() {
         var routing = RoutingTable(store: StoreID(1), core: 0, cores: 1)
         var smaller = region
