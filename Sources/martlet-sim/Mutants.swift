@@ -107,12 +107,16 @@ struct Search: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "The row of one known bug.", shouldDisplay: false)
 
+    /// The most seeds before the scenarios, in worlds with placement, which take much longer.
+    private static let placementSeeds: UInt64 = 40
+
     @Argument var name: String
     @OptionGroup var options: SearchOptions
 
     func run() throws {
         var verdict = Verdict(of: try KnownBug.named(name))
-        try trySeeds(through: options.seedsBeforeScenarios, &verdict)
+        let most = verdict.bug.isOfPlacement ? Self.placementSeeds : .max
+        try trySeeds(through: min(most, options.seedsBeforeScenarios), &verdict)
         try tryScenarios(&verdict)
         if !verdict.isScripted { try trySeeds(through: options.seeds, &verdict) }
         if !verdict.isKilled { verdict.tryScripts() }
@@ -138,7 +142,7 @@ struct Search: ParsableCommand {
     }
 
     private func tryScenarios(_ verdict: inout Verdict) throws {
-        for scenario in Scenario.names where !verdict.isKilled {
+        for scenario in verdict.bug.scenarioNames where !verdict.isKilled {
             let file = "\(options.scenarios)/\(scenario).txt"
             let output = try ChildProcess.run(["scenario", "--bug", name, file])
             let found = output.split(separator: "\n").filter { $0.hasPrefix("FOUND ") }

@@ -26,8 +26,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         return ofNode + ofOneHost + clusters.map { .hostOfCluster($0) }
     }
 
-    /// The planner's own tests find these and all its other bugs.
-    private static let ofPlanner: [PlacementMutation] = PlacementMutation.allCases
+    /// `splitsUnreported` needs a lost report beside a request for an id that arrives, and then a
+    /// second fault. The planner's own tests find it.
+    private static let ofPlanner = PlacementMutation.allCases.filter { $0 != .splitsUnreported }
 
     /// The host bugs of a single node.
     package static var ofOneHost: [KnownBug] {
@@ -81,6 +82,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         case .raft, .host: false
         }
     }
+
+    /// The scenario files that may find the bug.
+    package var scenarioNames: [String] { isOfPlacement ? ["placement"] : Scenario.names }
 
     private var needsTwoPhases: Bool {
         if case .node(let mutation) = self { mutation.needsTwoPhases } else { false }

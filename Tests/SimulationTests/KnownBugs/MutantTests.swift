@@ -23,7 +23,7 @@ import Testing
             "this build has no bugs of the node: `make mutants` builds one that has"),
         arguments: nodeBugs)
     func aBugOfTheNodeIsFound(bug: KnownBug) throws {
-        try expectFound(bug, seeds: 1...500)
+        try expectFound(bug, seeds: bug.isOfPlacement ? 1...20 : 1...500)
     }
 
     /// Over slow links; see `Resends`.
@@ -37,7 +37,7 @@ import Testing
             verdict.add(Trial.run(bug, seed: seed))
         }
         verdict.tryScripts()
-        for name in Scenario.names where !verdict.isKilled {
+        for name in bug.scenarioNames where !verdict.isKilled {
             let file = ClusterScenarioTests.folder.appending(path: name + ".txt")
             for text in Scenario.split(file: try String(contentsOf: file, encoding: .utf8)) {
                 verdict.add(script: name, Scenario.play(text, bug: bug).checkers)
