@@ -31,6 +31,11 @@ package struct Scrape: Hashable, Sendable {
         append(metric, labels, .real(value))
     }
 
+    /// Adds a fraction, for units that compute only with integers.
+    package mutating func add(_ metric: Metric, _ numerator: Int, over denominator: Int) {
+        append(metric, [], .real(Double(numerator) / Double(denominator)))
+    }
+
     package mutating func add(_ metric: Metric, _ value: Histogram, _ labels: [String] = []) {
         append(metric, labels, .histogram(value))
     }

@@ -12,12 +12,12 @@ extension PlacementGauges {
             scrape.add(.movesFinished, movesFinished[cause] ?? 0, [cause.rawValue])
         }
         scrape.add(.movesCancelled, movesCancelled)
-        scrape.add(.imbalance, real: Double(imbalancePermille) / 1_000)
+        scrape.add(.imbalance, imbalancePermille, over: 1_000)
         for state in ClusterOverview.Store.State.allCases {
             scrape.add(.placedStores, UInt64(stores[state] ?? 0), [state.rawValue])
         }
         scrape.add(.repairPaused, isRepairPaused ? 1 : 0)
         // It is negative while a region has no majority.
-        scrape.add(.toleratedFailures, real: Double(toleratedFailures))
+        scrape.add(.toleratedFailures, toleratedFailures, over: 1)
     }
 }
