@@ -128,13 +128,22 @@ class Counter:
         self.highest = 0
         self.sums = set()
 
+    def prepare(self, cluster):
+        cluster.succeed("PUT", f"{self.space}/kv/{self.key}", b"0")
+
     def step(self, send):
-        is_increment = self.highest == 0 or random.random() < 0.5
+        is_increment = random.random() < 0.5
         with self.lock:
             floor = self.highest + is_increment
             self.begun += is_increment
-        if is_increment:
-            response = send("POST", f"{self.space}/increment", {"key": self.key, "delta": 1})
+        if is_increment and self.space == "/v1/raw":
+            # The earliest released program has no increment.
+            value = floor
+            body = {"key": self.key, "previous_value": str(value - 1), "value": str(value)}
+            if not send("POST", "/v1/raw/cas", body).json()["swapped"]:
+                return
+        elif is_increment:
+            response = send("POST", "/v1/increment", {"key": self.key, "delta": 1})
             value = int(response.json()["value"])
         else:
             is_follower = self.space == "/v1/raw" and random.random() < 0.5
@@ -148,9 +157,8 @@ class Counter:
             self.highest = max(self.highest, value)
 
     def check(self, node):
-        if self.highest:
-            value = int(scan(node, f"{self.space}/scan", self.key)[self.key])
-            require(self.highest <= value <= self.begun, f"{self.key}: {value}, not {self.highest}")
+        value = int(scan(node, f"{self.space}/scan", self.key)[self.key])
+        require(self.highest <= value <= self.begun, f"{self.key}: {value}, not {self.highest}")
 
 
 class Outage(Exception):
@@ -170,6 +178,7 @@ class Load:
         self.bank = Bank() if has_versions else None
         if has_versions:
             self.counters += [Counter(f"{key}/count", "/v1") for key in ("a", "queue")]
+        self.tasks = [*self.counters, *([self.bank] if self.bank else [])]
         self.errors = []
         # Odd during a fault. A request may fail if the number was odd or changed meanwhile.
         self.faults = 0
@@ -184,8 +193,8 @@ class Load:
 
     def prepare(self):
         self.ballast.write(self.cluster)
-        if self.bank:
-            self.bank.prepare(self.cluster)
+        for task in self.tasks:
+            task.prepare(self.cluster)
 
     def start(self):
         tasks = [self.counters] * 2 + ([[self.bank]] * 2 if self.bank else [])
@@ -228,7 +237,7 @@ class Load:
         self.stop()
         self.ballast.check(self.cluster)
         for node in self.cluster.serving():
-            for task in [*self.counters, *([self.bank] if self.bank else [])]:
+            for task in self.tasks:
                 task.check(node)
 
     def run(self, index, tasks):
