@@ -38,7 +38,7 @@ package struct Survivor: Hashable, Sendable {
     package struct Highest: Hashable, Sendable {
         package var region: UInt64 = 1
         package var term: Term = 0
-        /// Of memberships and of generations.
+        /// The greatest number of a membership or generation of a replica.
         package var number: UInt32 = 0
 
         func joined(with other: Highest) -> Highest {
