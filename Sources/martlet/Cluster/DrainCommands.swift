@@ -16,8 +16,8 @@ struct DrainCommand: AsyncParsableCommand {
 
             The store continues to answer requests. A node drains itself on SIGTERM.
             With --empty the store stays without data until martlet undrain, also after a
-            restart. On a terminal the command shows the progress; interrupting it does not
-            stop the copying.
+            restart. On a terminal the command shows the progress; interrupting it does
+            not stop the copying.
             """)
 
     @Argument(help: "The store.") var store: StoreNumber

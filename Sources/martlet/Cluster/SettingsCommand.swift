@@ -13,8 +13,9 @@ struct SettingsCommand: AsyncParsableCommand {
               martlet settings
               martlet settings --replicas 3
 
-            Once there are more stores than replicas, the nodes cannot return to a version in
-            which every store has every region. martlet config shows the settings of one node.
+            Once there are more stores than replicas, the nodes cannot return to a version
+            in which every store has every region. For the settings of one node, see
+            martlet config.
             """)
 
     @Option(help: ArgumentHelp("The copies of each region, from 1 to 7.", valueName: "n"))
