@@ -195,6 +195,20 @@ def judge_conditions(fields, conditions):
         raise Wrong("a condition in a field or in the header, not both")
 
 
+def judge_placement(case):
+    body = without_nulls(case.body)
+    if case.path.endswith("/move") and body.get("from_store_id") == body.get("to_store_id"):
+        raise Wrong("a move names two stores")
+    if case.path != "/v1/settings":
+        return
+    labels = body.get("spread_by", [])
+    if len(set(labels)) < len(labels):
+        raise Wrong("a label is named once")
+    is_named = any(name.lower() == "idempotency-key" for name in case.headers or {})
+    if is_named and body.keys() - {"history_seconds"}:
+        raise Wrong("the settings of placement take no Idempotency-Key")
+
+
 def broken_rule(case):
     """What is wrong with a request that keeps to its schemas; None if nothing is."""
     where = (case.method.upper(), case.path)
@@ -222,6 +236,8 @@ def broken_rule(case):
             judge(*BODIES[where], case.body, conditions)
         if case.path == "/v1/undo" and isinstance(case.body, dict):
             judge_undo(case.body)
+        if isinstance(case.body, dict):
+            judge_placement(case)
         if case.path == "/v1/regions":
             judge_range("scan", query)
             if keys := {name: query[name] for name in query.keys() & {"key", "key_base64"}}:
@@ -313,6 +329,9 @@ def filter_failure(context, failure, case, response):
         return case.path not in ("/v1/version", "/v1/commit", "/v1/undo")
     if name == "RejectedPositiveData" and response.status_code in (400, 404, 413):
         return broken_rule(case) is None
+    if name == "ServerError" and response.status_code == 504:
+        # The request has asked for it, with a time that is too short.
+        return not re.fullmatch(r"\d{1,3}", str((case.query or {}).get("timeout_ms")))
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
         # It is described as the bytes it is, which clients get; schemathesis reads the YAML.
         return not isinstance(failure.instance, dict)
