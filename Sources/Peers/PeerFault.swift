@@ -80,7 +80,8 @@ package enum PeerFault: Error, Hashable, Sendable {
                 + "stop that node, move its directory away and join again (--join)."
         case .leftBehind(let store, let own, let theirs):
             "Store \(store) belongs to cluster \(theirs), which lost its majority. Cluster \(own) "
-                + "was recovered without that store. Move its directory away and join again "
+                + "was recovered without that store. If it was described for a plan, apply that "
+                + "(martlet recover --plan). Otherwise move its directory away and join again "
                 + "(--join)."
         case .removed(let store):
             "Store \(store) was removed from this cluster and cannot return with its number. "

@@ -110,7 +110,7 @@ final class SplitChecker: @unchecked Sendable {
             isAllowed: try isAllowed || ClusterState.stored(in: engine.latest) != nil)
         for region in regions where found.isAllowed && !region.isSystem {
             let key = try SplitPoint.find(
-                in: region, above: regionBytes ?? Self.regionBytesDefault, view: engine.view(),
+                in: region, above: regionBytes ?? Self.regionBytesDefault, view: engine.latest,
                 size: engine.approximateBytes(of:))
             if let key { found.splits.append((region.route, key)) }
         }
