@@ -107,7 +107,8 @@ extension Problem {
                 .diskFull,
                 "\(shortage.free) voters have enough disk space, and a write needs "
                     + "\(shortage.needed). Nothing was written; reads and deletes continue. "
-                    + "Delete data or enlarge the disks; no restart is needed.")
+                    + "Delete data or enlarge the disks; no restart is needed. "
+                    + "martlet stores shows which are full.")
             return
         }
         guard shortage.unit == .bytes else {
@@ -126,7 +127,8 @@ extension Problem {
             ? "\(free) and even a delete \(needed). Nothing was done; reads continue. "
                 + "Free space on the disk or enlarge it; no restart is needed."
             : "\(free) and a write \(needed). Nothing was written; reads and deletes continue. "
-                + "Delete data or enlarge the disk; no restart is needed."
+                + "Delete data or enlarge the disk; no restart is needed. "
+                + "If the node has --capacity, that is the size of its disk."
         self.init(.diskFull, detail)
     }
 
