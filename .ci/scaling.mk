@@ -1,4 +1,4 @@
-# The tests and the benchmark of clusters with more stores than copies, and the Kubernetes manifests.
+# The tests and the benchmark of clusters with more stores than copies, and of Kubernetes manifests.
 # MARTLET_BINARY selects another program, and CASE=zone the tests with this word in their name.
 
 .PHONY: test-kubernetes test-scaling bench-scaling

@@ -30,7 +30,8 @@ extension Command {
         return rawExtent.map(RawSpace.range) ?? versionedExtent.map(VersionedSpace.range)
     }
 
-    /// Whether region 1 has the record of the command's outcome, even without the key of its anchor.
+    /// Whether region 1 has the record of the command's outcome, even without the key of its
+    /// anchor.
     fileprivate var hasSettingsOutcome: Bool {
         if case .transaction(let transaction) = self {
             transaction.hasSettingsOutcome

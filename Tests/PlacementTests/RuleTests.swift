@@ -1,4 +1,5 @@
-// The histories that the rules of the planner prevent. Each ends well, and badly with its known bug.
+// The histories that the rules of the planner prevent. Each ends well, and badly with its known
+// bug.
 
 import Base
 import Placement

@@ -100,16 +100,15 @@ import Testing
     }
 
     @Test func everyMetricIsFed() {
-        let catalogue = "Sources/Telemetry/Catalogue.swift"
-        let declared = SourceTree.swift.first { $0.path == catalogue }?.lines.compactMap {
-            $0.firstMatch(of: /static let (\w+) = Metric\(/).map { String($0.1) }
-        }
-        let users = SourceTree.swift.filter { $0.isSource && $0.path != catalogue }
+        let catalogue = "Sources/Telemetry/Catalogue"
+        let declared = SourceTree.swift.filter { $0.path.hasPrefix(catalogue) }.flatMap(\.lines)
+            .compactMap { $0.firstMatch(of: /static let (\w+) = Metric\(/).map { String($0.1) } }
+        let users = SourceTree.swift.filter { $0.isSource && !$0.path.hasPrefix(catalogue) }
             .flatMap(\.code).joined(separator: "\n")
-        let unfed = (declared ?? []).filter { name in
+        let unfed = declared.filter { name in
             !users.hasOne(of: [".\(name),", "Metric.\(name)"].map { Array($0.utf8) })
         }
-        #expect(declared?.count == Metric.all.count)
+        #expect(declared.count == Metric.all.count)
         #expect(unfed == [])
     }
 }

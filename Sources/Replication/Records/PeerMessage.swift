@@ -34,8 +34,8 @@ package struct PeerMessage: Hashable, Sendable {
         get { if case .load(let load)? = attachment { load } else { 0 } }
         set { attachment = newValue == 0 ? nil : .load(newValue) }
     }
-    /// In an append for a replica that has acknowledged nothing yet, the region that it is for. Only
-    /// a region with a numbered membership names it.
+    /// In an append for a replica that has acknowledged nothing yet, the region that it is for.
+    /// Only a region with a numbered membership names it.
     package var probed: RegionDescriptor? {
         get { if case .probed(let region)? = attachment { region } else { nil } }
         set { attachment = newValue.map { .probed($0) } }

@@ -6,7 +6,7 @@ package import Raft
 
 package struct RegionLocation: Hashable, Sendable {
     package var region: RegionDescriptor
-    /// Of two locations with the same epoch, the one with the higher number is newer.
+    /// Its number tells which of two locations of a region is newer.
     package var membership: Membership
     /// nil if the sender does not know it.
     package var leader: StoreID?

@@ -100,7 +100,8 @@ package enum ProposalFate: Hashable, Sendable {
     case applied(LogIndex)
     /// Lost: the log has another entry at its position.
     case superseded
-    /// Unknown, because a snapshot has replaced its position in the log, or the replica has retired.
+    /// Unknown, because a snapshot has replaced its position in the log, or the replica has
+    /// retired.
     case unknown
     /// The proposal was refused and is in no log.
     case refused(RaftRefusal)

@@ -3,7 +3,8 @@
 ///
 /// A call gets only timestamps of a request that was sent after it arrived. History that this
 /// prevents: (1) region 1 grants 50 to 60, and the reply is delayed, (2) a write commits at 70
-/// elsewhere and is acknowledged, (3) a read arrives, gets 55 from that reply, and misses the write.
+/// elsewhere and is acknowledged, (3) a read arrives, gets 55 from that reply, and misses the
+/// write.
 ///
 /// Each call waits for at most `Limits.leaderWait`. A leader has one call at a time.
 package import Base

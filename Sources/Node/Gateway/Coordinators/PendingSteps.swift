@@ -6,8 +6,8 @@
 /// of a range delete whose region has split meanwhile returns to its owner, which cuts it anew. A
 /// step that reaches its deadline ends with an unknown outcome. A withdrawn step ends without any.
 ///
-/// Once placement is active, the pause is skipped when a refusal or a lookup leads to another store,
-/// and the wait begins anew when the gateway learns more of the step's region.
+/// Once placement is active, the pause is skipped when a refusal or a lookup leads to another
+/// store, and the wait begins anew when the gateway learns more of the step's region.
 ///
 /// Each sending has its own number, so that a late response is never taken for a newer one.
 package import Base

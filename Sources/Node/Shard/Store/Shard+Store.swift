@@ -4,10 +4,11 @@
 /// One core at a time visits a portion of its regions. So the cores together wake no more regions
 /// than one would, and each decides on leaders with the moves of the others in its counts.
 ///
-/// Until the cluster is active, a store leaves in three steps: region 1 records it as leaving, the other regions remove it, and
-/// region 1 removes it last. History of the opposite order: (1) region 1 removes one of two stores,
-/// whose connections are refused from then on, (2) that store led another region, (3) the remaining
-/// store is no majority there, and that region never has a leader again.
+/// Until the cluster is active, a store leaves in three steps: region 1 records it as leaving, the
+/// other regions remove it, and region 1 removes it last. History of the opposite order: (1) region
+/// 1 removes one of two stores, whose connections are refused from then on, (2) that store led
+/// another region, (3) the remaining store is no majority there, and that region never has a leader
+/// again.
 internal import Base
 internal import DequeModule
 internal import Placement
