@@ -171,7 +171,8 @@ struct PlacementOperator {
             add(.remove(store))
         case .configure where isSettled && serving.count > 3:
             var change = PlacementSettings.Change()
-            change.replicas = Int.random(in: 3...min(5, serving.count), using: &generator)
+            let most = min(5, serving.count)
+            change.replicas = Int.random(in: 3...most, using: &generator)
             add(.configure(change))
         case .outage:
             let pause = shape.placement?.reportPause.wholeNanoseconds ?? 0
