@@ -140,16 +140,20 @@ fuzz: setup-test build ## run the fuzz tests FUZZ_ROUNDS times as long as in `ma
 # The numbers of seeds take five minutes on two cores. SEED=n replays one seed with its trace.
 SIM := .build/release/martlet-sim
 
-sim: setup ## simulate clusters of 1, 3 and 5 nodes, or trace SEED=n NODES=3 SECONDS=4
+sim: setup ## simulate clusters of 1 to 9 nodes, or trace SEED=n NODES=3 SECONDS=4
 	$(SWIFT_BUILD) --product martlet-sim
 ifdef SEED
 	$(SIM) --seed $(SEED) --nodes $${NODES:-1} --seconds $${SECONDS:-2} --trace
 else
 	$(SIM) sweep
 	$(SIM) sweep --splits
+	$(SIM) sweep --moves
 	$(SIM) --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 3 --seconds 4 --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 5 --seconds 4 --seeds $${SEEDS:-250} --coverage
+	$(SIM) --stores 4 --seconds 3 --seeds $${SEEDS:-60}
+	$(SIM) --stores 6 --seconds 3 --seeds $${SEEDS:-40}
+	$(SIM) --stores 9 --seconds 3 --seeds $${SEEDS:-20}
 	$(SIM) --steady --seeds $${SEEDS:-300}
 	$(SIM) --steady --nodes 3 --seeds $${SEEDS:-100}
 	$(SIM) scenario --count $${SCENARIOS:-2000}
