@@ -1,4 +1,4 @@
-// The histories that the rules of the planner prevent. Each ends well, and badly with its known
+// The histories that the planner's rules prevent. Each ends well, and badly with its known bug.
 // bug.
 
 import Base
