@@ -58,7 +58,7 @@ extension World {
         tally.snapshots += 1
         let text = "has the snapshot of \(stage.snapshot.position) in place" + replica.group.suffix
         note(node.id, .named("node"), text)
-        record("\(node.id + 1) \(text)")
+        recordDetail("\(node.id + 1) \(text)")
         recorder.noteStep("snapshot \(node.id + 1)")
         // The log write of the snapshot follows now.
         scheduleTargetedFault(node, TargetedFault.writing, within: 2_000 * shape.syncMicroseconds)
@@ -99,7 +99,7 @@ extension World {
         guard isNewLeader else { return }
         let text = "leads in term \(status.term)" + status.group.suffix
         note(node.id, .named("node"), text)
-        record("\(node.id + 1) \(text)")
+        recordDetail("\(node.id + 1) \(text)")
         if splits.mayTargetElection(groupCount: groups.count) { scheduleTargetedFault(node) }
         report(groups.elect(status, on: node))
     }

@@ -14,6 +14,11 @@ extension World {
         if recorder.isRecording { recorder.add(text()) }
     }
 
+    /// With placement, terms and log indexes depend on the timing of reports, and are left out.
+    func recordDetail(_ text: @autoclosure () -> String) {
+        if shape.placement == nil { record(text()) }
+    }
+
     // MARK: Time
 
     func advance(_ nanoseconds: UInt64) {
