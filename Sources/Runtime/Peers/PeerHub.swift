@@ -249,7 +249,9 @@ final class PeerHub: @unchecked Sendable {
                 "another store leads now",
                 metadata: ["event": "leader_changed", "store": "\(store)"])
         case .unknown:
-            leaderless = loop.scheduleTask(in: TimeAmount(Limits.leaderWait)) { [logger] in
+            leaderless = loop.scheduleTask(in: TimeAmount(Limits.leaderWait)) { [self] in
+                // A store without a replica of region 1 follows no leader.
+                guard switchboard.all.first?.groupStatus != nil else { return }
                 logger.warning(
                     "no leader is known; a leader needs more than half of the voters",
                     metadata: ["event": "leader_unknown"])
