@@ -76,6 +76,7 @@ class Contract:
         path = target.split("?")[0]
         for prefix, suffix, template in (
                 ("/v1/stores/", "/drain", "/v1/stores/{store_id}/drain"),
+                ("/v1/regions/", "/move", "/v1/regions/{region_id}/move"),
                 ("/v1/regions/", "/split", "/v1/regions/{region_id}/split"),
                 ("/v1/regions/", "/transfer-leader", "/v1/regions/{region_id}/transfer-leader")):
             if path.startswith(prefix) and path.endswith(suffix):

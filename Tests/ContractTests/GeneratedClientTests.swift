@@ -27,6 +27,14 @@ import Testing
             let regions = try Tool.succeed(
                 Tool.python("client_regions.py", client, node.url), within: .seconds(60))
             #expect(regions == "regions\n")
+            let serve = ["serve", "--data-dir", "second", "--listen", "127.0.0.1:0"]
+            let second = try Program(arguments: serve + ["--join", node.url])
+                .in(node.folder).start()
+            defer { second.kill() }
+            _ = try second.readyURL()
+            let placement = try Tool.succeed(
+                Tool.python("client_placement.py", client, node.url), within: .seconds(120))
+            #expect(placement == "placement\n")
         }
     }
 
