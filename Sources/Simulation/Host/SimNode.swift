@@ -42,6 +42,8 @@ final class SimNode {
     /// As in production, clients connect when every core accepts requests. At that moment the data
     /// contains only writes from before the restart.
     var isListening = false
+    /// Whether its gateways have heard since the start that it has caught up, as `/readyz` needs.
+    var hasCaughtUp = false
     /// Reads handed to reader threads and not yet finished.
     private var readsOut = 0
     /// Those of them that the limit on waiting reads applies to.
@@ -170,7 +172,7 @@ final class SimNode {
         (clearingCount, timeOfExpiry) = (0, nil)
         hasFailed = false
         unappliedBytes = 0
-        isListening = false
+        (isListening, hasCaughtUp) = (false, false)
         (readsOut, limitedReadsOut) = (0, 0)
         unsettled = []
         abandoned = []

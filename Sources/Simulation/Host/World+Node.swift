@@ -108,6 +108,9 @@ extension World {
         let output = core.turn(taking: count, at: node.clock.now(at: world)) { unit, content in
             trace.note(world, node: node.id, .unit(unit, core: core.index), content)
             observeSteps(content, node)
+            if case .event(.received(let envelope)) = content, case .caughtUp = envelope.body {
+                node.hasCaughtUp = true
+            }
             steady?.observe(content)
         }
         leave(output, core, node)
@@ -166,7 +169,7 @@ extension World {
         }
         for (exchange, response) in output.responses {
             responded(exchange, node)
-            checkIsServed(exchange, response)
+            checkIsServed(exchange, response, by: node)
             events.schedule(
                 .answered(
                     exchange, response, node: node.id, incarnation: node.incarnation),

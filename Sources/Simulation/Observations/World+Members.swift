@@ -123,10 +123,18 @@ extension World {
         }
     }
 
-    /// No request fails because a region moves.
-    func checkIsServed(_ exchange: ExchangeID, _ response: Response) {
-        guard shape.placement?.isCalm == true, response.status >= 500 else { return }
+    /// No request to a node that is ready fails because a region moves.
+    func checkIsServed(_ exchange: ExchangeID, _ response: Response, by node: SimNode) {
+        guard let placement = shape.placement, placement.isCalm, node.hasCaughtUp,
+            response.status >= 500
+        else { return }
         let body = String(decoding: response.body, as: UTF8.self)
+        // A region with one replica has no follower to ask.
+        if min(shape.nodes, placement.replicas) == 1,
+            body.split(separator: "\"").contains("no_follower")
+        {
+            return
+        }
         violate(.availability, "without a fault, \(exchange.shown) got \(body)")
     }
 
@@ -171,7 +179,7 @@ extension World {
         return nil
     }
 
-    /// The copies of each region are equal and have every write, and no store has other keys.
+    /// The copies of each region are equal and have every write.
     func checkCopies() {
         do throws(StorageError) {
             for region in regions.current {
@@ -182,12 +190,6 @@ extension World {
                 let among = " among the nodes \(holders.map(\.id))" + group.suffix
                 report(Violation(.replicasEqual, found.map { $0 + among }))
             }
-            for node in nodes where node.isUp {
-                let own = node.replicas.compactMap(\.status?.region)
-                let key = try Claims.unclaimedKey(in: node.disk.engine, beside: own)
-                let message = key.map { "node \(node.id) keeps \($0.shown) without its region" }
-                report(Violation(.claims, message))
-            }
         } catch {
             violate(.replicasEqual, "the data cannot be read: \(error)")
         }
@@ -195,7 +197,19 @@ extension World {
         checkTimesAgree(of: nodes)
     }
 
-    /// After the faults, the moves end, and the map then equals the regions.
+    private func checkClaims(of node: SimNode) {
+        do throws(StorageError) {
+            let own = node.replicas.compactMap(\.status?.region)
+            let key = try Claims.unclaimedKey(in: node.disk.engine, beside: own)
+            let message = key.map { "node \(node.id) keeps \($0.shown) without its region" }
+            report(Violation(.claims, message))
+        } catch {
+            violate(.claims, "the data cannot be read: \(error)")
+        }
+    }
+
+    /// After the faults, the moves end. Then the map equals the regions, and no store has keys
+    /// without their region.
     func checkPlacementRests() {
         guard let placement = shape.placement, violations.isEmpty, clusterState != nil else {
             return
@@ -208,6 +222,7 @@ extension World {
             }
             advance(placement.reportPause.wholeNanoseconds)
         }
+        for node in nodes where node.isUp { checkClaims(of: node) }
         guard case .regions(let listed)? = ask(.regions(from: .least, limit: 100)),
             case .overview(let overview)? = ask(.overview)
         else {
