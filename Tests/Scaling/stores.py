@@ -5,6 +5,7 @@ MARTLET_BINARY selects the program.
 
 import collections
 import contextlib
+import itertools
 import random
 import re
 import signal
@@ -98,11 +99,11 @@ class Node:
         with contextlib.closing(Client(self)) as client:
             return client.succeed(method, path, body)
 
-    def metric(self, name, labels=""):
+    def metric(self, name, labels="", is_optional=False):
         """The sum of the series whose labels contain the given text."""
         text = self.send("GET", "/metrics").body.decode()
         series = re.findall(rf"^{name}(\{{.*\}})? (\S+)$", text, re.MULTILINE)
-        require(series, f"{self.name} has no metric {name}")
+        require(series or is_optional, f"{self.name} has no metric {name}")
         return sum(float(value) for found, value in series if labels in found)
 
     def cpu_seconds(self):
@@ -123,6 +124,7 @@ class Cluster:
     def __init__(self, folder):
         self.folder = folder
         self.nodes = []
+        self.numbers = itertools.count(1)
         self.program = PROGRAM
         self.options = [*OPTIONS, *REGION_SIZE]
 
@@ -168,7 +170,7 @@ class Cluster:
     def add(self, count, *options):
         """Starts nodes at the same time, and returns them when they are ready."""
         join = [word for node in self.serving()[:3] for word in ("--join", node.url)]
-        names = [f"n{len(self.nodes) + number + 1}" for number in range(count)]
+        names = [f"n{number}" for number in itertools.islice(self.numbers, count)]
         options = [*self.options, *join, *options]
         added = [Node(self.folder, name, self.program, options) for name in names]
         self.nodes += added
@@ -277,13 +279,17 @@ class Cluster:
     def is_settled(self, copies, without):
         """Whether each region has its copies, and only on nodes that serve and are wanted."""
         wanted = {node.id for node in self.serving() if node not in without}
+        known = {node.id for node in self.nodes if node not in without}
         for region in self.regions():
             members = voters(region)
-            # From five stores on, region 1 has five voters.
-            count = 5 if is_system(region) and len(wanted) >= 5 else 0
-            if len(members) != max(copies, count) or len(members) != len(region["replicas"]):
+            if len(members) != len(region["replicas"]) or "leader_store_id" not in region:
                 return False
-            if not (members <= wanted and region.get("leader_store_id") in members):
+            count = copies
+            # Region 1 has five voters from five stores on, and keeps dead ones if no store is left.
+            if is_system(region) and len(known) >= 5:
+                count = max(copies, min(5, len(wanted)))
+                members -= known - wanted if len(wanted) < 5 else set()
+            if len(members) != count or not members <= wanted:
                 return False
         return True
 

@@ -21,6 +21,19 @@ def test_a_node_without_a_replica_serves_a_region_that_moves(cluster, start_load
     load.check()
 
 
+def test_a_leader_without_a_replica_of_region_1_splits(cluster):
+    cluster.create(3)
+    cluster.configure(balance=False)
+    (node,) = cluster.add(1)
+    cluster.wait_for("the system region", lambda: any(map(is_system, cluster.regions())))
+    cluster.move("m", "1", node.id)
+    region = cluster.region_of("m")["region_id"]
+    cluster.command("transfer-leader", node.id, "--region", region)
+    response = node.send("POST", f"/v1/regions/{region}/split", {"key": "m"})
+    assert response.status == 200, response
+    cluster.wait_for("the new region", lambda: cluster.region_of("m").get("start") == "m")
+
+
 def test_three_stores_grow_to_nine(cluster, start_load):
     cluster.create(3)
     load = start_load(regions=27)

@@ -4,14 +4,16 @@ from loads import Ballast
 from stores import voters
 
 
+def lag(node):
+    # Only a store that leads a region has the metric.
+    return node.metric("martlet_raft_log_lag_entries", is_optional=True)
+
+
 def lose(cluster, load, lost):
     """Kills all nodes, and returns the arguments of `recover` that all survivors share."""
     # A write that only the lost stores have may be lost, so each replica gets every write first.
     load.check()
-    cluster.wait_for(
-        "complete logs",
-        lambda: not any(node.metric("martlet_raft_log_lag_entries") for node in cluster.nodes),
-    )
+    cluster.wait_for("complete logs", lambda: not any(map(lag, cluster.nodes)))
     identity = cluster.succeed("GET", "/v1/stores")["cluster_id"]
     for node in cluster.nodes:
         node.kill()
