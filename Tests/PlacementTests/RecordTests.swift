@@ -76,6 +76,7 @@ import Transactions
         var all: [PlacementMessage] = [
             .report(report), .reply(reply), .reply(plainReply), .removed([.first: members]),
             .state(state), .state(.init()), .notLeader(nil), .notLeader(store), .lookUp(.least),
+            .allocate(RegionAllocation(parent: .first, place: .init(core: 1, of: 2))),
             .located(from: Key([1]), [RegionLocation(.whole, membership: members, leader: store)]),
         ]
         all += requests.map { .ask(number: 9, $0) }

@@ -165,6 +165,11 @@ extension Shard {
     mutating func handle(_ allocation: RegionAllocation, from sender: ReplicaID?, at now: Now) {
         guard let child = allocation.granted else {
             followFirstRegion(at: now)
+            // This store may have no replica of region 1 that could pass the request on.
+            if isPlaced, sender == nil, placement.seat == nil {
+                guard let leader = placement.contact.target, leader != ownStore else { return }
+                return send(.allocate(allocation), to: leader)
+            }
             // The map has to see each split, to know which children have not reported yet.
             guard placement.seat?.director.allowsSplit(of: allocation.parent) != false else {
                 return

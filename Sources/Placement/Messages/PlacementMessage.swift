@@ -11,6 +11,8 @@ package enum PlacementMessage: Hashable, Sendable {
     // To the leader of region 1.
     case report(PlacementReport)
     case ask(number: UInt64, AdminRequest)
+    /// Requests the id for a split. The grant returns in a `PeerMessage`.
+    case allocate(RegionAllocation)
 
     // From the leader of region 1.
     case reply(ReportReply)

@@ -21,6 +21,7 @@ extension PlacementMessage {
                 bytes.appendMessage(7) { Self.append(memberships, to: &$0) }
             case .state(let state): bytes.appendField(8, bytes: state.encoded)
             case .notLeader(let leader): bytes.appendMessage(9) { $0.appendField(1, store: leader) }
+            case .allocate(let request): request.append(12, to: &bytes)
             case .lookUp(let key): bytes.appendField(10, optionalBytes: key.bytes)
             case .located(let key, let locations):
                 bytes.appendMessage(11) { bytes in
@@ -50,6 +51,7 @@ extension PlacementMessage {
                 message = .notLeader(leader == 0 ? nil : StoreID(leader))
             case 10: message = .lookUp(Key(try reader.copied(field)))
             case 11: message = try Self.readLocated(reader.message(field))
+            case 12: message = .allocate(try RegionAllocation(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }

@@ -77,7 +77,7 @@ package struct RegionAllocation: Hashable, Sendable {
         self.granted = granted
     }
 
-    func append(_ number: UInt32, to bytes: inout Bytes) {
+    package func append(_ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
             bytes.appendField(1, varint: parent.region.number)
             bytes.appendField(2, varint: parent.epoch)
@@ -87,7 +87,7 @@ package struct RegionAllocation: Hashable, Sendable {
         }
     }
 
-    init(reading reader: WireReader) throws(DecodeError) {
+    package init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
         parent = RegionRoute(region: GroupID(0), epoch: 0)
         var (core, cores): (UInt64, UInt64) = (0, 0)

@@ -45,6 +45,7 @@ extension PlacementMessage {
         case .removed(let proofs): "removed from \(proofs.keys.sorted())"
         case .state(let state): "state \(state.revision), region 1 has \(state.system)"
         case .notLeader(let leader): "not the leader; try \(leader?.description ?? "another")"
+        case .allocate(let request): "id for a child of \(request.parent)"
         case .lookUp(let key): "look up \(key.shown)"
         case .located(_, let locations): "located \(locations.shown)"
         }

@@ -40,7 +40,8 @@ extension Region {
     }
 
     mutating func obey(_ order: MoveOrder, at now: Now, on shard: inout ShardState) {
-        guard canChange, let raft = replica?.raft, !raft.membership.isJoint,
+        // A split that waits for a lock must not hold up a repair.
+        guard isServing, changes.isIdle, let raft = replica?.raft, !raft.membership.isJoint,
             raft.membership == replica?.appliedMembership,
             order.route == descriptor.route && order.membershipNumber == raft.membership.number
                 || !rules.checksOrders

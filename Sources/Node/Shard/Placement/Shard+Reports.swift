@@ -34,6 +34,9 @@ extension Shard {
     mutating func receive(_ message: PlacementMessage, from sender: StoreID, at now: Now) {
         switch message {
         case .report, .ask: direct(message, from: sender, at: now)
+        case .allocate(let request):
+            guard request.granted == nil else { break }
+            handle(request, from: ReplicaID(on: sender), at: now)
         case .reply(let reply): finishReport(with: reply, from: sender, at: now)
         case .answer(let number, let answer):
             guard let ticket = placement.calls.finish(number) else { break }
