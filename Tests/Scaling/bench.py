@@ -7,6 +7,7 @@ result is the work of each store. Each figure is the median of the attempts.
 """
 
 import argparse
+import collections
 import concurrent.futures
 import contextlib
 import itertools
@@ -91,6 +92,17 @@ def write_bench_keys(cluster, count):
         require(all(each["ok"] for each in results), str(results)[:400])
 
 
+def spread_leaders(cluster):
+    """Does at once what the cluster does within about a minute."""
+    counts = collections.Counter()
+    for region in cluster.regions():
+        leader = region.get("leader_store_id")
+        chosen = min(voters(region), key=lambda number: (counts[number], number != leader))
+        counts[chosen] += 1
+        if chosen != leader:
+            cluster.command("transfer-leader", chosen, "--region", region["region_id"])
+
+
 def wait_for_even_leaders(cluster):
     def is_even():
         leaders = [region.get("leader_store_id") for region in cluster.regions()]
@@ -123,6 +135,8 @@ def measure_work(options):
                 cluster.command("moves", "--wait")
                 sizes = [store["bytes"] for store in cluster.stores().values()]
                 share = max(sizes) / (sum(sizes) / 3)
+            if options.quick:
+                spread_leaders(cluster)
             wait_for_even_leaders(cluster)
             attempts = [max(cpu_during(cluster.nodes, load)[1]) for _ in range(options.attempts)]
             shares.append(share)
@@ -284,6 +298,8 @@ def main():
     print(
         f"Three copies, {options.regions} regions, {options.mebibytes} MiB, {options.rate:,} "
         f"requests/s; {options.attempts} × {options.seconds} s on {os.cpu_count()} cores."
+        + (" The leaders were spread by hand." if options.quick else ""),
+        flush=True,
     )
     rows = measure_work(options) if "work" in parts else []
     try:
