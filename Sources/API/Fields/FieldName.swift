@@ -54,7 +54,6 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
     case stream
-    case since, initial, previous, wait
     case replicas, spreadBy, replaceAfter, moveRate, balance
     case empty
     case fromStoreID, toStoreID
@@ -125,10 +124,6 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .greater: "greater"
         case .atLeast: "at_least"
         case .stream: "stream"
-        case .since: "since"
-        case .initial: "initial"
-        case .previous: "previous"
-        case .wait: "wait_seconds"
         case .replicas: "replicas"
         case .spreadBy: "spread_by"
         case .replaceAfter: "replace_after_seconds"
