@@ -155,9 +155,10 @@ def fill(size, capacity):
     """Returns the bytes of random keys that a cluster accepts.
 
     Real disks fill much more slowly than regions move. So after a 507 the writer waits for the
-    moves, and ends only if the same write is then still refused.
+    moves and compactions. It ends if the last wait has gained less than 3 %, or this one nothing.
     """
     value_bytes = 64 << 10
+    refused_at = 0
     with running(f"{max(1, capacity // 16)}MiB") as cluster:
         cluster.create(3, "--capacity", f"{capacity}MiB")
         cluster.add(size - 3, "--capacity", f"{capacity}MiB")
@@ -166,6 +167,9 @@ def fill(size, capacity):
             for count in range(2 * size * capacity * MIB // value_bytes):
                 path, value = f"/v1/raw/kv/{random.getrandbits(64):016x}", os.urandom(value_bytes)
                 if (response := client.send("PUT", path, value)).status == 507:
+                    if count < 1.03 * refused_at:
+                        return count * value_bytes
+                    refused_at = count
                     cluster.wait_for("the moves", lambda: not cluster.moves()["moves"])
                     time.sleep(FULL_SECONDS)
                     if (response := client.send("PUT", path, value)).status == 507:
@@ -285,7 +289,7 @@ def parse_options():
         ("regions", 90, 90, "the regions of the growing cluster"),
         ("mebibytes", 300, 90, "the data of the growing cluster"),
         ("rate", 2000, 2000, "the requests per second over all nodes"),
-        ("capacity", 128, 48, "the MiB of each store that is filled"),
+        ("capacity", 128, 32, "the MiB of each store that is filled"),
         ("move-mebibytes", 12, 8, "the size of a region that is moved, at most 15"),
     ):
         parser.add_argument(f"--{name}", type=int, default=short if quick else default, help=text)

@@ -70,8 +70,10 @@ def test_a_rolling_restart_copies_little(cluster, start_load):
 
 
 def test_a_zone_that_is_cut_off_is_not_replaced(cluster, start_load):
-    cluster.create(6, zones="abc")
-    load = start_load()
+    cluster.create(3, zones="abc")
+    load = start_load(regions=12)
+    for name in "abc":
+        cluster.add(1, "--label", f"zone={name}")
     cluster.wait_until_balanced()
     cluster.configure(replace_after_seconds=REPLACE_AFTER_SECONDS)
     before = cluster.placement()
