@@ -35,6 +35,8 @@ struct Activation {
         let isReplacement = members.contains {
             $0 != surroundings.own && table[$0] == address && surroundings.levels[$0] == nil
         }
+        // Stores that have asked to join may never come, and are no reason for a final step.
+        guard surroundings.system.learners.count < Limits.storesJoining else { return false }
         return members.count >= replicas && !isRepeated && !isReplacement
             && table[surroundings.own] != nil
     }
