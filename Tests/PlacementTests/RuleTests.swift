@@ -92,9 +92,11 @@ import Testing
         for store: UInt32 in [3, 6] { cluster.stores[store]?.isUp = false }
         let before = cluster.counts
         cluster.run(seconds: 12)
+        // The first store that returns does not end the pause for the other one.
+        cluster.stores[6]?.isUp = true
+        cluster.run(seconds: 3)
         let hasWaited = cluster.counts == before && cluster.overview.isRepairPaused
         cluster.ask(.remove(StoreID(3)))
-        cluster.stores[6]?.isUp = true
         cluster.run(seconds: 2)
         return hasWaited && cluster.counts[2] == 0 && !cluster.overview.isRepairPaused
     }

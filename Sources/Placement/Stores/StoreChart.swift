@@ -76,7 +76,11 @@ struct StoreChart: Sendable {
             add(id, state.stores[id], liveness, map.tallies[id] ?? .init(), at: now)
         }
         let holders = stores.filter { $0.regions > 0 && $0.intent != .leave }
-        isRepairPaused = pausesRepair(absent: holders.count { !$0.isPresent }, of: holders.count)
+        // Stores that have just returned still count. History otherwise: (1) a zone starts again,
+        // (2) its first store ends the pause, (3) the replicas of all others are copied.
+        let unsteady = holders.count { !$0.isPresent || !$0.isSteady }
+        isRepairPaused =
+            holders.contains { !$0.isPresent } && pausesRepair(absent: unsteady, of: holders.count)
         countVoters()
         moves.forEachUnordered { count($0) }
         divide(map.total.weight)
