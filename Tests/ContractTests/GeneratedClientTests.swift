@@ -27,7 +27,8 @@ import Testing
             let regions = try Tool.succeed(
                 Tool.python("client_regions.py", client, node.url), within: .seconds(60))
             #expect(regions == "regions\n")
-            let serve = ["serve", "--data-dir", "second", "--listen", "127.0.0.1:0"]
+            let address = "127.0.0.1:\(try freePort())"
+            let serve = ["serve", "--data-dir", "second", "--listen", address]
             let second = try Program(arguments: serve + ["--join", node.url])
                 .in(node.folder).start()
             defer { second.kill() }

@@ -35,8 +35,10 @@ def test_survivors_recover_all_data_and_restore_the_copies(cluster, start_load):
         cluster.command("recover", "--data-dir", node.data, *plan)
     cluster.start(cluster.nodes)
     assert set(cluster.stores()) == {node.id for node in cluster.nodes}
-    load.start()
-    cluster.wait_until_settled()
+    # A region with one copy has no follower to read from.
+    with load.fault():
+        load.start()
+        cluster.wait_until_settled()
     cluster.add(1)
     cluster.wait_until_balanced()
     load.check()

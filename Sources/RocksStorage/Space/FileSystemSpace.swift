@@ -22,7 +22,11 @@ func fileSystemSpace(at path: String) throws(SystemFailure) -> FileSystemSpace {
     var status = statvfs()
     guard statvfs(path, &status) == 0 else { throw SystemFailure("statvfs", path) }
     let unit = UInt64(status.f_frsize)
+    // Blocks that the file system reserves are neither used nor free, as in the percentage of `df`.
+    // Counted as used, they would keep regions away from a disk that is half empty.
+    let reserved = status.f_bfree - min(status.f_bfree, status.f_bavail)
+    let usable = status.f_blocks - min(status.f_blocks, reserved)
     return FileSystemSpace(
-        free: UInt64(status.f_bavail) * unit, capacity: UInt64(status.f_blocks) * unit,
+        free: UInt64(status.f_bavail) * unit, capacity: UInt64(usable) * unit,
         freeFiles: status.f_files == 0 ? nil : UInt64(status.f_favail))
 }
