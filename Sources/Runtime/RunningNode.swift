@@ -51,15 +51,16 @@ package final class RunningNode: Sendable {
         let tls = try settings.tls.map { files in
             try TLSAcceptor(files.paths, now: Clocks.wall())
         }
-        let diskBytes = try directory.space().capacity
+        let diskBytes = min(try directory.space().capacity, settings.capacityBytes ?? .max)
         let clock = CompactionClock()
-        let (store, recovered) = try Store.open(
-            directory,
-            Self.options(
-                settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock))
-        try Self.refuseUnprovable(recovered[0], settings.tls)
+        var options = Self.options(
+            settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock)
+        options.quota = settings.capacityBytes.map { DirectoryQuota($0, of: directory) }
+        let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
+        let beginning = try StoreBeginning(recovered, in: directory, settings)
+        try Self.refuseUnprovable(beginning, settings.tls)
         let parts = NodeParts(
-            settings, directory: directory, store: store, recovered: recovered, tls: tls,
+            settings, directory: directory, store: store, beginning: beginning, tls: tls,
             clock: clock, failpoints: failpoints, logger: logger,
             storeFailed: { failed(.store($0)) })
         let watch = DiskWatch(
@@ -103,10 +104,9 @@ package final class RunningNode: Sendable {
     /// Refuses to start a store of a larger cluster that has TLS but no authorities, because it
     /// could not verify other stores.
     private static func refuseUnprovable(
-        _ recovered: RecoveredReplica, _ tls: ServeSettings.TLSFiles?
+        _ beginning: StoreBeginning, _ tls: ServeSettings.TLSFiles?
     ) throws(StartError) {
-        guard let tls, tls.peerAuthorities == nil, recovered.membership.everyone != [recovered.id]
-        else { return }
+        guard let tls, tls.peerAuthorities == nil, !beginning.isAlone else { return }
         throw .peersUnprovable(command: nil)
     }
 

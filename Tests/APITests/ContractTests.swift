@@ -3,6 +3,7 @@
 import API
 import Base
 import Foundation
+import Placement
 import ProcessSupport
 import Testing
 
@@ -112,7 +113,7 @@ import Testing
             #expect(Bytes(text.dropLast()).withUnsafeBytes { FieldName($0) }?.text != name.text)
         }
         #expect(Set(FieldName.allCases.map(\.text)).count == FieldName.allCases.count)
-        #expect(FieldName.allCases.count <= UInt64.bitWidth, "a set of names has a bit for each")
+        #expect(FieldName.allCases.count <= UInt128.bitWidth, "a set of names has a bit for each")
     }
 
     @Test func limitsInTheDocumentAreTheLimits() throws {
@@ -125,6 +126,12 @@ import Testing
         #expect(text.contains("maximum: \(Limits.timeToLiveSecondsMax)"))
         #expect(text.contains("minimum: \(Limits.historySeconds.lowerBound)\n"))
         #expect(text.contains("maximum: \(Limits.historySeconds.upperBound)"))
+        for range in [Limits.replaceAfterSeconds, Limits.moveBytesPerSecond] {
+            let bounds = "minimum: \(range.lowerBound)\n          maximum: \(range.upperBound)\n"
+            #expect(text.contains(bounds))
+        }
+        #expect(text.contains("minimum: 1\n          maximum: \(Limits.replicasMax)\n"))
+        #expect(text.contains("maxItems: \(Limits.labelsPerStore)\n"))
         #expect(text.contains("\(Limits.entriesPerPageDefault) by default"))
         #expect(text.contains("at \(Limits.bytesPerPage) bytes"))
         #expect(text.contains("response has at most \(Limits.batchAnswerBytes) bytes"))

@@ -50,7 +50,7 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         path: String, options: RocksOptions, creating: Bool, readOnly: Bool = false,
         lease: any Sendable
     ) throws(StorageError) {
-        space = SpaceGate(path: path)
+        space = SpaceGate(path: path, quota: options.quota)
         self.options = options
         records = RecordCache(byteCount: options.recordCacheBytes)
         database = try RocksDatabase(
@@ -141,6 +141,14 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
             writer.refusal = error
             database.abandon()
             throw error
+        }
+    }
+
+    /// Runs a change that bypasses `write` while no other write runs. `writeAtOnce` declines
+    /// meanwhile, instead of waiting inside RocksDB.
+    func excludingWrites(_ body: () throws(StorageError) -> Void) throws(StorageError) {
+        try writer.withLock { writer throws(StorageError) in
+            try writing(&writer) { _ throws(StorageError) in try body() }
         }
     }
 

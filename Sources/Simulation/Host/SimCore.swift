@@ -36,6 +36,7 @@ final class SimCore {
         var stoppedSnapshots: [GroupID] = []
         var discarded: [(group: GroupID, position: LogPosition)] = []
         var changed: [(id: GroupChangeID, result: GroupChangeResult)] = []
+        var placement: [PlacementEffect] = []
         var responses: [(exchange: ExchangeID, response: Response)] = []
     }
 
@@ -127,6 +128,7 @@ final class SimCore {
 
     private func execute(_ effect: Effect, _ output: inout Output) {
         switch effect {
+        case .placement(let effect): output.placement.append(effect)
         case .send(let envelope):
             if envelope.to.store == nil, envelope.to.core == index {
                 queue.append((envelope.to.unit, .received(envelope)))
@@ -163,6 +165,8 @@ final class SimCore {
                 "store \(store) has committed entry \(index), and this one leads")
         case .read(let token, let read, let view, let time):
             output.reads.append(Read(token: token, read: read, view: view, time: time))
+        case .commandStores(let token, .settings(_, let rest)):
+            queue.append((.gateway, .stores(token, .success(.settings(then: rest)))))
         case .commandFailpoints, .commandStores:
             invariant(false, "a simulated node takes its faults from the world")
         case .scrape(let token):

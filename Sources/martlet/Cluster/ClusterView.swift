@@ -1,4 +1,5 @@
 /// Reads `/v1/stores`, and connects to the stores that it lists.
+internal import API
 internal import Base
 internal import HTTP
 internal import Replication
@@ -14,8 +15,10 @@ struct ClusterView {
         var isReachable: Bool
         /// True if the queried store knows that the disk has no space for further data.
         var isDiskFull: Bool
-
-        var isVoter: Bool { role != "learner" }
+        /// Whether it votes in region 1, without which no transaction commits.
+        var isSystemVoter: Bool
+        /// nil while every store has every region.
+        var placement: PlacedStore?
     }
 
     struct Answer {
@@ -33,6 +36,10 @@ struct ClusterView {
     /// True if this view comes from a member instead of the queried store.
     private(set) var isFromMember = false
     let origin: Origin
+    /// Whether regions are placed on a subset of the stores.
+    let isActive: Bool
+    /// nil unless the cluster is active and the leader of region 1 has answered.
+    let placement: PlacedCluster?
 
     static func list(
         _ server: Connection, _ output: OutputOptions
@@ -49,11 +56,17 @@ struct ClusterView {
         clusterName = list.text("cluster_name") ?? ""
         own = Self.store(list)
         outsider = list.text("not_member")
+        let isActive = list.flag("placement_active") ?? false
+        self.isActive = isActive
+        placement = PlacedCluster(list)
         stores = list.objects("stores").map {
             Store(
                 id: Self.store($0), address: $0.text("address") ?? "", role: $0.text("role") ?? "",
                 isReachable: $0.flag("reachable") ?? false,
-                isDiskFull: $0.flag("disk_full") ?? false)
+                isDiskFull: $0.flag("disk_full") ?? false,
+                isSystemVoter: isActive
+                    ? $0.flag("system_voter") ?? false : $0.text("role") != "learner",
+                placement: PlacedStore($0))
         }
     }
 
@@ -87,6 +100,30 @@ struct ClusterView {
         }
         // Without a leader, the queried store explains why it refuses the request.
         return try connect(to: store.map { StoreID($0) } ?? own, options)
+    }
+
+    /// Sends a change to the leader of a region, and follows a refusal that names another leader.
+    /// The map of the cluster learns of a new leader with a delay.
+    func post(
+        _ action: String, _ body: String, toRegion region: String, changes: Connection.Change,
+        _ options: ConnectionOptions, _ output: OutputOptions
+    ) async throws(CommandFailure) -> (body: Bytes, leader: Connection) {
+        func send(to server: Connection) async throws(CommandFailure) -> ClientResponse {
+            try await server.exchange(
+                "POST", Bytes("/v1/regions/\(region)/\(action)".utf8),
+                headers: [ClientHeader("content-type", "application/json")], body: Bytes(body.utf8),
+                changes: changes)
+        }
+        var server = try await leader(ofRegion: region, options, output)
+        var response = try await send(to: server)
+        if ServerProblem(response).code == ProblemCode.notLeader.rawValue,
+            let address = try AnswerObject(response.body, of: server.origin).text("leader"),
+            let next = stores.last(where: { $0.address == address })
+        {
+            server = try connect(to: next.id, options)
+            response = try await send(to: server)
+        }
+        return (try server.success(response, changes: changes, json: output.isJSON).body, server)
     }
 
     func connect(
@@ -152,7 +189,8 @@ extension ClusterView {
         }
     }
 
-    var voters: [Store] { stores.filter(\.isVoter) }
+    /// The voters of region 1.
+    var voters: [Store] { stores.filter(\.isSystemVoter) }
 
     var reachesMajority: Bool { voters.count(where: \.isReachable) > voters.count / 2 }
 
@@ -160,6 +198,7 @@ extension ClusterView {
     /// voter with a full disk stores no writes.
     /// - Parameter removed: as if that store were no member any more.
     func toleratedFailures(without removed: StoreID? = nil) -> Int {
+        if let placement, removed == nil { return placement.toleratedFailures }
         let voters = voters.filter { $0.id != removed }
         return voters.count { $0.isReachable && !$0.isDiskFull } - (voters.count / 2 + 1)
     }

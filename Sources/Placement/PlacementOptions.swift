@@ -1,0 +1,21 @@
+/// What a store is told at its start about placement. A simulation sets the periods shorter than
+/// production does.
+
+package struct PlacementOptions: Hashable, Sendable {
+    package var labels: [String: String] = [:]
+    /// Set on the store that has founded its cluster with this program. It counts while region 1
+    /// has no `ClusterState`.
+    package var founding: PlacementSettings?
+    /// The pause between two reports of a store. The periods of the planner are multiples of it.
+    package var reportPause = Duration.seconds(1)
+    package var mutations = PlacementMutations()
+
+    package init() {}
+
+    func pauses(_ count: Int) -> Duration { reportPause * count }
+
+    /// The pause after which the director repeats its orders.
+    var tick: Duration { reportPause / 4 }
+    /// The pause between two portions of the map, in which the core does other work.
+    var portionPause: Duration { reportPause / 100 }
+}

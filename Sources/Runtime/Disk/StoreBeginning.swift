@@ -1,0 +1,37 @@
+/// What the shards of a node start with: the replicas, and what the directory knows of placement.
+internal import Base
+internal import Node
+internal import Placement
+internal import Raft
+internal import Replication
+internal import RocksStorage
+internal import Storage
+
+struct StoreBeginning: Sendable {
+    /// Region 1 is the first.
+    let replicas: [RecoveredReplica]
+    let past: StorePast
+    private(set) var placement = PlacementOptions()
+    private(set) var logBytesKept = LogBytesKept()
+
+    /// The shares of a small capacity that logs may keep for other stores, as divisors. Beyond
+    /// them a store gets a snapshot, which is small too.
+    private static let logShares = (leader: 8, follower: 32)
+
+    init(
+        _ recovered: RecoveredStore, in directory: DataDirectory, _ settings: NodeSettings
+    ) throws(StorageError) {
+        replicas = recovered.replicas
+        past = StorePast(recovered, cluster: try KeptCluster.read(in: directory))
+        let capacity = Int(clamping: settings.capacityBytes ?? .max)
+        logBytesKept.byLeader = min(logBytesKept.byLeader, capacity / Self.logShares.leader)
+        logBytesKept.byFollower = min(logBytesKept.byFollower, capacity / Self.logShares.follower)
+        placement.labels = settings.labels
+        placement.founding = try directory.readFounding().map { PlacementSettings(replicas: $0) }
+    }
+
+    /// Whether the cluster has no other store.
+    var isAlone: Bool {
+        replicas[0].membership.everyone == [replicas[0].id] && past.cluster?.stores.count ?? 1 <= 1
+    }
+}
