@@ -31,9 +31,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let comparisons = ProgramLevel(5)
     /// Added regions on a subset of the stores, and the messages of `Placement`.
     package static let placement = ProgramLevel(6)
+    /// Added the change feed, tokens, restores and queries.
+    package static let services = ProgramLevel(7)
 
     /// The level of this program: the highest of those above.
-    package static let current = placement
+    package static let current = services
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }
