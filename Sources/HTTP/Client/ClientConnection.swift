@@ -114,6 +114,15 @@ package final class ClientConnection: ChannelInboundHandler {
         guard isOpen else {
             return receiver.failed(exchange, .notProcessed(address: origin.authority))
         }
+        guard let authorization = options.authorization,
+            !request.headers.contains(where: { $0.name == "authorization" })
+        else { return collect(request, exchange) }
+        var authorized = copy request
+        authorized.headers.append(ClientHeader("authorization", authorization))
+        collect(authorized, exchange)
+    }
+
+    private func collect(_ request: borrowing ClientRequest, _ exchange: Int) {
         switch session {
         case .connecting, .closed: break
         case .http1(let session): session.submit(request, exchange, into: &output)
@@ -146,6 +155,13 @@ package final class ClientConnection: ChannelInboundHandler {
     /// Sends the submitted requests. A receiver need not call it, because the connection sends at
     /// the end of each turn.
     package func flush() { pump() }
+
+    /// Stops or continues reading the socket, so that a slow receiver slows the server down.
+    func setReading(_ isReading: Bool) {
+        context?.channel.setOption(.autoRead, value: isReading).assumeIsolated().whenFailure { _ in
+            self.end(.closed(address: self.origin.authority))
+        }
+    }
 
     /// Abandons a response. HTTP/2 resets the stream; HTTP/1.1 has to close the connection.
     package func cancel(_ exchange: Int, _ error: ClientError) {

@@ -85,6 +85,8 @@ package struct ClientOptions: Sendable {
     package var trust = TLSContext.Trust.system
     /// Replaces `trust` for connections between stores, which also present a certificate.
     package var peerContext: TLSContext?
+    /// The value of an `Authorization` field for every request that has none of its own.
+    package var authorization: String?
     /// Maximum time for name lookup, connection and TLS handshake together.
     package var connectTimeout = Duration.seconds(5)
     package var responseTimeout = Duration.seconds(30)

@@ -24,8 +24,21 @@ package final class HTTPClient: Sendable {
 
     package func send(_ request: ClientRequest) async throws(ClientError) -> ClientResponse {
         let pool = pool
+        return try await result { pool.value.send(request) }
+    }
+
+    /// Returns as soon as the body begins. The request's timeout limits each wait for further
+    /// bytes, and not the whole response.
+    package func stream(_ request: ClientRequest) async throws(ClientError) -> StreamedResponse {
+        let pool = pool
+        return try await result { pool.value.stream(request) }
+    }
+
+    private func result<Value: Sendable>(
+        of work: @escaping @Sendable () -> EventLoopFuture<Value>
+    ) async throws(ClientError) -> Value {
         do {
-            return try await loop.flatSubmit { pool.value.send(request) }.get()
+            return try await loop.flatSubmit(work).get()
         } catch let error as ClientError {
             throw error
         } catch {
@@ -94,15 +107,22 @@ private final class ClientPool {
         multiplexed = nil
     }
 
-    private func open() -> EventLoopFuture<NIOLoopBound<PooledConnection>> {
-        if origin.scheme == .https, tls == nil {
-            do throws(TLSFileError) {
-                tls = try options.makeTLSContext()
-            } catch {
-                return loop.makeFailedFuture(
-                    ClientError.tlsFailed(address: origin.authority, reason: error.description))
-            }
+    func stream(_ request: ClientRequest) -> EventLoopFuture<StreamedResponse> {
+        do { try prepareTLS() } catch { return loop.makeFailedFuture(error) }
+        return StreamedResponse.open(request, to: origin, options: options, tls: tls, on: loop)
+    }
+
+    private func prepareTLS() throws(ClientError) {
+        guard origin.scheme == .https, tls == nil else { return }
+        do throws(TLSFileError) {
+            tls = try options.makeTLSContext()
+        } catch {
+            throw .tlsFailed(address: origin.authority, reason: error.description)
         }
+    }
+
+    private func open() -> EventLoopFuture<NIOLoopBound<PooledConnection>> {
+        do { try prepareTLS() } catch { return loop.makeFailedFuture(error) }
         let made = PooledConnection.open(origin, options, tls, loop)
         if options.version == .http2 { opening = made }
         let pool = NIOLoopBound(self, eventLoop: loop)

@@ -250,11 +250,13 @@ struct Connection {
     func send(
         _ request: ClientRequest, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {
-        try await nodes.send(request) { error in
-            let isClear = await speaksClear(error)
-            return failure(
-                isClear ? .peerSpeaksCleartext(address: authority) : error, changes: changes)
-        }
+        try await nodes.send(request) { await explain($0, changes: changes) }
+    }
+
+    /// The message and the exit status for a request without a complete response.
+    func explain(_ error: ClientError, changes: Change = .nothing) async -> CommandFailure {
+        let isClear = await speaksClear(error)
+        return failure(isClear ? .peerSpeaksCleartext(address: authority) : error, changes: changes)
     }
 
     /// The answer of a success; anything else ends the command.

@@ -33,14 +33,31 @@ final class NodeAddresses {
         _ request: ClientRequest, failed: (ClientError) async -> CommandFailure
     ) async throws(CommandFailure) -> ClientResponse {
         let isWrite = request.method != "GET"
+        let response = try await ask(isWrite: isWrite, failed: failed) {
+            (node) throws(ClientError) in
+            try await node.send(request)
+        }
+        if isWrite { isBound = ServerProblem(response).code == ProblemCode.outcomeUnknown.rawValue }
+        return response
+    }
+
+    /// The same for a request that changes nothing and whose response is read while it arrives.
+    func stream(
+        _ request: ClientRequest, failed: (ClientError) async -> CommandFailure
+    ) async throws(CommandFailure) -> StreamedResponse {
+        try await ask(isWrite: false, failed: failed) { (node) throws(ClientError) in
+            try await node.stream(request)
+        }
+    }
+
+    private func ask<Answer>(
+        isWrite: Bool, failed: (ClientError) async -> CommandFailure,
+        _ attempt: (HTTPClient) async throws(ClientError) -> Answer
+    ) async throws(CommandFailure) -> Answer {
         var failures: [CommandFailure] = []
         while true {
             do throws(ClientError) {
-                let response = try await current.send(request)
-                if isWrite {
-                    isBound = ServerProblem(response).code == ProblemCode.outcomeUnknown.rawValue
-                }
-                return response
+                return try await attempt(current)
             } catch {
                 failures.append(await failed(error))
                 if isWrite, error.mayHaveHappened { isBound = true }
