@@ -44,6 +44,7 @@ extension Shard {
         }
         state.counters.splits += 1
         table.regions[slot].time.inherit(new.clock)
+        table.regions[slot].reads.noteSplit(at: now.instant)
         withRegion(slot, at: now) { region, now, state in
             region.stepReplica(.adoptSplit(new.descriptor, new.start), at: now, on: &state)
             if let append = region.range.takeEarlyAppend() {

@@ -179,7 +179,8 @@ extension Region {
         on shard: inout ShardState
     ) -> Refusal {
         guard let rule = waiting.request.rule, let bound = rule.ageMillisecondsMax,
-            shard.failure == nil, !isFresh(rule, at: now)
+            shard.failure == nil, !isFresh(rule, at: now),
+            !reads.expectsFirstLeader(at: now.instant)
         else { return refusal }
         shard.counters.staleRefusals += 1
         return .replicaTooStale(

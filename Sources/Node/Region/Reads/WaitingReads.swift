@@ -43,6 +43,8 @@ package struct WaitingReads: Sendable {
     private var forData: [IndexedRead] = []
     /// Round-robin position for reads that ask for a follower.
     private var lastFollower = 0
+    /// Until when the first leader of a new region is expected.
+    private var firstElectionEnd = Instant.origin
 
     package init() {}
 
@@ -123,6 +125,14 @@ package struct WaitingReads: Sendable {
         defer { forData = [] }
         return forData
     }
+
+    // MARK: A new region
+
+    /// A split has created the region, whose data has no known age until it has a leader.
+    package mutating func noteSplit(at now: Instant) { firstElectionEnd = now + Limits.leaderWait }
+
+    /// Whether a stale read waits for a leader like any other read, instead of being refused.
+    package func expectsFirstLeader(at now: Instant) -> Bool { now < firstElectionEnd }
 
     // MARK: Followers
 
