@@ -1,5 +1,6 @@
 /// Delivers messages between nodes, breaks connections and cuts links.
 internal import Base
+internal import Commands
 internal import Node
 internal import Peers
 internal import Placement
@@ -16,7 +17,7 @@ extension World {
         }
         guard let target = self.node(of: store) else {
             // The target store was wiped.
-            if case .request = envelope.body { noteLoss(of: store, to: node, isAsker: true) }
+            if case .request = envelope.body { failRequest(envelope, to: store, of: node) }
             return
         }
         let link = Link(from: node.id, to: target)
@@ -45,6 +46,18 @@ extension World {
             .overdueIntent, .oracle, .region, .shard, .located, .zones:
             invariant(false, "\(envelope.body) does not leave a node")
         }
+    }
+
+    /// With placement, gateways go on asking former members. No connection to a wiped store opens,
+    /// so the request is refused without having left, as by `PeerHub.lose`.
+    private func failRequest(_ envelope: Envelope, to store: StoreID, of node: SimNode) {
+        guard shape.placement != nil, case .request(let request) = envelope.body else {
+            return noteLoss(of: store, to: node, isAsker: true)
+        }
+        let outcomes = request.commands.map { _ in Outcome.refused(.noLeader) }
+        let reply = RegionReply(number: request.number, outcomes: outcomes)
+        let answer = Envelope(from: envelope.to, to: envelope.from, body: .reply(reply))
+        arrives(node.place(envelope.from.core), .gateway, .received(answer))
     }
 
     /// Sends an append message whose entries must be read from the log.

@@ -7,7 +7,7 @@ import Testing
 @Suite struct PlacementWorldTests {
     @Test(arguments: [false, true]) func everyPropertyHoldsWhileReplicasMove(isCalm: Bool) {
         var changes: [String: Int] = [:]
-        for (stores, seed) in [(4, UInt64(18)), (5, 7), (6, 14)] {
+        for (stores, seed) in [(4, UInt64(18)), (4, 30), (5, 7), (6, 14), (6, 37)] {
             var options = WorldOptions(seed: seed, duration: .seconds(3))
             (options.nodes, options.hasPlacement) = (stores, true)
             options.isCalm = isCalm ? true : nil
