@@ -31,6 +31,8 @@ struct NodeThreads: Sendable {
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
+        // A refusal was already logged for the threads of the compactions.
+        snapshots.submit { _ in _ = BackgroundPriority.lowerThisThread() }
     }
 
     /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops

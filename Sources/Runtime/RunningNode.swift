@@ -56,6 +56,11 @@ package final class RunningNode: Sendable {
         var options = Self.options(
             settings.cacheBytes, diskBytes: diskBytes, failpoints: failpoints, clock: clock)
         options.quota = settings.capacityBytes.map { DirectoryQuota($0, of: directory) }
+        if !BackgroundPriority.startCompactionThreads(for: options) {
+            logger.warning(
+                "compactions may delay requests; allow the system call setpriority",
+                metadata: ["event": "priority_refused"])
+        }
         let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
         let beginning = try StoreBeginning(recovered, in: directory, settings)
         try Self.refuseUnprovable(beginning, settings.tls)

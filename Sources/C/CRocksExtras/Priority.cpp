@@ -1,0 +1,27 @@
+// Threads that yield the processor to those that serve requests.
+//
+// RocksDB can lower its own threads only to the least priority, at which a busy machine would
+// starve them. A new thread inherits the priority of its creator, so they are started from one that
+// has the wanted value.
+#include "CRocksExtras.h"
+
+#include <rocksdb/env.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <thread>
+
+int crocks_lower_priority(int steps) {
+    // On Linux the value belongs to the thread. -1 is also a legal result.
+    errno = 0;
+    return nice(steps) == -1 ? errno : 0;
+}
+
+int crocks_start_compaction_threads(int count, int steps) {
+    int failure = 0;
+    std::thread([&] {
+        failure = crocks_lower_priority(steps);
+        rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(count, rocksdb::Env::LOW);
+    }).join();
+    return failure;
+}

@@ -1,0 +1,23 @@
+/// Lets compactions and snapshots yield the processor to the threads that serve requests.
+///
+/// Both compute for seconds without a pause. Threads that can make a write wait keep the usual
+/// priority: those of flushes, and the one that installs snapshots. Lowering them as well made the
+/// p99 during moves worse than lowering none.
+private import CRocksExtras
+
+package enum BackgroundPriority {
+    /// The increase of the nice value. Such a thread gets a tenth of a contended core, so it is
+    /// never starved.
+    private static let steps: Int32 = 10
+
+    /// - Returns: false if the system has refused, which only costs latency.
+    package static func lowerThisThread() -> Bool { crocks_lower_priority(steps) == 0 }
+
+    /// Precedes the opening of the databases.
+    /// - Returns: false if the system has refused the lower priority.
+    package static func startCompactionThreads(for options: RocksOptions) -> Bool {
+        // RocksDB gives a quarter of the jobs to flushes.
+        let count = max(1, options.backgroundJobs - max(1, options.backgroundJobs / 4))
+        return crocks_start_compaction_threads(Int32(count), steps) == 0
+    }
+}
