@@ -23,12 +23,13 @@ EXTENSION_SWIFTC = swiftc $(EXTENSION_OPTIMISATION) -swift-version 6 -warnings-a
     $(patsubst %,-enable-upcoming-feature %,ExistentialAny MemberImportVisibility \
         InternalImportsByDefault) \
     -package-name martlet -parse-as-library -wmo -static -I $(EXTENSION_BUILD) \
-    -I Sources/CPostgres/include -module-name $(basename $(@F)) -emit-module \
+    -I Sources/CPostgres/include -I Sources/C/COpenSSL \
+    -module-name $(basename $(@F)) -emit-module \
     -emit-module-path $(@:.o=.swiftmodule) -c -o $@ $(filter %.swift,$^)
 
 setup-postgres:
 	@.ci/toolchain $(SWIFT_VERSION)
-	@.ci/packages g++ python3 $(POSTGRES_PACKAGES)
+	@.ci/packages g++ python3 libssl-dev $(POSTGRES_PACKAGES)
 
 lint: setup-postgres
 

@@ -112,12 +112,12 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     RangeVar *name = statement->relation;
     Oid schema = name->relpersistence == RELPERSISTENCE_TEMP ? InvalidOid
                                                              : RangeVarGetCreationNamespace(name);
-    const char *urls = schema_urls(schema);
+    const MartletCluster *cluster = schema_cluster(schema);
     foreach (cell, statement->inhRelations)
-        if (urls || is_martlet_table(RangeVarGetRelid(lfirst(cell), NoLock, true)))
+        if (cluster || is_martlet_table(RangeVarGetRelid(lfirst(cell), NoLock, true)))
             refuse("inheritance and partitions", "Use one table. Martlet splits it into regions.");
     // PostgreSQL reports an existing table, or skips it.
-    if (!urls || OidIsValid(get_relname_relid(name->relname, schema))) return false;
+    if (!cluster || OidIsValid(get_relname_relid(name->relname, schema))) return false;
     if (statement->partspec)
         refuse("inheritance and partitions", "Use one table. Martlet splits it into regions.");
     if (statement->ofTypename) refuse("typed tables", "List the columns.");
@@ -135,7 +135,7 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
     Oid relation = get_relname_relid(name->relname, schema);
     const char *text;
     exhaust_local_sequences(relation);
-    require(martlet_create_table(urls, name->schemaname, name->relname, catalog_of(relation),
+    require(martlet_create_table(cluster, name->schemaname, name->relname, catalog_of(relation),
                                  GetCurrentCommandId(true), &text));
     store_description(relation, text);
     foreach (cell, constraints) add_constraint(relation, lfirst(cell));

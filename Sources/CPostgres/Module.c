@@ -2,6 +2,7 @@
 #include "extension.h"
 
 #include "access/reloptions.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_foreign_server.h"
 #include "catalog/pg_foreign_table.h"
 #include "commands/defrem.h"
@@ -36,14 +37,31 @@ Datum martlet_handler(PG_FUNCTION_ARGS UNUSED) {
     PG_RETURN_POINTER(routine);
 }
 
+// Every change of a server passes all its options here. So only a role that may read the token
+// can choose the nodes that receive it.
+static void check_file(const DefElem *option, const char *path) {
+    if (!has_privs_of_role(GetUserId(), ROLE_PG_READ_SERVER_FILES))
+        ereport(ERROR, errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+                errmsg("permission denied to attach a schema with %s", option->defname),
+                errhint("Use a superuser, or a member of pg_read_server_files."));
+    if (!is_absolute_path(path))
+        ereport(ERROR, errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+                errmsg("%s is not an absolute path", option->defname),
+                errhint("Name a file on the machine of the PostgreSQL server."));
+}
+
 PG_FUNCTION_INFO_V1(martlet_validator);
 Datum martlet_validator(PG_FUNCTION_ARGS) {
     Oid catalog = PG_GETARG_OID(1);
     ListCell *cell;
     foreach (cell, untransformRelOptions(PG_GETARG_DATUM(0))) {
         DefElem *option = lfirst_node(DefElem, cell);
+        bool is_file =
+            strcmp(option->defname, "token_file") == 0 || strcmp(option->defname, "tls_ca") == 0;
         if (catalog == ForeignServerRelationId && strcmp(option->defname, "url") == 0)
             require(martlet_check_urls(defGetString(option)));
+        else if (catalog == ForeignServerRelationId && is_file)
+            check_file(option, defGetString(option));
         else if (catalog != ForeignTableRelationId || strcmp(option->defname, "description") != 0)
             ereport(ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
                     errmsg("invalid option \"%s\"", option->defname),

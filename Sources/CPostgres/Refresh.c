@@ -85,17 +85,18 @@ static bool is_current(Oid relation, const char *text) {
 
 // Refreshes one table, or all if `only` is InvalidOid.
 static void refresh(Oid schema, Oid only) {
-    const char *urls = schema_urls(schema), *schema_name = get_namespace_name(schema);
-    if (!urls)
+    const MartletCluster *cluster = schema_cluster(schema);
+    const char *schema_name = get_namespace_name(schema);
+    if (!cluster)
         ereport(ERROR, errcode(ERRCODE_INVALID_SCHEMA_NAME),
                 errmsg("schema \"%s\" is not attached", schema_name),
                 errhint("Run CALL martlet.attach(schema, url)."));
     List *missing = OidIsValid(only) ? list_make1_oid(only) : tables_in_schema(schema);
     MartletTexts texts;
-    require(martlet_list_tables(urls, schema_name, &texts));
+    require(martlet_list_tables(cluster, schema_name, &texts));
     MartletDescription *tables = palloc(sizeof(MartletDescription) * texts.count);
     for (int i = 0; i < texts.count; i++) {
-        require(martlet_describe(urls, schema_name, texts.texts[i], &tables[i]));
+        require(martlet_describe(cluster, schema_name, texts.texts[i], &tables[i]));
         missing = list_delete_oid(missing, get_relname_relid(tables[i].name, schema));
     }
     ListCell *cell;

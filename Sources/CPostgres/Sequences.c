@@ -15,7 +15,8 @@
 
 typedef struct {
     Oid oid;
-    const char *urls, *schema, *name;
+    const MartletCluster *cluster;
+    const char *schema, *name;
     FormData_pg_sequence parameters;
 } Sequence;
 
@@ -32,8 +33,8 @@ static Oid last_sequence;
 // Returns false for a local sequence. Any one of the privileges suffices.
 static bool open_sequence(Oid oid, AclMode privileges, Sequence *sequence) {
     Oid schema = get_rel_namespace(oid);
-    sequence->urls = schema_urls(schema);
-    if (!sequence->urls) return false;
+    sequence->cluster = schema_cluster(schema);
+    if (!sequence->cluster) return false;
     LockRelationOid(oid, RowExclusiveLock);
     HeapTuple tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(oid));
     if (!HeapTupleIsValid(tuple)) return false;
@@ -63,7 +64,7 @@ static int64 next_value(Oid oid, bool checks_privileges) {
     }
     PreventCommandIfReadOnly("nextval()");
     int64_t position;
-    require(martlet_sequence_next(sequence.urls, sequence.schema, sequence.name,
+    require(martlet_sequence_next(sequence.cluster, sequence.schema, sequence.name,
                                   GetCurrentCommandId(false), &position));
     Form_pg_sequence parameters = &sequence.parameters;
     int128 value = parameters->seqstart + ((int128)position - 1) * parameters->seqincrement;
@@ -122,7 +123,7 @@ Datum martlet_setval(PG_FUNCTION_ARGS) {
     if (distance % parameters->seqincrement != 0)
         refuse("setval between two values of a sequence",
                "Choose the start plus a multiple of the increment.");
-    require(martlet_sequence_set(sequence.urls, sequence.schema, sequence.name,
+    require(martlet_sequence_set(sequence.cluster, sequence.schema, sequence.name,
                                  GetCurrentCommandId(false), count));
     if (is_called) last_value(sequence.oid, HASH_ENTER)->value = value;
     PG_RETURN_INT64(value);

@@ -29,10 +29,18 @@ static ForeignServer *if_martlet(ForeignServer *server) {
 
 bool is_martlet_server(const char *name) { return if_martlet(GetForeignServerByName(name, true)); }
 
-const char *schema_urls(Oid schema) {
+static const MartletCluster *cluster_of(const ForeignServer *server) {
+    MartletCluster *cluster = palloc(sizeof(MartletCluster));
+    cluster->urls = option_named(server->options, "url");
+    cluster->token_file = option_named(server->options, "token_file");
+    cluster->tls_ca = option_named(server->options, "tls_ca");
+    return cluster;
+}
+
+const MartletCluster *schema_cluster(Oid schema) {
     const char *name = get_namespace_name(schema);
     ForeignServer *server = name ? if_martlet(GetForeignServerByName(name, true)) : NULL;
-    return server ? option_named(server->options, "url") : NULL;
+    return server ? cluster_of(server) : NULL;
 }
 
 bool is_martlet_table(Oid relation) {
@@ -89,7 +97,7 @@ Table *read_table(Oid relation) {
     ForeignServer *server = GetForeignServer(foreign->serverid);
     table->oid = relation;
     table->text = option_named(foreign->options, "description");
-    require(martlet_describe(option_named(server->options, "url"), server->servername, table->text,
+    require(martlet_describe(cluster_of(server), server->servername, table->text,
                              &table->description));
     return table;
 }

@@ -45,7 +45,7 @@ Oid lock_martlet_table(RangeVar *name) {
 
 static bool is_created_in_martlet(RangeVar *name) {
     return name->relpersistence != RELPERSISTENCE_TEMP &&
-           schema_urls(RangeVarGetCreationNamespace(name));
+           schema_cluster(RangeVarGetCreationNamespace(name));
 }
 
 // A table or a sequence.
@@ -53,7 +53,7 @@ static bool is_in_martlet(RangeVar *name) {
     Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
     return OidIsValid(relation) &&
            (is_martlet_table(relation) || (get_rel_relkind(relation) == RELKIND_SEQUENCE &&
-                                           schema_urls(get_rel_namespace(relation))));
+                                           schema_cluster(get_rel_namespace(relation))));
 }
 
 static bool is_executed(Node *statement) {

@@ -1,6 +1,5 @@
--- The SQL objects of the extension: its procedures, and the translation between
--- PostgreSQL's catalog
--- and the columns of a table description.
+-- The SQL objects of the extension: its procedures, and the translation between PostgreSQL's
+-- catalog and the columns of a table description.
 \echo Use "CREATE EXTENSION martlet" to load this file. \quit
 
 DO $$ BEGIN
@@ -224,7 +223,7 @@ CREATE VIEW martlet.schemas AS
     FROM pg_foreign_server s JOIN pg_foreign_data_wrapper w ON w.oid = s.srvfdw
         JOIN pg_namespace n ON n.nspname = s.srvname,
         pg_options_to_table(s.srvoptions) o
-    WHERE w.fdwname = 'martlet';
+    WHERE w.fdwname = 'martlet' AND o.option_name = 'url';
 
 CREATE VIEW martlet.indexes AS
     SELECT s.schema, c.relname AS "table", i->>'name' AS name,
@@ -249,9 +248,14 @@ SET search_path = pg_catalog, pg_temp AS $$ BEGIN
 END $$;
 COMMENT ON PROCEDURE martlet.refresh IS 'loads the tables that other servers have changed';
 
-CREATE PROCEDURE martlet.attach(schema name, url text) LANGUAGE plpgsql
-SET search_path = pg_catalog, pg_temp AS $$
+CREATE PROCEDURE martlet.attach(
+    schema name, url text, token_file text DEFAULT NULL, tls_ca text DEFAULT NULL)
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
+    options text := concat_ws(', ', format('url %L', url),
+        'token_file ' || quote_literal(token_file), 'tls_ca ' || quote_literal(tls_ca));
+    removals text := (SELECT string_agg(format('DROP %I, ', o.option_name), '')
+        FROM pg_foreign_server s, pg_options_to_table(s.srvoptions) o WHERE s.srvname = schema);
     local_name name := (SELECT min(c.relname::text) FROM pg_class c
         JOIN pg_namespace n ON n.oid = c.relnamespace
         WHERE n.nspname = schema AND c.relkind IN ('r', 'p', 'S', 'f'));
@@ -268,10 +272,10 @@ BEGIN
         EXECUTE format('CREATE SCHEMA %I', schema);
     END IF;
     IF is_attached THEN
-        EXECUTE format('ALTER SERVER %I OPTIONS (SET url %L)', schema, url);
+        EXECUTE format('ALTER SERVER %I OPTIONS (%s%s)', schema, removals, options);
     ELSE
-        EXECUTE format('CREATE SERVER %I FOREIGN DATA WRAPPER martlet OPTIONS (url %L)', schema,
-            url);
+        EXECUTE format('CREATE SERVER %I FOREIGN DATA WRAPPER martlet OPTIONS (%s)', schema,
+            options);
         -- The privileges on the schema decide who may create a table.
         EXECUTE format('GRANT USAGE ON FOREIGN SERVER %I TO PUBLIC', schema);
     END IF;

@@ -4,8 +4,8 @@ internal import CPostgres
 internal import SQLSession
 
 final class Backend {
-    /// A table, and the URLs of its cluster.
-    typealias Attached = (table: Table, urls: Bytes)
+    /// A table, and the way to its cluster.
+    typealias Attached = (table: Table, access: ClusterAccess)
 
     /// What the executors with one PostgreSQL snapshot share.
     final class Statement {
@@ -36,29 +36,29 @@ final class Backend {
     var lastError: SQLError?
     var sequences = Sequences()
     var statements: [Int64: Statement] = [:]
-    private(set) var current: (urls: Bytes, transaction: SQLTransaction)?
+    private(set) var current: (access: ClusterAccess, transaction: SQLTransaction)?
     private let sockets = Sockets()
-    private var cluster: (urls: Bytes, nodes: Cluster)?
+    private var cluster: (access: ClusterAccess, nodes: Cluster)?
     private var tables: [Int64: Attached] = [:]
     private var tableNumbers: [Fingerprint: Int64] = [:]
     private var lastNumber: Int64 = 0
     /// The cluster from which `sequences` has taken its numbers.
-    private var sequenceURLs = Bytes()
+    private var sequenceAccess: ClusterAccess?
 
     func newNumber() -> Int64 {
         lastNumber += 1
         return lastNumber
     }
 
-    func number(ofTable text: Bytes, schema: Bytes, urls: Bytes) throws(SQLError) -> Int64 {
-        let fingerprint = Fingerprint(of: urls + [0] + schema + [0] + text)
+    func number(ofTable text: Bytes, schema: Bytes, access: ClusterAccess) throws(SQLError) -> Int64 {
+        let fingerprint = Fingerprint(of: access.urls + [0] + schema + [0] + text)
         if let number = tableNumbers[fingerprint], let known = tables[number],
-            known.table.text == text, known.table.schema == schema, known.urls == urls
+            known.table.text == text, known.table.schema == schema, known.access == access
         {
             return number
         }
         let number = newNumber()
-        tables[number] = (try Table(schema: schema, text: text), urls)
+        tables[number] = (try Table(schema: schema, text: text), access)
         tableNumbers[fingerprint] = number
         // The table may have new sequences with old names.
         sequences.forget()
@@ -68,29 +68,29 @@ final class Backend {
     func table(_ number: Int64) throws(SQLError) -> Attached { try Self.found(tables[number]) }
 
     /// The transaction, which begins with its first use.
-    func transaction(on urls: Bytes) throws(SQLError) -> SQLTransaction {
+    func transaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
         if let current {
-            guard current.urls == urls else {
+            guard current.access == access else {
                 throw SQLError(
                     .featureNotSupported, "a transaction cannot use two Martlet clusters",
-                    hint: "Attach all schemas of one cluster with the same list of URLs.")
+                    hint: "Attach all schemas of one cluster with the same URLs and files.")
             }
             return current.transaction
         }
-        if sequenceURLs != urls { sequences.forget() }
-        sequenceURLs = urls
-        let transaction = try separateTransaction(on: urls)
-        current = (urls, transaction)
+        if sequenceAccess != access { sequences.forget() }
+        sequenceAccess = access
+        let transaction = try separateTransaction(on: access)
+        current = (access, transaction)
         return transaction
     }
 
-    func separateTransaction(on urls: Bytes) throws(SQLError) -> SQLTransaction {
+    func separateTransaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
         // The cluster remembers which node has answered last.
         let nodes =
-            if let cluster, cluster.urls == urls { cluster.nodes } else {
-                try Cluster(urls: urls, transport: sockets)
+            if let cluster, cluster.access == access { cluster.nodes } else {
+                try Cluster(access, transport: sockets)
             }
-        cluster = (urls, nodes)
+        cluster = (access, nodes)
         let isolation: Isolation =
             switch martlet_host_isolation() {
             case 0: .readCommitted

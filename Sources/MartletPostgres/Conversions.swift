@@ -10,6 +10,15 @@ extension Bytes {
     }
 }
 
+extension ClusterAccess {
+    init(_ cluster: UnsafePointer<MartletCluster>) {
+        func file(_ path: UnsafePointer<CChar>) -> Bytes? { path[0] == 0 ? nil : Bytes(c: path) }
+        self.init(
+            urls: Bytes(c: cluster.pointee.urls), tokenFile: file(cluster.pointee.token_file),
+            authorityFile: file(cluster.pointee.tls_ca))
+    }
+}
+
 extension Cell {
     init(_ cell: MartletCell) {
         switch cell.kind {

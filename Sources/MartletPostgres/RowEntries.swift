@@ -9,8 +9,8 @@ func openScan(
     _ result: UnsafeMutablePointer<MartletRef>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let (options, (table, urls)) = (pointer.pointee, try backend.table(number))
-        let transaction = try backend.transaction(on: urls)
+        let (options, (table, access)) = (pointer.pointee, try backend.table(number))
+        let transaction = try backend.transaction(on: access)
         let statement = backend.statement(owner, in: transaction)
         let rows = try RowScan(
             table, path: Int(options.path), in: transaction, view: statement.view,
@@ -83,8 +83,8 @@ func openWriter(
     _ owner: Int64, _ number: Int64, _ command: UInt32, _ result: UnsafeMutablePointer<MartletRef>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let (table, urls) = try backend.table(number)
-        let transaction = try backend.transaction(on: urls)
+        let (table, access) = try backend.table(number)
+        let transaction = try backend.transaction(on: access)
         result.pointee = MartletRef(statement: owner, number: backend.newNumber())
         backend.statement(owner, in: transaction).writers[result.pointee.number] =
             try RowWriter(table, in: transaction, command: command)

@@ -18,7 +18,7 @@ func lastError(_ result: UnsafeMutablePointer<MartletError>) {
 
 @_cdecl("martlet_check_urls")
 func checkURLs(_ urls: UnsafePointer<CChar>) -> Bool {
-    succeeds { _ throws(SQLError) in _ = try NodeAddress.list(Bytes(c: urls)) }
+    succeeds { _ throws(SQLError) in _ = try NodeAddress.list(ClusterAccess(urls: Bytes(c: urls))) }
 }
 
 @_cdecl("martlet_has_writes")
@@ -40,7 +40,7 @@ func rollBack(_ subtransaction: UInt32) {
 @_cdecl("martlet_fix_statement")
 func fixStatement(_ statement: Int64, _ table: Int64) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: try backend.table(table).urls)
+        let transaction = try backend.transaction(on: try backend.table(table).access)
         try transaction.fix(backend.statement(statement, in: transaction).view)
     }
 }
@@ -50,26 +50,26 @@ func endStatement(_ statement: Int64) { Backend.shared.statements[statement] = n
 
 @_cdecl("martlet_describe")
 func describe(
-    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ text: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ text: UnsafePointer<CChar>,
     _ result: UnsafeMutablePointer<MartletDescription>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let number = try backend.number(
-            ofTable: Bytes(c: text), schema: Bytes(c: schema), urls: Bytes(c: urls))
+            ofTable: Bytes(c: text), schema: Bytes(c: schema), access: ClusterAccess(cluster))
         result.initialize(to: try exported(try backend.table(number).table, number: number))
     }
 }
 
 @_cdecl("martlet_list_tables")
 func listTables(
-    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
     _ result: UnsafeMutablePointer<MartletTexts>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let urls = Bytes(c: urls)
+        let access = ClusterAccess(cluster)
         let transaction =
-            if let current = backend.current, current.urls == urls { current.transaction } else {
-                try backend.separateTransaction(on: urls)
+            if let current = backend.current, current.access == access { current.transaction } else {
+                try backend.separateTransaction(on: access)
             }
         result.pointee = try exported(
             try transaction.descriptions(in: Bytes(c: schema)).map(\.text))
@@ -78,13 +78,13 @@ func listTables(
 
 @_cdecl("martlet_create_table")
 func createTable(
-    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
     _ catalog: UnsafePointer<CChar>, _ command: UInt32,
     _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let change = SchemaChange(
-            in: try backend.transaction(on: Bytes(c: urls)), at: Stamp(current: command),
+            in: try backend.transaction(on: ClusterAccess(cluster)), at: Stamp(current: command),
             mayCommit: false)
         let table = try change.create(
             schema: Bytes(c: schema), name: Bytes(c: name), catalog: Bytes(c: catalog))
@@ -98,9 +98,9 @@ func changeTable(
     _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let (table, urls) = try backend.table(number)
+        let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: urls), at: Stamp(current: command), mayCommit: mayCommit
+            in: try backend.transaction(on: access), at: Stamp(current: command), mayCommit: mayCommit
         )
         text.pointee = try exported(try change.perform(request.pointee, on: table).text)
     }
@@ -140,9 +140,9 @@ extension SchemaChange {
 @_cdecl("martlet_check_table")
 func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -> Bool {
     succeeds { backend throws(SQLError) in
-        let (table, urls) = try backend.table(number)
+        let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: urls), at: Stamp(), mayCommit: false)
+            in: try backend.transaction(on: access), at: Stamp(), mayCommit: false)
         result.pointee = try exported(
             try change.differences(in: table).flatMap {
                 [printable($0.key), Bytes($0.problem.utf8)]
@@ -152,11 +152,11 @@ func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -
 
 @_cdecl("martlet_sequence_next")
 func nextInSequence(
-    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
     _ command: UInt32, _ position: UnsafeMutablePointer<Int64>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: Bytes(c: urls))
+        let transaction = try backend.transaction(on: ClusterAccess(cluster))
         position.pointee = try backend.sequences.next(
             Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), in: transaction,
             at: Stamp(current: command))
@@ -165,11 +165,11 @@ func nextInSequence(
 
 @_cdecl("martlet_sequence_set")
 func setSequence(
-    _ urls: UnsafePointer<CChar>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
     _ command: UInt32, _ count: Int64
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: Bytes(c: urls))
+        let transaction = try backend.transaction(on: ClusterAccess(cluster))
         try backend.sequences.set(
             Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), to: count,
             in: transaction, at: Stamp(current: command))

@@ -13,7 +13,7 @@ final class Sockets: Transport {
     /// Open connections. PostgreSQL leaves only a few descriptors to libraries.
     private static let connectionsMax = 4
 
-    private var connections: [NodeAddress: Int32] = [:]
+    private var connections: [NodeAddress: Connection] = [:]
     private var chunk = Bytes(repeating: 0, count: 64 << 10)
 
     var milliseconds: Int { Self.microseconds(of: CLOCK_MONOTONIC) / 1000 }
@@ -32,47 +32,41 @@ final class Sockets: Transport {
         }
     }
 
+    func read(file: Bytes, limit: Int) throws(TransportFailure) -> Bytes {
+        // A named pipe must not block the backend.
+        let descriptor = Glibc.open(
+            String(decoding: file, as: UTF8.self), O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+        guard descriptor >= 0 else { throw .system(wasSent: false) }
+        defer { close(descriptor) }
+        var text = Bytes(repeating: 0, count: limit)
+        let count = text.withUnsafeMutableBytes { Glibc.read(descriptor, $0.baseAddress, $0.count) }
+        guard count >= 0 else { throw .system(wasSent: false) }
+        return Bytes(text[..<count])
+    }
+
+    /// A connection that fails is not kept: a late response must not be taken for the answer to the
+    /// next request.
     func exchange(
-        _ calls: [Call], with node: NodeAddress, until deadline: Int
+        _ requests: Bytes, count: Int, with node: NodeAddress, until deadline: Int
     ) throws(TransportFailure) -> [Reply] {
-        let socket = try connection(to: node, until: deadline)
-        var output = Bytes()
-        for call in calls { call.append(to: &output, for: node) }
-        do {
-            let replies = try transfer(output, on: socket, expecting: calls.count, until: deadline)
-            if connections.count == Self.connectionsMax, let other = connections.popFirst() {
-                close(other.value)
-            }
-            connections[node] = socket
-            return replies
-        } catch {
-            // A late response must not be taken for the answer to the next request.
-            close(socket)
-            throw error
-        }
+        let link = try connection(to: node, until: deadline)
+        let replies = try transfer(requests, on: link, expecting: count, until: deadline)
+        if connections.count == Self.connectionsMax { _ = connections.popFirst() }
+        connections[node] = link
+        return replies
     }
 
     /// Reads while it writes, because a node stops reading when its responses are not taken.
     private func transfer(
-        _ output: Bytes, on socket: Int32, expecting count: Int, until deadline: Int
+        _ output: Bytes, on link: Connection, expecting count: Int, until deadline: Int
     ) throws(TransportFailure) -> [Reply] {
         var (sent, parser, replies) = (0, ReplyParser(), [Reply]())
         while replies.count < count {
-            if sent < output.count {
-                let written = output[sent...].withUnsafeBytes {
-                    send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
-                }
-                guard written >= 0 || Self.wouldBlock else { throw Self.failure(wasSent: sent > 0) }
-                sent += max(written, 0)
-            }
+            if sent < output.count { sent += try link.write(output[sent...], wasSent: sent > 0) }
             let events = sent < output.count ? POLLIN | POLLOUT : POLLIN
-            try wait(for: events, on: socket, until: deadline, wasSent: sent > 0)
-            let received = chunk.withUnsafeMutableBytes {
-                recv(socket, $0.baseAddress, $0.count, 0)
-            }
-            if received == 0 { throw TransportFailure("connection closed", wasSent: sent > 0) }
-            guard received > 0 || Self.wouldBlock else { throw Self.failure(wasSent: sent > 0) }
-            do { replies += try parser.feed(chunk[..<max(received, 0)]) } catch {
+            try wait(for: events, on: link.socket, until: deadline, wasSent: sent > 0)
+            let received = try link.read(into: &chunk, wasSent: sent > 0)
+            do { replies += try parser.feed(chunk[..<received]) } catch {
                 throw TransportFailure("the response is not Martlet's HTTP", wasSent: true)
             }
         }
@@ -84,13 +78,24 @@ final class Sockets: Transport {
 
     private func connection(
         to node: NodeAddress, until deadline: Int
-    ) throws(TransportFailure) -> Int32 {
-        if let socket = connections.removeValue(forKey: node) {
+    ) throws(TransportFailure) -> Connection {
+        if let link = connections.removeValue(forKey: node) {
             // An idle connection is only readable after the node has closed it.
-            var state = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
-            if poll(&state, 1, 0) == 0 { return socket }
-            close(socket)
+            var state = pollfd(fd: link.socket, events: Int16(POLLIN), revents: 0)
+            if poll(&state, 1, 0) == 0 { return link }
         }
+        let link = try reach(node, until: deadline)
+        guard node.usesTLS else { return link }
+        try link.beginTLS(with: node)
+        while let events = try link.continueHandshake() {
+            try wait(for: events, on: link.socket, until: deadline, wasSent: false)
+        }
+        return link
+    }
+
+    private func reach(
+        _ node: NodeAddress, until deadline: Int
+    ) throws(TransportFailure) -> Connection {
         var hints = addrinfo()
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var list: UnsafeMutablePointer<addrinfo>?
@@ -106,23 +111,21 @@ final class Sockets: Transport {
         throw failure
     }
 
-    private func open(_ address: addrinfo, until deadline: Int) throws(TransportFailure) -> Int32 {
+    private func open(
+        _ address: addrinfo, until deadline: Int
+    ) throws(TransportFailure) -> Connection {
         let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         let socket = socket(address.ai_family, address.ai_socktype | flags, 0)
-        guard socket >= 0 else { throw Self.failure(wasSent: false) }
-        do throws(TransportFailure) {
-            var (value, size) = (Int32(1), socklen_t(MemoryLayout<Int32>.size))
-            guard setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &value, size) == 0,
-                connect(socket, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
-            else { throw Self.failure(wasSent: false) }
-            try wait(for: POLLOUT, on: socket, until: deadline, wasSent: false)
-            if getsockopt(socket, SOL_SOCKET, SO_ERROR, &value, &size) == 0 { errno = value }
-            guard errno == 0 else { throw Self.failure(wasSent: false) }
-            return socket
-        } catch {
-            close(socket)
-            throw error
-        }
+        guard socket >= 0 else { throw .system(wasSent: false) }
+        let link = Connection(socket: socket)
+        var (value, size) = (Int32(1), socklen_t(MemoryLayout<Int32>.size))
+        guard setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &value, size) == 0,
+            connect(socket, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS
+        else { throw .system(wasSent: false) }
+        try wait(for: POLLOUT, on: socket, until: deadline, wasSent: false)
+        if getsockopt(socket, SOL_SOCKET, SO_ERROR, &value, &size) == 0 { errno = value }
+        guard errno == 0 else { throw .system(wasSent: false) }
+        return link
     }
 
     private func wait(
@@ -134,15 +137,9 @@ final class Sockets: Transport {
             guard left > 0 else { throw TransportFailure("no response in time", wasSent: wasSent) }
             let ready = poll(&state, 1, Int32(min(left, Self.sliceMilliseconds)))
             if ready > 0 { return }
-            guard ready == 0 || errno == EINTR else { throw Self.failure(wasSent: wasSent) }
+            guard ready == 0 || errno == EINTR else { throw .system(wasSent: wasSent) }
         }
         throw TransportFailure("the statement was cancelled", wasSent: wasSent)
-    }
-
-    private static var wouldBlock: Bool { errno == EAGAIN || errno == EINTR }
-
-    private static func failure(wasSent: Bool) -> TransportFailure {
-        TransportFailure(String(cString: strerror(errno)), wasSent: wasSent)
     }
 
     private static func microseconds(of clock: clockid_t) -> Int {

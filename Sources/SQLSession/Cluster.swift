@@ -12,10 +12,12 @@ package protocol Transport: AnyObject {
     var timeoutMilliseconds: Int { get }
     /// Whether the statement has been cancelled.
     var isInterrupted: Bool { get }
-    /// Sends all calls on one connection, and waits for their replies until a deadline.
+    /// Sends requests on one connection, and waits for their replies until a deadline.
     func exchange(
-        _ calls: [Call], with node: NodeAddress, until deadline: Int
+        _ requests: Bytes, count: Int, with node: NodeAddress, until deadline: Int
     ) throws(TransportFailure) -> [Reply]
+    /// The beginning of a file.
+    func read(file: Bytes, limit: Int) throws(TransportFailure) -> Bytes
     func pause(milliseconds: Int)
     /// Letters and digits that no session has used before. Later names mostly sort after earlier.
     func uniqueName() -> Bytes
@@ -25,8 +27,11 @@ package struct TransportFailure: Error {
     package var reason: String
     /// Whether the node may have received a call.
     package var wasSent: Bool
+    /// Whether only an administrator can end it, like a certificate that is not trusted.
+    package var isLasting: Bool
 
-    package init(_ reason: String, wasSent: Bool) {
+    package init(_ reason: String, wasSent: Bool, isLasting: Bool = false) {
+        self.isLasting = isLasting
         self.reason = reason
         self.wasSent = wasSent
     }
@@ -35,11 +40,15 @@ package struct TransportFailure: Error {
 package final class Cluster {
     let transport: any Transport
     private let nodes: [NodeAddress]
+    private let tokenFile: Bytes?
+    private var token: Bytes?
     private var current = 0
 
-    package init(urls: Bytes, transport: any Transport) throws(SQLError) {
-        nodes = try NodeAddress.list(urls)
+    package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
+        nodes = try NodeAddress.list(access)
+        tokenFile = access.tokenFile
         self.transport = transport
+        token = try readToken()
     }
 
     /// The body of a successful response.
@@ -49,26 +58,59 @@ package final class Cluster {
 
     /// Returns one reply for each call. None of them asks for a repetition.
     package func exchange(_ calls: [Call]) throws(SQLError) -> [Reply] {
+        let replies = try repeatUntilAnswered(calls)
+        // The token may have been rotated. It never changes while a write is uncertain. History:
+        // (1) a commit with token A succeeds, and its response is lost; (2) the copy with token B
+        // finds no outcome, because outcomes belong to their token; (3) it reports a conflict.
+        guard replies.contains(where: { $0.status == 401 || $0.status == 403 }) else {
+            return replies
+        }
+        let refused = token
+        token = try readToken()
+        return token == refused ? replies : try repeatUntilAnswered(calls)
+    }
+
+    private func readToken() throws(SQLError) -> Bytes? {
+        guard let tokenFile else { return nil }
+        var error = SQLError(
+            .configFileError, "cannot read a token from \(quoted(tokenFile))",
+            detail: "The file must contain one token and nothing else.",
+            hint: "Write the output of martlet token create into the file, and let the user of "
+                + "the PostgreSQL server read it.")
+        do throws(TransportFailure) {
+            let text = try transport.read(file: tokenFile, limit: Limits.sqlTokenFileBytes + 1)
+            let words = text.split { $0 <= ascii(" ") || $0 > ascii("~") }
+            if words.count == 1, text.count <= Limits.sqlTokenFileBytes { return Bytes(words[0]) }
+        } catch let failure { error.detail = "\(failure.reason)." }
+        throw error
+    }
+
+    private func repeatUntilAnswered(_ calls: [Call]) throws(SQLError) -> [Reply] {
         let deadline = transport.milliseconds + transport.timeoutMilliseconds
         let isWrite = calls.contains { $0.idempotencyKey != nil }
-        var (isUncertain, isDiskFull, reason, attempt) = (false, false, "", 0)
+        var (isUncertain, isDiskFull, reason, attempt, lasting) = (false, false, "", 0, 0)
         while !transport.isInterrupted, attempt == 0 || transport.milliseconds < deadline {
             let (node, round) = (nodes[current], min(attempt / nodes.count, 10))
             let limit = transport.milliseconds + Limits.sqlFirstAttemptMilliseconds << round
+            var requests = Bytes()
+            for call in calls { call.append(to: &requests, for: node, token: token) }
             do throws(TransportFailure) {
                 let replies = try transport.exchange(
-                    calls, with: node, until: nodes.count > 1 ? min(limit, deadline) : deadline)
+                    requests, count: calls.count, with: node,
+                    until: nodes.count > 1 ? min(limit, deadline) : deadline)
                 guard let refusal = replies.first(where: { Self.isTemporary($0, isUncertain) })
                 else { return replies }
                 let code = Self.member("code", of: refusal)
                 let didNothing = refusal.status == 429 || Self.codesWithoutEffect(refusal, code)
                 if isWrite, !didNothing { isUncertain = true }
-                isDiskFull = refusal.status == 507
+                (isDiskFull, lasting) = (refusal.status == 507, 0)
                 reason = "\(node.authority): \(Self.member("detail", of: refusal) ?? "an error")"
                 if isDiskFull, !isUncertain { break }
             } catch {
                 if isWrite, error.wasSent { isUncertain = true }
                 reason = "\(node.authority): \(error.reason)."
+                lasting = error.isLasting ? lasting + 1 : 0
+                if lasting == nodes.count, !isUncertain { break }
             }
             current = (current + 1) % nodes.count
             attempt += 1
@@ -87,6 +129,12 @@ package final class Cluster {
             throw SQLError(
                 .diskFull, "the disks of Martlet are full", detail: reason,
                 hint: "Enlarge the disks, or delete data.")
+        }
+        if lasting == nodes.count {
+            throw SQLError(
+                .connectionFailure, "cannot connect to Martlet with TLS", detail: reason,
+                hint: "Give martlet.attach the nodes' authority as tls_ca, and URLs with the "
+                    + "names or addresses in their certificates.")
         }
         throw SQLError(
             .connectionFailure, "Martlet is not available", detail: reason,
@@ -123,7 +171,8 @@ package final class Cluster {
         case 401, 403:
             error = SQLError(
                 .insufficientPrivilege, "Martlet has refused the request",
-                hint: "Check the access rules of the cluster.")
+                hint: "Give martlet.attach a token_file whose token may read and write the keys "
+                    + "that begin with the schema's name and a slash.")
         case _ where JSON(reply.body).object?["limit"] != nil, 413, 414:
             error = WriteBuffer.tooLarge("exceeds a limit of Martlet")
         default: error = .unexpectedResponse("status \(reply.status)")

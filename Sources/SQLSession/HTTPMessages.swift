@@ -1,33 +1,53 @@
 /// The part of HTTP/1.1 that a session needs: requests as bytes, and responses from bytes.
 package import Base
 
+/// How an attached schema reaches its cluster. The files are on the machine of the server.
+package struct ClusterAccess: Equatable, Sendable {
+    package let urls: Bytes
+    package let tokenFile: Bytes?
+    /// The authorities that sign the certificates of the nodes; nil for those of the system.
+    package let authorityFile: Bytes?
+
+    package init(urls: Bytes, tokenFile: Bytes? = nil, authorityFile: Bytes? = nil) {
+        self.urls = urls
+        self.tokenFile = tokenFile
+        self.authorityFile = authorityFile
+    }
+}
+
 package struct NodeAddress: Hashable, Sendable {
     /// A name or an address, without brackets.
     package let host: String
     package let port: UInt16
     /// Host and port as they were written.
     package let authority: String
+    package let usesTLS: Bool
+    /// Part of the address, so that a connection is never reused under other authorities.
+    package let authorityFile: Bytes?
 
     /// Reads URLs that are separated by commas.
-    package static func list(_ urls: Bytes) throws(SQLError) -> [NodeAddress] {
-        let parts = urls.split { $0 == ascii(",") || $0 == ascii(" ") }
-        guard !parts.contains(where: { $0.starts(with: "https://".utf8) }) else {
-            throw SQLError(
-                .featureNotSupported, "the extension cannot connect with TLS",
-                hint: "Use http:// on a private network, or a TLS proxy on this machine.")
-        }
-        let nodes = parts.compactMap(NodeAddress.init)
+    package static func list(_ access: ClusterAccess) throws(SQLError) -> [NodeAddress] {
+        let parts = access.urls.split { $0 == ascii(",") || $0 == ascii(" ") }
+        let nodes = parts.compactMap { NodeAddress($0, authorityFile: access.authorityFile) }
         guard !nodes.isEmpty, nodes.count == parts.count else {
             throw SQLError(
-                .invalidParameterValue, "invalid Martlet URL \(quoted(urls))",
-                hint: "Write http://HOST:PORT, and separate several nodes with commas.")
+                .invalidParameterValue, "invalid Martlet URL \(quoted(access.urls))",
+                hint: "Write http://HOST:PORT or https://HOST:PORT, and separate several nodes "
+                    + "with commas.")
+        }
+        let expectsTLS = access.authorityFile != nil || nodes.contains(where: \.usesTLS)
+        guard !expectsTLS || nodes.allSatisfy(\.usesTLS) else {
+            throw SQLError(
+                .invalidParameterValue, "a node would be reached without TLS",
+                hint: "Write https:// for all nodes.")
         }
         return nodes
     }
 
-    private init?(_ url: ArraySlice<UInt8>) {
-        guard url.starts(with: "http://".utf8) else { return nil }
-        let rest = url.dropFirst(7).dropLast(url.last == ascii("/") ? 1 : 0)
+    private init?(_ url: ArraySlice<UInt8>, authorityFile: Bytes?) {
+        let usesTLS = url.starts(with: "https://".utf8)
+        guard usesTLS || url.starts(with: "http://".utf8) else { return nil }
+        let rest = url.dropFirst(usesTLS ? 8 : 7).dropLast(url.last == ascii("/") ? 1 : 0)
         let colon = rest.last == ascii("]") ? nil : rest.lastIndex(of: ascii(":"))
         var name = rest[..<(colon ?? rest.endIndex)]
         let isBracketed = name.first == ascii("[") && name.last == ascii("]")
@@ -37,10 +57,12 @@ package struct NodeAddress: Hashable, Sendable {
             isDigit($0) || (0x61...0x7A).contains($0 | 0x20) || signs.utf8.contains($0)
         }
         guard isName, !name.isEmpty,
-            let number = colon.map({ UInt64(decimal: rest[($0 + 1)...]) }) ?? 80,
+            let number = colon.map({ UInt64(decimal: rest[($0 + 1)...]) }) ?? (usesTLS ? 443 : 80),
             let port = UInt16(exactly: number), port > 0
         else { return nil }
         self.port = port
+        self.usesTLS = usesTLS
+        self.authorityFile = authorityFile
         host = String(decoding: name, as: UTF8.self)
         authority = String(decoding: rest, as: UTF8.self)
     }
@@ -73,10 +95,11 @@ package struct Call: Equatable, Sendable {
         return Call(target: Bytes(path.utf8), body: json.bytes)
     }
 
-    package func append(to output: inout Bytes, for node: NodeAddress) {
+    func append(to output: inout Bytes, for node: NodeAddress, token: Bytes?) {
         output += (body == nil ? "GET " : "POST ").utf8
         output += target
         output += " HTTP/1.1\r\nHost: \(node.authority)\r\n".utf8
+        if let token { output += "Authorization: Bearer ".utf8 + token + "\r\n".utf8 }
         if let idempotencyKey { output += "Idempotency-Key: ".utf8 + idempotencyKey + "\r\n".utf8 }
         if let body {
             output += "Content-Type: application/json\r\nContent-Length: \(body.count)\r\n".utf8

@@ -39,6 +39,8 @@ extension Limits {
     static let sqlRetryPauseMilliseconds = 500
     /// Bytes of a response: a full page whose every byte is escaped, with room for its members.
     static let sqlResponseBytes = 128 << 20
+    /// Bytes of a token file: many times a token, and a small part of a request's header.
+    static let sqlTokenFileBytes = 1 << 10
     /// Differences that a check of a table reports. More would not change the remedy.
     static let sqlReportedDifferences = 10_000
 }

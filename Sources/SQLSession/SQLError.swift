@@ -23,6 +23,7 @@ package struct SQLError: Error, Sendable {
         case programLimitExceeded = "54000"
         case objectNotInPrerequisiteState = "55000"
         case queryCanceled = "57014"
+        case configFileError = "F0000"
         case internalError = "XX000"
         case dataCorrupted = "XX001"
     }

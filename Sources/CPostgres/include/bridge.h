@@ -37,6 +37,11 @@ typedef struct {
     const char *NULLABLE stale_schema, *NULLABLE stale_table;
 } MartletError;
 
+// The options of an attached schema. A missing one is empty.
+typedef struct {
+    const char *urls, *token_file, *tls_ca;
+} MartletCluster;
+
 typedef enum { CONSTRAINT_NONE, CONSTRAINT_UNIQUE, CONSTRAINT_PRIMARY } MartletConstraint;
 
 // The row key, which may have no columns, or an index.
@@ -144,22 +149,23 @@ bool martlet_fix_statement(int64_t statement, int64_t table);
 void martlet_end_statement(int64_t statement);
 
 // Tables. A change returns the new description.
-bool martlet_describe(const char *urls, const char *schema, const char *text,
+bool martlet_describe(const MartletCluster *cluster, const char *schema, const char *text,
                       MartletDescription *description);
-bool martlet_list_tables(const char *urls, const char *schema, MartletTexts *descriptions);
-bool martlet_create_table(const char *urls, const char *schema, const char *name,
+bool martlet_list_tables(const MartletCluster *cluster, const char *schema,
+                         MartletTexts *descriptions);
+bool martlet_create_table(const MartletCluster *cluster, const char *schema, const char *name,
                           const char *catalog, uint32_t command,
-                              const char *NULLABLE *NONNULL text);
+                          const char *NULLABLE *NONNULL text);
 bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t command,
                           bool may_commit, const char *NULLABLE *NONNULL text);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
 
 // Sequences count positions from 1.
-bool martlet_sequence_next(const char *urls, const char *schema, const char *name, uint32_t command,
-                           int64_t *position);
-bool martlet_sequence_set(const char *urls, const char *schema, const char *name, uint32_t command,
-                          int64_t count);
+bool martlet_sequence_next(const MartletCluster *cluster, const char *schema, const char *name,
+                           uint32_t command, int64_t *position);
+bool martlet_sequence_set(const MartletCluster *cluster, const char *schema, const char *name,
+                          uint32_t command, int64_t count);
 
 // Scans. At the end, a row has no cells. A handle names a row within its statement.
 bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOptions *options,

@@ -79,8 +79,8 @@ MartletCell *cells_of(const Table *table, TupleTableSlot *slot);
 void fill_slot(const Table *table, const MartletRow *row, TupleTableSlot *slot);
 
 // Tables.c
-// The URLs of an attached schema, or NULL for another one.
-const char *schema_urls(Oid schema);
+// NULL for a schema that is not attached.
+const MartletCluster *schema_cluster(Oid schema);
 bool is_martlet_server(const char *name);
 bool is_martlet_table(Oid relation);
 List *tables_in_schema(Oid schema);
