@@ -30,6 +30,8 @@ extension Limits {
     static let sqlKeysClearedAtOnce = keysPerRangeDelete / 5
     /// Keys in a batch that empties a larger table. Even the longest keys fit into one request.
     static let sqlKeysPerClearBatch = keyBytesPerRangeDelete / keyBytes / 2
+    /// Guards of a table, and so the commits of it that can share a sync. This number is frozen.
+    static let sqlGuardsPerTable = 32
     /// Numbers that a session takes from a sequence at once. It begins with one and doubles, so
     /// short sessions leave no gaps.
     static let sqlSequenceBlock: Int64 = 100

@@ -54,28 +54,36 @@ extension SQLTransaction {
             guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
                 throw WriteBuffer.tooManyKeys
             }
+            let guards = GuardChoice(
+                tables.values.filter { !hasDefined($0) }, seed: cluster.transport.uniqueName())
             if isolation == .readCommitted, plan.watched.isEmpty,
                 plan.comparisons.count <= Limits.operationsPerBatch
             {
-                try commitByComparison(plan)
+                try commitByComparison(plan, guards)
             } else {
-                try commitAtFirstVersion(plan)
+                try commitAtFirstVersion(plan, guards)
             }
         }
         reset()
     }
 
-    private func commitByComparison(_ plan: CommitPlan) throws(SQLError) {
+    private func commitByComparison(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+        let comparisons = plan.comparisons.map(guards.replace)
         let reply = try sendOnce("/v1/txn") { json in
-            json.objects("compare", plan.comparisons) { $0.write(to: &$1) }
+            json.objects("compare", comparisons) { $0.write(to: &$1) }
             plan.writeOperations("then", to: &json)
         }
         let verdict = try Verdict(
             try Cluster.body(of: reply), comparisons: plan.comparisons.count, reads: 0)
-        if let failure = verdict.failure { throw conflict(on: [plan.comparisons[failure].key]) }
+        guard let failure = verdict.failure else { return }
+        guard comparisons[failure] != plan.comparisons[failure] else {
+            throw conflict(on: [comparisons[failure].key])
+        }
+        // The guard may have been deleted through HTTP. Only the description decides.
+        try commitByComparison(plan, GuardChoice())
     }
 
-    private func commitAtFirstVersion(_ original: CommitPlan) throws(SQLError) {
+    private func commitAtFirstVersion(_ original: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.
@@ -93,7 +101,8 @@ extension SQLTransaction {
             throw conflict(on: [unconfirmed[failure].key])
         }
         let version = if let firstVersion { firstVersion } else { try fix(view()) }
-        let keys = reads.keys.union(plan.comparisons.map(\.key)).subtracting(plan.writes.map(\.key))
+        let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
+            .subtracting(plan.writes.map(\.key))
         let ranges = reads.ranges.union(plan.watched).sorted {
             ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
         }
@@ -105,8 +114,8 @@ extension SQLTransaction {
         }
         if reply.status == 409, Cluster.member("code", of: reply) == "txn_conflict" {
             let conflicts = JSON(reply.body).object?["conflicts"]?.array ?? []
-            throw conflict(
-                on: conflicts.compactMap { $0.object?.bytes("key", "key_base64") }.map(Key.init))
+            let changed = conflicts.compactMap { $0.object?.bytes("key", "key_base64") }
+            throw conflict(on: changed.map { guards.original(of: Key($0)) })
         }
         guard try Cluster.body(of: reply).version != nil else {
             throw .unexpectedResponse("a commit without a version")

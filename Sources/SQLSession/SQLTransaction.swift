@@ -55,7 +55,7 @@ package final class SQLTransaction {
         try buffer.append(.expect(table.descriptionKey, .value(table.text)), at: stamp)
     }
 
-    private func hasDefined(_ table: Table) -> Bool {
+    func hasDefined(_ table: Table) -> Bool {
         buffer.change(of: table.descriptionKey) != nil
     }
 

@@ -30,7 +30,7 @@ package struct SchemaChange {
         if transaction.buffer.change(of: table.descriptionKey) == nil {
             try append(.expect(table.descriptionKey, .absent))
         }
-        try append(.write(table.descriptionKey, table.text))
+        try store(table, exists: true)
         // DROP TABLE would delete these keys, although SQL has not written them.
         for prefix in [table.rowPrefix, table.indexesPrefix] {
             guard try isEmpty(prefix, of: table) else {
@@ -96,7 +96,7 @@ package struct SchemaChange {
 
     package func drop(_ table: Table) throws(SQLError) {
         let emptied = try empty(table)
-        try append(.write(emptied.descriptionKey, nil))
+        try store(emptied, exists: false)
         try setCounters(of: emptied.description.columns, in: emptied, to: nil)
     }
 
@@ -125,8 +125,13 @@ package struct SchemaChange {
     func publish(_ description: TableDescription, replacing old: Table) throws(SQLError) -> Table {
         let table = try Table(schema: old.schema, text: description.text)
         try confirm(old)
-        try append(.write(table.descriptionKey, table.text))
+        try store(table, exists: true)
         return table
+    }
+
+    private func store(_ table: Table, exists: Bool) throws(SQLError) {
+        try append(.write(table.descriptionKey, exists ? table.text : nil))
+        for key in table.guardKeys { try append(.write(key, exists ? table.guardValue : nil)) }
     }
 
     /// Fails now, and not only at the commit, if the table has another description in the cluster.

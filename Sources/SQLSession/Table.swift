@@ -18,6 +18,7 @@ package final class Table: Sendable {
     /// The description as it is stored. Every read and every commit compares it with the cluster's.
     package let text: Bytes
     package let descriptionKey: Key
+    let fingerprint: Fingerprint
     /// The row key, which may have no columns, and then the indexes.
     package let paths: [Path]
     /// The common prefix of the entries of all indexes.
@@ -57,6 +58,7 @@ package final class Table: Sendable {
         }
         self.schema = schema
         self.text = text
+        fingerprint = Fingerprint(of: text)
         self.description = description
         self.positions = positions
         self.paths = paths

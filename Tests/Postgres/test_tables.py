@@ -12,7 +12,13 @@ ROW = "0000000000000000001"
 
 
 def stored_keys(schema):
-    return int(json.loads(request("GET", f"/v1/count?prefix={schema}/")[1])["count"])
+    """Rows, index entries and descriptions."""
+    every, guards = (
+        int(json.loads(request("GET", f"/v1/count?prefix={schema}/{folder}")[1])["count"])
+        for folder in ("", ".guards/")
+    )
+    assert every > guards or guards == 0
+    return every - guards
 
 
 def create_large(sql, rows):
