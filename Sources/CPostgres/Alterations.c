@@ -81,7 +81,9 @@ static void change_type(const Alteration *alteration, AlterTableCmd *action) {
         refuse("this change of a column's type",
                "Only lengths, precisions and the sizes of integers can change, without USING. "
                "Otherwise add a column, fill it with UPDATE, and drop the old one.");
+    drop_obstructing_keys(alteration->relation, list_make1(action));
     change_columns(alteration, action);
+    copy_key_constraints(alteration->relation);
     revisit_rows(alteration->relation, InvalidAttrNumber);
 }
 

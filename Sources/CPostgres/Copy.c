@@ -58,7 +58,7 @@ static void copy_with_sequences(const Command *command, CopyStmt *statement, Rel
                                        statement->options);
     for (int i = 0; i < copy->num_defaults; i++)
         copy->defexprs[i] =
-            ExecInitExpr((Expr *)redirect_sequences((Node *)copy->defexprs[i]->expr), NULL);
+            ExecInitExpr((Expr *)redirect_functions((Node *)copy->defexprs[i]->expr), NULL);
     uint64 rows = CopyFrom(copy);
     EndCopyFrom(copy);
     if (command->completion) SetQueryCompletion(command->completion, CMDTAG_COPY, rows);

@@ -1,6 +1,7 @@
 // Indexes, and the constraints that only a description knows: primary, unique and foreign keys.
 #include "extension.h"
 
+#include "catalog/pg_constraint.h"
 #include "commands/defrem.h"
 #include "funcapi.h"
 
@@ -54,7 +55,8 @@ static NamedIndex lock_index(RangeVar *name) {
 static bool is_taken(Oid relation, const char *name) {
     Oid schema = get_rel_namespace(relation);
     return OidIsValid(get_relname_relid(name, schema)) || index_in_schema(schema, name).path ||
-           has_foreign_key(read_table(relation), name);
+           has_foreign_key(read_table(relation), name) ||
+           ConstraintNameIsUsed(CONSTRAINT_RELATION, relation, name);
 }
 
 // The name that PostgreSQL would choose, such as users_email_key.
@@ -79,8 +81,9 @@ static void add_index(Oid relation, const char *name, List *columns, bool is_uni
     if (list_length(columns) > INDEX_MAX_KEYS)
         ereport(ERROR, errcode(ERRCODE_TOO_MANY_COLUMNS),
                 errmsg("cannot use more than %d columns in an index", INDEX_MAX_KEYS));
-    if (!name && constraint == CONSTRAINT_PRIMARY) name = choose_name(relation, NIL, "pkey");
-    if (!name) name = choose_name(relation, columns, constraint == CONSTRAINT_NONE ? "idx" : "key");
+    if (!name && constraint == FOR_PRIMARY_KEY) name = choose_name(relation, NIL, "pkey");
+    if (!name && constraint == FOR_UNIQUE) name = choose_name(relation, columns, "key");
+    if (!name) name = choose_name(relation, columns, "idx");
     const char **names = palloc(sizeof(char *) * list_length(columns));
     ListCell *cell;
     foreach (cell, columns) names[foreach_current_index(cell)] = strVal(lfirst(cell));
@@ -97,10 +100,9 @@ static void add_foreign_key(Oid relation, Constraint *constraint) {
                                            : choose_name(relation, constraint->fk_attrs, "fkey");
     // Reports a table that does not exist.
     RangeVarGetRelid(constraint->pktable, NoLock, false);
-    if (has_foreign_key(read_table(relation), name))
-        ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
-                errmsg("constraint \"%s\" already exists", name));
-    change_table(relation, (MartletChange){.kind = CHANGE_ADD_FOREIGN_KEY, .name = name});
+    // Only the name is stored, so it remains when its column is dropped, and may be used again.
+    if (!has_foreign_key(read_table(relation), name))
+        change_table(relation, (MartletChange){.kind = CHANGE_ADD_FOREIGN_KEY, .name = name});
     ereport(WARNING, errcode(ERRCODE_WARNING), errmsg("foreign key \"%s\" is not enforced", name),
             errhint("Martlet neither checks references nor cascades changes. The application has "
                     "to do both."));
@@ -117,13 +119,13 @@ void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
     if (constraint->indexname) refuse("USING INDEX", "List the columns of the constraint.");
     add_index(relation, constraint->conname, constraint->keys, true,
-              constraint->contype == CONSTR_PRIMARY ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE);
+              constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE);
 }
 
 bool drop_constraint(Oid relation, const char *name) {
     Table *table = read_table(relation);
     const MartletPath *path = path_named(table, name);
-    bool is_index = path && path->constraint != CONSTRAINT_NONE;
+    bool is_index = path && path->constraint != FOR_NO_CONSTRAINT;
     if (!is_index && !has_foreign_key(table, name)) return false;
     change_table(relation, (MartletChange){
                                .kind = is_index ? CHANGE_DROP_INDEX : CHANGE_DROP_FOREIGN_KEY,
@@ -159,7 +161,7 @@ bool handle_create_index(IndexStmt *statement) {
                 errmsg("relation \"%s\" already exists, skipping", statement->idxname));
     else
         add_index(relation, statement->idxname, columns_of(statement), statement->unique,
-                  CONSTRAINT_NONE);
+                  FOR_NO_CONSTRAINT);
     return true;
 }
 
@@ -171,7 +173,7 @@ bool handle_drop_index(const Command *command, DropStmt *statement) {
     foreach (cell, statement->objects) {
         NamedIndex index = lock_index(makeRangeVarFromNameList(lfirst(cell)));
         if (!index.path) continue;
-        if (index.path->constraint != CONSTRAINT_NONE)
+        if (index.path->constraint != FOR_NO_CONSTRAINT)
             ereport(ERROR, errcode(ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST),
                     errmsg("cannot drop index %s because a constraint requires it",
                         index.path->name),

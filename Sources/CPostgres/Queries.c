@@ -1,4 +1,4 @@
-// The planner hooks: they give ON CONFLICT its indexes, redirect sequence functions, and refuse
+// The planner hooks: they give ON CONFLICT its indexes, redirect some functions, and refuse
 // system columns, which would have no meaning. They also turn off the JIT compiler.
 #include "extension.h"
 
@@ -31,7 +31,7 @@ static PlannedStmt *plan_query(Query *query, const char *text, int options,
                                ParamListInfo parameters) {
     if (OidIsValid(get_foreign_data_wrapper_oid("martlet", true))) {
         refuse_system_columns((Node *)query, NIL);
-        query = (Query *)redirect_sequences((Node *)query);
+        query = (Query *)redirect_functions((Node *)query);
     }
     PlannedStmt *plan =
         (next_planner ? next_planner : standard_planner)(query, text, options, parameters);
@@ -67,10 +67,13 @@ static void resolve_conflict_target(OnConflictExpr *clause, Oid oid) {
     Table *table = open_table(relation);
     table_close(relation, NoLock);
     List *arbiters = NIL;
+    const char *name =
+        OidIsValid(clause->constraint) ? get_constraint_name(clause->constraint) : NULL;
     for (int number = 0; number < table->description.path_count; number++) {
         const MartletPath *path = &table->description.paths[number];
         if (!path->is_unique || !path->is_ready) continue;
-        if (clause->arbiterElems == NIL || has_columns(table, path, clause->arbiterElems))
+        if (name ? strcmp(name, path->name) == 0
+                 : clause->arbiterElems == NIL || has_columns(table, path, clause->arbiterElems))
             arbiters = lappend_int(arbiters, number);
     }
     if (arbiters == NIL && (clause->arbiterElems != NIL || OidIsValid(clause->constraint)))
@@ -78,6 +81,7 @@ static void resolve_conflict_target(OnConflictExpr *clause, Oid oid) {
                 errmsg("there is no unique or exclusion constraint matching the ON CONFLICT "
                        "specification"));
     clause->arbiterElems = NIL;
+    clause->constraint = InvalidOid;
     clause->arbiterWhere = (Node *)arbiters;
 }
 

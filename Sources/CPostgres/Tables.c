@@ -82,6 +82,7 @@ void store_description(Oid relation, const char *text) {
     // Prepared statements contain the numbers of indexes.
     CacheInvalidateRelcacheByRelid(relation);
     CommandCounterIncrement();
+    copy_key_constraints(relation);
 }
 
 static pg_attribute_noreturn() void report_mismatch(Oid relation) {

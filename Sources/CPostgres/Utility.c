@@ -203,6 +203,10 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
         // A subcommand, such as the sequence of a serial column, belongs to a handled statement.
         bool is_local = context == PROCESS_UTILITY_SUBCOMMAND || is_importing || IsBinaryUpgrade;
         if (!is_local) refuse_unsupported(statement);
+        if (is_importing && IsA(statement, AlterTableStmt)) {
+            AlterTableStmt *alter = (AlterTableStmt *)statement;
+            drop_obstructing_keys(martlet_table_named(alter->relation), alter->cmds);
+        }
         if (is_local || !handle(&command, statement)) pass_on(&command, planned, is_read_only);
     }
     PG_FINALLY();

@@ -313,7 +313,7 @@ void revisit_rows(Oid oid, AttrNumber new_column) {
     ResultRelInfo *target = makeNode(ResultRelInfo);
     InitResultRelInfo(target, relation, 0, NULL, 0);
     Node *initial = new_column ? build_column_default(relation, new_column) : NULL;
-    ExprState *filler = ExecPrepareExpr((Expr *)redirect_sequences(initial), estate);
+    ExprState *filler = ExecPrepareExpr((Expr *)redirect_functions(initial), estate);
     TupleTableSlot *slot = MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
     // A new column is the last one.
     MartletRef scan = scan_all_rows(writer->table, estate, all_columns(writer->table),

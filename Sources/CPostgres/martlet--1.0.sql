@@ -31,6 +31,10 @@ CREATE FUNCTION martlet.setval(regclass, bigint) RETURNS bigint
     LANGUAGE c STRICT AS 'MODULE_PATHNAME', 'martlet_setval';
 CREATE FUNCTION martlet.setval(regclass, bigint, boolean) RETURNS bigint
     LANGUAGE c STRICT AS 'MODULE_PATHNAME', 'martlet_setval';
+CREATE FUNCTION martlet.pg_get_constraintdef(oid) RETURNS text
+    LANGUAGE c STRICT STABLE PARALLEL SAFE AS 'MODULE_PATHNAME', 'martlet_constraint_definition';
+CREATE FUNCTION martlet.pg_get_constraintdef(oid, boolean) RETURNS text
+    LANGUAGE c STRICT STABLE PARALLEL SAFE AS 'MODULE_PATHNAME', 'martlet_constraint_definition';
 
 CREATE FUNCTION martlet.encoding(type oid, "collation" oid) RETURNS text
     LANGUAGE c STRICT STABLE AS 'MODULE_PATHNAME', 'martlet_encoding';

@@ -50,7 +50,8 @@ final class Backend {
         return lastNumber
     }
 
-    func number(ofTable text: Bytes, schema: Bytes, access: ClusterAccess) throws(SQLError) -> Int64 {
+    func number(ofTable text: Bytes, schema: Bytes, access: ClusterAccess) throws(SQLError) -> Int64
+    {
         let fingerprint = Fingerprint(of: access.urls + [0] + schema + [0] + text)
         if let number = tableNumbers[fingerprint], let known = tables[number],
             known.table.text == text, known.table.schema == schema, known.access == access

@@ -98,8 +98,8 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
             name: try exported(path.name), column_count: Int32(path.columns.count),
             columns: try exported(path.columns) { Int32($0) }, is_unique: path.isUnique,
             is_ready: path.isReady,
-            constraint: constraint.map { $0 == .primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE }
-                ?? CONSTRAINT_NONE)
+            constraint: constraint.map { $0 == .primary ? FOR_PRIMARY_KEY : FOR_UNIQUE }
+                ?? FOR_NO_CONSTRAINT)
     }
     let foreignKeys = try exported(description.foreignKeys) {
         name throws(SQLError) -> UnsafePointer<CChar>? in try exported(name)

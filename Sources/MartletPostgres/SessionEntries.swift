@@ -50,7 +50,8 @@ func endStatement(_ statement: Int64) { Backend.shared.statements[statement] = n
 
 @_cdecl("martlet_describe")
 func describe(
-    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ text: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ text: UnsafePointer<CChar>,
     _ result: UnsafeMutablePointer<MartletDescription>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
@@ -68,7 +69,8 @@ func listTables(
     succeeds { backend throws(SQLError) in
         let access = ClusterAccess(cluster)
         let transaction =
-            if let current = backend.current, current.access == access { current.transaction } else {
+            if let current = backend.current, current.access == access { current.transaction } else
+            {
                 try backend.separateTransaction(on: access)
             }
         result.pointee = try exported(
@@ -78,7 +80,8 @@ func listTables(
 
 @_cdecl("martlet_create_table")
 func createTable(
-    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ name: UnsafePointer<CChar>,
     _ catalog: UnsafePointer<CChar>, _ command: UInt32,
     _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
 ) -> Bool {
@@ -100,7 +103,8 @@ func changeTable(
     succeeds { backend throws(SQLError) in
         let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: access), at: Stamp(current: command), mayCommit: mayCommit
+            in: try backend.transaction(on: access), at: Stamp(current: command),
+            mayCommit: mayCommit
         )
         text.pointee = try exported(try change.perform(request.pointee, on: table).text)
     }
@@ -120,8 +124,8 @@ extension SchemaChange {
             let index = TableDescription.Index(
                 name: name ?? [], columns: columns.compactMap { $0.map(Bytes.init(c:)) },
                 isUnique: request.is_unique,
-                constraint: request.constraint == CONSTRAINT_NONE
-                    ? nil : request.constraint == CONSTRAINT_PRIMARY ? .primary : .unique)
+                constraint: request.constraint == FOR_NO_CONSTRAINT
+                    ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique)
             return try add(index, to: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
         case CHANGE_REINDEX: return try reindex(name, of: table)
@@ -152,7 +156,8 @@ func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -
 
 @_cdecl("martlet_sequence_next")
 func nextInSequence(
-    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ name: UnsafePointer<CChar>,
     _ command: UInt32, _ position: UnsafeMutablePointer<Int64>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
@@ -165,7 +170,8 @@ func nextInSequence(
 
 @_cdecl("martlet_sequence_set")
 func setSequence(
-    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>, _ name: UnsafePointer<CChar>,
+    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
+    _ name: UnsafePointer<CChar>,
     _ command: UInt32, _ count: Int64
 ) -> Bool {
     succeeds { backend throws(SQLError) in

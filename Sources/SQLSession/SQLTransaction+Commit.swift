@@ -83,7 +83,9 @@ extension SQLTransaction {
         try commitByComparison(plan, GuardChoice())
     }
 
-    private func commitAtFirstVersion(_ original: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+    private func commitAtFirstVersion(_ original: CommitPlan, _ guards: GuardChoice)
+        throws(SQLError)
+    {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.

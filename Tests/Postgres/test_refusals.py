@@ -75,7 +75,6 @@ def test_refusal_with_a_hint(sql, table, statement):
     ("statement", "state"),
     [
         ("MERGE INTO t USING (SELECT 1) s ON true WHEN MATCHED THEN DELETE", "0A000"),
-        (f"{WRITE} ON CONFLICT ON CONSTRAINT t_pkey DO NOTHING", "42704"),
         ("INSERT INTO t (id) SELECT generate_series(2, 10002)", "54000"),
     ],
 )

@@ -42,7 +42,7 @@ typedef struct {
     const char *urls, *token_file, *tls_ca;
 } MartletCluster;
 
-typedef enum { CONSTRAINT_NONE, CONSTRAINT_UNIQUE, CONSTRAINT_PRIMARY } MartletConstraint;
+typedef enum { FOR_NO_CONSTRAINT, FOR_UNIQUE, FOR_PRIMARY_KEY } MartletConstraint;
 
 // The row key, which may have no columns, or an index.
 typedef struct {

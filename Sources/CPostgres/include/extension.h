@@ -139,10 +139,15 @@ void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
 void revisit_rows(Oid relation, AttrNumber new_column);
 
-// Queries.c and Sequences.c
+// Constraints.c
+void copy_key_constraints(Oid relation);
+// Drops the copies on which the actions of an ALTER TABLE would fail. The caller copies them again.
+void drop_obstructing_keys(Oid relation, List *actions);
+
+// Queries.c, Redirects.c and Sequences.c
 void install_query_hooks(void);
-// Makes an expression or a query use the sequences in Martlet.
-Node *redirect_sequences(Node *node);
+// Makes an expression or a query use the sequences and constraints in Martlet.
+Node *redirect_functions(Node *node);
 void exhaust_local_sequences(Oid relation);
 
 // Utility.c
