@@ -71,12 +71,20 @@ test-engines: test-postgres-engines
 
 # The timeouts allow for a busy machine.
 POSTGRES_TESTS = MARTLET_PROGRAM=$(PROGRAM) PGOPTIONS='-c martlet.timeout=300s' PGCTLTIMEOUT=300 \
-    .ci/sql $(PROGRAM) $(PG_CONFIG) \
-    .venv/bin/pytest --quiet --tb=short -p no:cacheprovider Tests/Postgres
+    .ci/sql $(PROGRAM) $(PG_CONFIG) $(1)/bin/pytest --quiet --tb=short -p no:cacheprovider \
+    Tests/Postgres
+SQL_VENV := .build/sql
+
+$(SQL_VENV)/installed: Tests/Postgres/requirements.txt | setup-test
+	@echo Installing the packages of $^ into $(@D)
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $^
+	touch $@
 
 test-postgres: setup-test build postgres ## test the PostgreSQL extension
-	$(POSTGRES_TESTS) -m 'not long'
+	$(call POSTGRES_TESTS,.venv) -m 'not long' --ignore Tests/Postgres/engines
 
 # SQLLOGICTEST=FOLDER adds the files of sqllogictest in that folder.
-test-postgres-engines: setup-test build postgres
-	$(POSTGRES_TESTS) -m long -rs
+test-postgres-engines: $(SQL_VENV)/installed .build/tpch/data/queries.json build postgres
+	@.ci/packages libpostgresql-jdbc-java
+	TPCH_DATA=.build/tpch/data $(call POSTGRES_TESTS,$(SQL_VENV)) -m long -rs

@@ -4,23 +4,19 @@ import itertools
 import os
 
 import pytest
-from sessions import Session
+from nodes import Node
+from servers import Server
+from sessions import Session, wait_until
 
 NUMBERS = itertools.count()
 
 
-def pytest_configure(config):
-    config.addinivalue_line("markers", "long: runs in make test-engines")
-
-
 @pytest.fixture(scope="session")
-def second_database():
-    """A database has its own catalog and key locks, so to the extension it is another server."""
-    with Session() as first:
-        first.run("CREATE DATABASE second")
-    with Session("second") as second:
-        second.run("CREATE EXTENSION martlet")
-    return "second"
+def second_server():
+    with Server() as server:
+        with Session(server.host) as session:
+            session.run("CREATE EXTENSION martlet")
+        yield server
 
 
 @pytest.fixture
@@ -37,8 +33,34 @@ def sql(schema):
 
 
 @pytest.fixture
-def other(schema, second_database):
-    """A session that has attached the same schema with another catalog."""
-    with Session(second_database) as session:
-        session.attach(schema, os.environ["MARTLET_URL"])
+def other(schema, second_server):
+    """A session of a second server that has attached the same schema."""
+    with second_server.attached(schema, os.environ["MARTLET_URL"]) as session:
         yield session
+
+
+@pytest.fixture
+def start_node(tmp_path):
+    """Starts a node with the given flags."""
+    started = []
+
+    def start(*flags):
+        started.append(Node(tmp_path / f"node{len(started)}", *flags))
+        return started[-1]
+
+    yield start
+    for node in started:
+        node.kill()
+
+
+@pytest.fixture
+def cluster(start_node):
+    """Three voters."""
+    first = start_node()
+    nodes = [first, start_node("--join", first.url), start_node("--join", first.url)]
+
+    def voters():
+        return sum(store["role"] != "learner" for store in first.get("/v1/stores")["stores"])
+
+    wait_until(lambda: voters() == 3)
+    return nodes

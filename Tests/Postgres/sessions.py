@@ -46,9 +46,11 @@ class SQLError(Exception):
 class Session:
     """Values are returned as text, and NULL as None."""
 
-    def __init__(self, database="postgres"):
+    def __init__(self, host=None, port=None):
         self.notices = []
-        self._connection = libpq.PQconnectdb(f"dbname={database} client_encoding=UTF8".encode())
+        self.host = host or os.environ["PGHOST"]
+        address = f"host={self.host} port={port or os.environ['PGPORT']}"
+        self._connection = libpq.PQconnectdb(f"{address} client_encoding=UTF8".encode())
         self._handler = NoticeHandler(lambda _, text: self.notices.append(text.decode()))
         libpq.PQsetNoticeProcessor(self._connection, self._handler, None)
         self.pid = libpq.PQbackendPID(self._connection)
@@ -98,11 +100,25 @@ class Session:
             return error
         raise AssertionError(f"{statement} has succeeded with {rows}")
 
+    def has_result(self, seconds=0.002):
+        if libpq.PQisBusy(self._connection):
+            select.select([libpq.PQsocket(self._connection)], [], [], seconds)
+            libpq.PQconsumeInput(self._connection)
+        return not libpq.PQisBusy(self._connection)
+
+    def outcome(self, statement=None):
+        """The rows or the SQLSTATE of a statement, by default of the one that was sent."""
+        try:
+            return self.run(statement) if statement else self.receive()
+        except SQLError as error:
+            return error.state
+
     def _next_result(self):
         while libpq.PQisBusy(self._connection):
             readable, _, _ = select.select([libpq.PQsocket(self._connection)], [], [], PATIENCE)
             assert readable, "the statement hangs"
-            libpq.PQconsumeInput(self._connection)
+            if not libpq.PQconsumeInput(self._connection):
+                break
         return libpq.PQgetResult(self._connection)
 
 
@@ -135,9 +151,9 @@ def request(method, path, body=None, headers=None, node=None):
         connection.close()
 
 
-def wait_until(condition):
+def wait_until(condition, pause=0.05):
     deadline = time.monotonic() + PATIENCE
     while not (result := condition()):
         assert time.monotonic() < deadline, "the condition has not become true"
-        time.sleep(0.05)
+        time.sleep(pause)
     return result

@@ -117,8 +117,3 @@ def test_foreign_key_warns_and_is_not_enforced(sql, table):
     assert 'WARNING:  foreign key "child_parent_fkey" is not enforced' in sql.notices[-1]
     assert sql.value("INSERT INTO child VALUES (99) RETURNING parent") == "99"
     sql.run("ALTER TABLE child DROP CONSTRAINT child_parent_fkey")
-
-
-def test_tls(sql):
-    url = os.environ["MARTLET_URL"].replace("http:", "https:")
-    assert sql.error(f"CALL martlet.attach('tls', '{url}')").state == "0A000"

@@ -73,9 +73,9 @@ def test_values_with_any_characters(sql):
     assert sql.run("SELECT martlet.check('t')") == []
 
 
-def test_identifiers_with_any_characters(second_database):
+def test_identifiers_with_any_characters(second_server):
     schema = "a/b.c \"%'é"
-    with Session() as sql, Session(second_database) as other:
+    with Session() as sql, Session(second_server.host) as other:
         sql.attach(schema, os.environ["MARTLET_URL"])
         for text in TEXTS:
             name, value = identifier(text), literal(text)

@@ -14,7 +14,8 @@ INSERT INTO authors VALUES (1, 'Grace', 1906) ON CONFLICT ON CONSTRAINT authors_
 INSERT INTO authors VALUES (3, 'Ada', 1906) ON CONFLICT ON CONSTRAINT authors_pkey DO NOTHING;
 INSERT INTO authors VALUES (3, 'Ada', 1906) ON CONFLICT ON CONSTRAINT missing DO NOTHING;
 
-PREPARE listed AS SELECT conname, contype, pg_get_constraintdef(oid), pg_get_constraintdef(oid, true)
+PREPARE listed AS
+    SELECT conname, contype, pg_get_constraintdef(oid), pg_get_constraintdef(oid, true)
     FROM pg_constraint WHERE connamespace = current_schema::regnamespace ORDER BY 1;
 EXECUTE listed;
 ALTER TABLE authors ALTER id TYPE bigint, ALTER name TYPE varchar(9);

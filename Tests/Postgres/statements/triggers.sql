@@ -1,0 +1,29 @@
+-- Triggers see and change the same rows as on a local table.
+CREATE TABLE stock (id int PRIMARY KEY, amount int CHECK (amount >= 0), note text UNIQUE);
+CREATE TABLE log (number int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, what text);
+CREATE FUNCTION adjust() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    IF NEW.amount = 13 THEN RETURN NULL; END IF;
+    NEW.note := NEW.id || ':' || NEW.amount;
+    RETURN NEW;
+END $$;
+CREATE FUNCTION record() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO log (what) VALUES (format('%s %s %s %s', TG_OP, OLD, NEW,
+        (SELECT sum(amount) FROM stock)));
+    RETURN NULL;
+END $$;
+CREATE TRIGGER adjust BEFORE INSERT OR UPDATE ON stock FOR EACH ROW EXECUTE FUNCTION adjust();
+CREATE TRIGGER record AFTER INSERT OR UPDATE OR DELETE ON stock
+    FOR EACH ROW EXECUTE FUNCTION record();
+INSERT INTO stock VALUES (1, 5), (2, 13), (3, 7) RETURNING *;
+UPDATE stock SET amount = amount + 6 RETURNING *;
+UPDATE stock SET amount = -1 WHERE id = 1;
+SELECT id FROM stock WHERE note = '1:11';
+COPY stock (id, amount) FROM STDIN;
+4	1
+5	13
+\.
+DELETE FROM stock WHERE id = 3 RETURNING *;
+ALTER TABLE stock DISABLE TRIGGER record;
+DELETE FROM stock WHERE id = 4;
+SELECT what FROM log ORDER BY number;
+TABLE stock;

@@ -1,0 +1,105 @@
+"""TLS between PostgreSQL and the nodes, and the privileges of roles."""
+
+import os
+import subprocess
+
+import pytest
+from servers import private_folder
+from sessions import Session
+
+KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
+
+
+@pytest.fixture(scope="module")
+def certificates():
+    """Two authorities, and a certificate of the first one for 127.0.0.1."""
+    folder = private_folder()
+    for arguments in [
+        "-subj /CN=ca -keyout ca.key -out ca.crt",
+        "-subj /CN=else -keyout else.key -out else.crt",
+        "-subj /CN=node -keyout node.key -out node.crt -CA ca.crt -CAkey ca.key "
+        "-addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:false",
+    ]:
+        command = f"openssl req -x509 {KEY} {arguments}".split()
+        subprocess.run(command, cwd=folder, capture_output=True, check=True)
+    return folder
+
+
+@pytest.fixture
+def tls_node(start_node, certificates):
+    return start_node(
+        "--tls-cert", certificates / "node.crt", "--tls-key", certificates / "node.key"
+    )
+
+
+def test_tls(tls_node, certificates, schema):
+    with Session() as sql:
+        sql.run(f"CALL martlet.attach('{schema}', '{tls_node.url}', NULL, '{certificates}/ca.crt')")
+        sql.run(f"SET search_path = {schema}; CREATE TABLE t (id int PRIMARY KEY, v text)")
+        # Requests and responses are larger than the buffers of the sockets.
+        sql.run("INSERT INTO t SELECT i, repeat('x', 100000) FROM generate_series(1, 80) i")
+        assert sql.value("SELECT sum(length(v)) FROM t") == "8000000"
+        tls_node.kill()
+        tls_node.start()
+        assert sql.value("SELECT count(id) FROM t WHERE id IN (1, 2, 99)") == "2"
+
+        other_name = tls_node.url.replace("127.0.0.1", "localhost")
+        for url, authority, reason in [
+            (tls_node.url, f"'{certificates}/else.crt'", "not trusted"),
+            (tls_node.url, "NULL", "not trusted"),
+            (tls_node.url, f"'{certificates}/missing'", "cannot read certificates"),
+            (other_name, f"'{certificates}/ca.crt'", "mismatch"),
+        ]:
+            error = sql.error(f"CALL martlet.attach('{schema}', '{url}', tls_ca => {authority})")
+            assert (error.state, reason in str(error)) == ("08006", True), error
+            assert "tls_ca" in error.hint
+
+
+def test_tls_is_never_dropped_silently(sql, schema, certificates):
+    plain = os.environ["MARTLET_URL"]
+    secure = plain.replace("http:", "https:")
+    for arguments in [f"'{plain},{secure}'", f"'{plain}', tls_ca => '{certificates}/ca.crt'"]:
+        assert sql.error(f"CALL martlet.attach('{schema}', {arguments})").state == "22023"
+    sql.run("SET martlet.timeout = 100")
+    assert sql.error(f"CALL martlet.attach('{schema}', '{secure}')").state == "08006"
+
+
+@pytest.mark.parametrize("text", [None, "", "two words", "a\r\nHost: b", "x" * 2000])
+def test_file_without_a_token(sql, schema, text):
+    path = private_folder() / "token"
+    if text is not None:
+        path.write_text(text)
+    url = os.environ["MARTLET_URL"]
+    error = sql.error(f"CALL martlet.attach('{schema}', '{url}', token_file => '{path}')")
+    assert error.state == "F0000"
+    assert not text or text not in str(error)
+
+
+def test_privileges_of_roles(sql, schema):
+    role, url = f"role_{schema}", os.environ["MARTLET_URL"]
+    sql.run("CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, v int, hidden int)")
+    sql.run(f"CREATE ROLE {role}; GRANT USAGE ON SCHEMA {schema} TO {role}")
+    sql.run(f"GRANT SELECT (id, v), INSERT (v) ON t TO {role}")
+    sql.run(f"ALTER SERVER {schema} OWNER TO {role}; SET ROLE {role}")
+    sql.run("INSERT INTO t (v) VALUES (7)")
+    assert sql.run("SELECT id, v FROM t") == [("1", "7")]
+    for statement in [
+        "SELECT hidden FROM t",
+        "SELECT sum(hidden) FROM t",
+        "SELECT count(*) FROM t WHERE hidden = 1",
+        "SELECT martlet.check('t')",
+        "COPY t TO STDOUT",
+        "UPDATE t SET v = 0",
+        "INSERT INTO t (v) VALUES (1) ON CONFLICT (id) DO UPDATE SET v = 0",
+        "DELETE FROM t",
+        "TRUNCATE t",
+        "DROP TABLE t",
+        "CREATE INDEX ON t (v)",
+        "ALTER TABLE t DROP CONSTRAINT t_pkey",
+        "CREATE TABLE n (id int)",
+        "SELECT setval('t_id_seq', 5)",
+        f"CALL martlet.detach('{schema}')",
+        f"CALL martlet.attach('more_{schema}', '{url}')",
+        f"ALTER SERVER {schema} OPTIONS (ADD token_file '{private_folder()}/token')",
+    ]:
+        assert sql.outcome(statement) == "42501", statement

@@ -1,0 +1,121 @@
+"""Several PostgreSQL servers share the tables, and none of them has anything to lose."""
+
+import json
+import os
+import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from nodes import split
+from servers import Server
+from sessions import Session, request, wait_until
+
+
+def test_crash_and_loss_of_a_server_lose_no_row(sql, schema):
+    url = os.environ["MARTLET_URL"]
+    with Server() as server:
+        with server.attached(schema, url) as doomed:
+            doomed.run("CREATE TABLE t (id serial PRIMARY KEY, v text UNIQUE)")
+            doomed.run("INSERT INTO t (v) VALUES ('committed')")
+            doomed.run("BEGIN; UPDATE t SET v = 'open'; INSERT INTO t (v) VALUES ('new')")
+            server.crash()
+        server.start()
+        with Session(server.host) as recovered:
+            recovered.run(f"INSERT INTO {schema}.t (v) VALUES ('new')")
+    sql.attach(schema, url)
+    assert sql.run("SELECT v FROM t ORDER BY id") == [("committed",), ("new",)]
+    assert sql.error("INSERT INTO t (v) VALUES ('new')").state == "23505"
+    assert sql.value("INSERT INTO t (v) VALUES ('last') RETURNING id > 3") == "t"
+
+
+@pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
+@pytest.mark.parametrize("change", ["CREATE INDEX ON t (v)", "DROP TABLE t"])
+@pytest.mark.parametrize("has_guards", [True, False])
+def test_commit_with_an_old_description_fails(sql, other, schema, level, change, has_guards):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
+    if not has_guards:
+        body = json.dumps({"prefix": f"{schema}/.guards/"})
+        status, _ = request("POST", "/v1/delete-range", body, {"Content-Type": "application/json"})
+        assert status == 200
+    other.run("CALL martlet.refresh(current_schema)")
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; INSERT INTO t VALUES (1, 1); COMMIT")
+    sql.run(f"BEGIN ISOLATION LEVEL {level}; INSERT INTO t VALUES (2, 2)")
+    other.run(change)
+    error = sql.error("COMMIT")
+    assert error.state == "40001"
+    assert "definition" in str(error)
+    assert request("GET", f"/v1/kv/{schema}/t/{2:019}")[0] == 404
+
+
+def test_constraints_follow_the_changes_of_another_server(sql, other):
+    listed = (
+        "SELECT conname, pg_get_constraintdef(oid) FROM pg_constraint "
+        "WHERE conrelid = 't'::regclass ORDER BY 1"
+    )
+    for change in [
+        "CREATE TABLE t (id int PRIMARY KEY, v varchar(3) UNIQUE, w int UNIQUE)",
+        "ALTER TABLE t ALTER id TYPE bigint, ALTER v TYPE text",
+        "ALTER TABLE t RENAME v TO x",
+        "ALTER TABLE t DROP w",
+        "ALTER TABLE t DROP CONSTRAINT t_v_key, ADD CONSTRAINT t_v_key CHECK (id > 0)",
+    ]:
+        sql.run(change)
+        other.run("CALL martlet.refresh(current_schema)")
+        assert other.run(listed) == sql.run(listed) != []
+
+
+def test_duplicates_between_servers(sql, other):
+    sql.run("CREATE TABLE t (id serial PRIMARY KEY, v int UNIQUE)")
+    other.run("CALL martlet.refresh(current_schema)")
+    for session in (sql, other):
+        session.run("BEGIN; INSERT INTO t (v) VALUES (1)")
+    sql.run("COMMIT")
+    assert other.error("COMMIT").state == "40001"
+    assert other.error("INSERT INTO t (v) VALUES (1)").state == "23505"
+    for number in range(2, 22):
+        (sql, other)[number % 2].run(f"INSERT INTO t (v) VALUES ({number})")
+    assert sql.value("SELECT count(DISTINCT id) FROM t") == "21"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", ["INDEX", "UNIQUE INDEX"])
+def test_writes_continue_while_another_server_builds_an_index(
+    start_node, second_server, schema, kind
+):
+    def write():
+        chance = random.Random(1)
+        while not has_ended.is_set():
+            key, value = chance.randint(1, 7000), chance.getrandbits(60) + 7000
+            statement = chance.choice(
+                [
+                    f"INSERT INTO t VALUES ({key}, {value}) ON CONFLICT (id) DO NOTHING",
+                    f"UPDATE t SET v = {value} WHERE id = {key}",
+                    f"DELETE FROM t WHERE id = {key}",
+                ]
+            )
+            outcome = other.outcome(statement)
+            assert outcome in ([], "40001")
+            if outcome == []:
+                written.append(key)
+
+    def wait_for_writes():
+        goal = len(written) + 20
+        wait_until(lambda: len(written) >= goal or writer.done())
+
+    node, has_ended, written = start_node(), threading.Event(), []
+    with Session() as sql, ThreadPoolExecutor() as pool:
+        sql.attach(schema, node.url)
+        sql.run("CREATE TABLE t (id int PRIMARY KEY, v bigint)")
+        sql.run("INSERT INTO t SELECT i, i FROM generate_series(1, 6000) i")
+        split([node], f"{schema}/t/{3000:019}")
+        with second_server.attached(schema, node.url) as other:
+            writer = pool.submit(write)
+            try:
+                wait_for_writes()
+                sql.run(f"CREATE {kind} ON t (v)")
+                wait_for_writes()
+            finally:
+                has_ended.set()
+                writer.result()
+        assert sql.run("SELECT martlet.check('t')") == []
