@@ -1,7 +1,8 @@
 # The PostgreSQL extension. It is built without SwiftPM, so that only these targets need the headers
 # of PostgreSQL, and the program is never rebuilt because of them.
 
-.PHONY: setup-postgres postgres install-postgres sql test-postgres test-postgres-engines
+.PHONY: setup-postgres postgres install-postgres deb-postgres sql test-postgres \
+    test-postgres-engines bench-postgres
 
 POSTGRES_VERSION := 15
 POSTGRES_PACKAGES := postgresql-$(POSTGRES_VERSION) postgresql-server-dev-$(POSTGRES_VERSION)
@@ -63,6 +64,15 @@ install-postgres: ## install the extension into PostgreSQL's folders
 	install -D -s -m 0644 $(EXTENSION) "$(DESTDIR)$$($(PG_CONFIG) --pkglibdir)/martlet.so"
 	$(INSTALL) -t "$(DESTDIR)$$($(PG_CONFIG) --sharedir)/extension" $(EXTENSION_SCRIPTS)
 
+EXTENSION_ROOT := $(EXTENSION_BUILD)/deb
+EXTENSION_DEB = $(subst martlet_,postgresql-$(POSTGRES_VERSION)-martlet_,$(DEB))
+
+deb-postgres: ## make a Debian package of the extension
+	@.ci/packages dpkg-dev
+	rm -rf $(EXTENSION_ROOT)
+	umask 022 && $(MAKE) install-postgres DESTDIR=$(EXTENSION_ROOT) && \
+	    .ci/deb-postgres $(VERSION) $(POSTGRES_VERSION) $(EXTENSION_ROOT) $(EXTENSION_DEB)
+
 sql: build postgres ## open psql on a temporary node and PostgreSQL
 	@.ci/sql $(PROGRAM) $(PG_CONFIG) psql
 
@@ -88,3 +98,6 @@ test-postgres: setup-test build postgres ## test the PostgreSQL extension
 test-postgres-engines: $(SQL_VENV)/installed .build/tpch/data/queries.json build postgres
 	@.ci/packages libpostgresql-jdbc-java
 	TPCH_DATA=.build/tpch/data $(call POSTGRES_TESTS,$(SQL_VENV)) -m long -rs
+
+bench-postgres: build postgres ## compare with postgres_fdw and local tables; OPTIONS=--quick
+	.ci/sql $(PROGRAM) $(PG_CONFIG) python3 -B Tests/Postgres/bench.py $(OPTIONS)

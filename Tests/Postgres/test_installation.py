@@ -1,0 +1,39 @@
+"""The Debian package works in a server that has nothing else, set up as in the container image."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from nodes import ROOT
+from servers import Server, private_folder
+from sessions import Session
+
+
+def output(*command, **options):
+    return subprocess.check_output(command, cwd=ROOT, text=True, **options)
+
+
+@pytest.mark.long
+def test_package(sql, schema, tmp_path):
+    package, root = tmp_path / "martlet.deb", private_folder()
+    output("make", "deb-postgres", f"EXTENSION_ROOT={tmp_path}/tree", f"EXTENSION_DEB={package}")
+    assert output("dpkg-deb", "--field", package, "Package") == "postgresql-15-martlet\n"
+    assert "libssl3" in output("dpkg-deb", "--field", package, "Depends")
+    output("dpkg-deb", "--extract", package, root)
+    libraries = f"{root}{output('pg_config', '--pkglibdir').strip()}"
+    assert "swift" not in output("ldd", f"{libraries}/martlet.so")
+
+    sql.run("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (7)")
+    with Server(extension_destdir=root, dynamic_library_path=f"{libraries}:$libdir") as server:
+        variables = {**os.environ, "PGHOST": str(server.host), "MARTLET_SCHEMA": schema}
+        output("docker/postgres/attach.sh", env=variables)
+        with Session(server.host) as session:
+            assert session.run("TABLE t") == [("7",)]
+            assert libraries in session.value("SELECT pg_read_file('/proc/self/maps')")
+
+
+def test_compose_file_keeps_to_its_schema():
+    checker = Path(sys.executable).with_name("check-jsonschema")
+    output(checker, "--builtin-schema", "vendor.compose-spec", "docker/postgres/compose.yaml")
