@@ -153,7 +153,7 @@ let package = Package(
                 "Base", "Placement", "Storage", "Transactions", "Raft", "Raw", "Replication",
                 "Commands", "Node",
             ],
-            exclude: ["peers.proto"], swiftSettings: strict),
+            exclude: ["access.proto", "peers.proto"], swiftSettings: strict),
         library(
             "RocksStorage",
             [

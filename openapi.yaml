@@ -45,15 +45,22 @@ info:
     compressed if `Accept-Encoding` allows gzip, except values and responses with an `ETag`. There
     is no response 406.
 
+    Once a cluster has an `admin` token (`/v1/tokens`), requests need a token: as `Authorization:
+    Bearer SECRET`, or as the password of Basic. Any operation may then respond with 401
+    `unauthenticated`, 403 `permission_denied` or 429 `rate_limited`. Only `/`, `/livez`, `/readyz`
+    without `verbose`, `/v1/limits`, `/problems/` and this document stay open.
+
     Web pages of other origins can only use a node that was started with `--allow-origin
     https://app.example`. Pages of this origin may then read everything and write keys.
   license: { name: Apache-2.0, url: 'https://www.apache.org/licenses/LICENSE-2.0' }
 servers: [{ url: 'http://127.0.0.1:7171' }]
+security: [{}, { bearer: [] }, { basic: [] }]
 tags:
   - { name: KV, description: 'The versioned key space: snapshots and conditions by version.' }
   - { name: Transactions, description: Several keys of the versioned space at once. }
   - { name: Raw, description: The raw key space. }
   - { name: Cluster, description: 'Stores, regions, health and metrics.' }
+  - { name: Access, description: Tokens with roles and rights. }
   - { name: Debug, description: Fault injection for tests. }
 paths:
   /v1/raw/kv/{key}:
@@ -1425,6 +1432,114 @@ paths:
         '409': { $ref: '#/components/responses/Problem' }
         '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/tokens:
+    get:
+      operationId: listTokens
+      tags: [Access]
+      summary: The tokens of the cluster
+      description: The tokens in the order of their names, without secrets. Needs the role `admin`.
+      parameters:
+        - { $ref: '#/components/parameters/TokenLimit' }
+        - { $ref: '#/components/parameters/Cursor' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: A page of tokens.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/TokenList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '401': { $ref: '#/components/responses/Problem' }
+        '403': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/tokens/{name}:
+    get:
+      operationId: getToken
+      tags: [Access]
+      summary: One token
+      description: Needs the role `admin`.
+      parameters:
+        - { $ref: '#/components/parameters/TokenName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200': { $ref: '#/components/responses/Token' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '401': { $ref: '#/components/responses/Problem' }
+        '403': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    put:
+      operationId: putToken
+      tags: [Access]
+      summary: Create or change a token
+      description: |
+        With `role` or `rights`, creates the token or replaces everything but its secret. With only
+        `rotate` or `secret_sha256`, replaces only the secret. Needs the role `admin`. The response
+        follows when every store checks requests by the change, or after five seconds.
+
+        The first token must have the role `admin` and no expiry, and one such token must remain (409
+        `last_admin`). It needs every store (409 `membership_conflict`, 503 `store_outdated`). From
+        then on every request needs a token, and earlier versions of Martlet cannot run in the cluster.
+        The name `anonymous` has no secret and applies to requests without a token. It may be created
+        before the first token.
+      parameters:
+        - { $ref: '#/components/parameters/TokenName' }
+        - { $ref: '#/components/parameters/TokenIsNew' }
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/TokenSetting' }
+            example: { rights: [{ space: kv, prefix: shop/, read: true, write: true }] }
+      responses:
+        '200': { $ref: '#/components/responses/Token' }
+        '201': { $ref: '#/components/responses/Token' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '401': { $ref: '#/components/responses/Problem' }
+        '403': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '412': { $ref: '#/components/responses/Problem' }
+        '413': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    delete:
+      operationId: revokeToken
+      tags: [Access]
+      summary: Revoke a token
+      description: |
+        Also ends the open streams of the token. Needs the role `admin`. The response follows when
+        every store refuses the token, or after five seconds.
+      parameters:
+        - { $ref: '#/components/parameters/TokenName' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The token is revoked.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Revocation' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '401': { $ref: '#/components/responses/Problem' }
+        '403': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/token:
+    get:
+      operationId: getOwnToken
+      tags: [Access]
+      summary: The token of this request
+      description: Responds with 404 while requests need no token.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200': { $ref: '#/components/responses/Token' }
+        '401': { $ref: '#/components/responses/Problem' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/debug/failpoints:
     get:
       operationId: listFailpoints
@@ -1524,6 +1639,9 @@ paths:
               schema: { $ref: '#/components/schemas/OpenApiDocument' }
         default: { $ref: '#/components/responses/Problem' }
 components:
+  securitySchemes:
+    bearer: { type: http, scheme: bearer, description: The secret of a token. }
+    basic: { type: http, scheme: basic, description: 'Any user name, and the secret of a token as the password.' }
   parameters:
     PathKey:
       name: key
@@ -1748,6 +1866,24 @@ components:
       description: The number of the region.
       schema: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
       example: '1'
+    TokenName:
+      name: name
+      in: path
+      required: true
+      description: The name of the token.
+      schema: { type: string, pattern: '^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$' }
+      example: shop
+    TokenLimit:
+      name: limit
+      in: query
+      description: The maximum number of tokens on a page; 1000 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 1000 }
+      example: 100
+    TokenIsNew:
+      name: If-None-Match
+      in: header
+      description: '`*` if the token must not exist yet.'
+      schema: { type: string, pattern: '^\*$' }
     FailpointName:
       name: name
       in: path
@@ -1807,6 +1943,9 @@ components:
       schema: { type: string }
       example: '"a61d53a7d9ee8a8ea9dbd7a9b4aa8c7f"'
   headers:
+    Challenge:
+      description: With 401, the schemes Bearer and Basic.
+      schema: { type: string }
     ETag:
       description: A hash of the value, as 32 hexadecimal digits in quotes.
       schema: { type: string }
@@ -1866,6 +2005,7 @@ components:
         Allow: { $ref: '#/components/headers/Allow' }
         Accept-Encoding: { $ref: '#/components/headers/AcceptEncoding' }
         Accept-Patch: { $ref: '#/components/headers/AcceptPatch' }
+        WWW-Authenticate: { $ref: '#/components/headers/Challenge' }
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
         Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
         Martlet-Replayed: { $ref: '#/components/headers/Replayed' }
@@ -1914,6 +2054,11 @@ components:
       content:
         application/json:
           schema: { $ref: '#/components/schemas/StoreList' }
+    Token:
+      description: The token.
+      content:
+        application/json:
+          schema: { $ref: '#/components/schemas/Token' }
     RegionList:
       description: Regions in the order of their keys.
       content:
@@ -2805,6 +2950,9 @@ components:
         store_id:
           type: string
           description: The store that responds, or after an addition the new store.
+        peer_secret:
+          type: string
+          description: Only after an addition to a cluster with tokens. The new store proves itself with it.
         not_member:
           type: string
           description: |
@@ -3080,6 +3228,92 @@ components:
             place: the log thread has taken what queued and written nothing
             ground: thread
             returns: []
+    TokenRight:
+      type: object
+      additionalProperties: false
+      required: [space]
+      description: Allows `read`, `write` or both for the keys of one space that have a prefix.
+      properties:
+        space: { type: string, pattern: '^(raw|kv)$' }
+        prefix: { type: string, description: 'Up to 1024 bytes; empty for all keys. One of the pair is required.' }
+        prefix_base64: { type: string }
+        read: { type: boolean }
+        write:
+          type: boolean
+          description: Alone it allows only puts and deletes without a condition or `return_previous`.
+      example: { space: kv, prefix: shop/, read: true, write: false }
+    TokenSetting:
+      type: object
+      additionalProperties: false
+      properties:
+        role: { type: string, pattern: '^(monitor|operator|backup|admin)$' }
+        rights: { type: array, maxItems: 64, items: { $ref: '#/components/schemas/TokenRight' } }
+        ttl_seconds: { type: integer, format: int64, minimum: 1, description: Without it the token never expires. }
+        requests_per_second:
+          type: integer
+          format: int64
+          minimum: 1
+          description: The limit on each node. Each operation of a batch or a transaction counts.
+        bytes_per_second:
+          type: integer
+          format: int64
+          minimum: 1
+          description: The limit on each node, for the bodies of requests and responses together.
+        streams: { type: integer, format: int64, minimum: 1, description: Open watches and streamed reads on each node. }
+        audit: { type: boolean, description: Write a log line for each request. }
+        secret_sha256:
+          type: string
+          pattern: '^[0-9a-fA-F]{64}$'
+          description: The hash of a secret that the client has drawn. The node then draws none.
+        rotate: { type: boolean, description: Replace the secret of a token that exists. }
+      example: { role: monitor, ttl_seconds: 86400 }
+    Token:
+      type: object
+      required: [name, id, rights, audit, created_at]
+      properties:
+        name: { type: string }
+        id: { type: string, description: Stays the same while the name exists. }
+        role: { type: string, description: '`monitor`, `operator`, `backup` or `admin`.' }
+        rights: { type: array, items: { $ref: '#/components/schemas/TokenRight' } }
+        requests_per_second: { type: integer, format: int64 }
+        bytes_per_second: { type: integer, format: int64 }
+        streams: { type: integer, format: int64 }
+        audit: { type: boolean }
+        created_at: { type: string, format: date-time }
+        expires_at: { type: string, format: date-time }
+        secret:
+          type: string
+          description: Only in the response to the PUT for which the node has drawn it. It is not stored.
+        pending_stores:
+          type: array
+          items: { type: string }
+          description: |
+            Only in the response to a PUT: the stores that have not confirmed the change. They use
+            their earlier copy for a minute at most.
+      example:
+        name: shop
+        id: '1798276380000000'
+        rights: [{ space: kv, prefix: shop/, read: true, write: true }]
+        audit: false
+        created_at: '2026-12-24T18:00:00.000Z'
+    TokenList:
+      type: object
+      required: [enforced, tokens]
+      properties:
+        enforced: { type: boolean, description: Whether requests need a token. }
+        tokens: { type: array, items: { $ref: '#/components/schemas/Token' } }
+        next_cursor: { type: string, description: Absent on the last page. }
+      example: { enforced: false, tokens: [] }
+    Revocation:
+      type: object
+      required: [name, pending_stores]
+      properties:
+        name: { type: string }
+        pending_stores:
+          type: array
+          items: { type: string }
+          description: The stores that have not confirmed it. They accept the token for a minute at most.
+      example: { name: shop, pending_stores: [] }
     FailpointSetting:
       type: object
       required: [actions]

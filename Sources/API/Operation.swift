@@ -18,6 +18,7 @@ package enum Operation: Hashable, Sendable {
     case metrics(ExpositionFormat)
     case problem(ProblemCode)
     case stores(StoreCommand, pretty: Bool)
+    case tokens(TokenCommand, pretty: Bool)
     case failpoints(FailpointCommand, pretty: Bool)
 }
 

@@ -123,6 +123,7 @@ package struct Request: Hashable, Sendable {
     /// nil if the request has no body: no length, no chunks and no DATA. `[]` is an empty body.
     package var body: Bytes?
     package var shown = ShownCertificate.none
+    package var sender = Sender()
 
     package init(
         method: Method, target: Bytes, headers: RequestHeaders = RequestHeaders(),

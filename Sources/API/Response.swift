@@ -38,6 +38,7 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case accessControlMaxAge = "access-control-max-age"
     case allow
     case cacheControl = "cache-control"
+    case challenge = "www-authenticate"
     case contentEncoding = "content-encoding"
     case contentSecurityPolicy = "content-security-policy"
     case contentTypeOptions = "x-content-type-options"

@@ -47,6 +47,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case split
     case move
     case moves
+    case tokens
+    case token
+    case ownToken
     case failpoints
     case failpoint
     /// The page with all its files.
@@ -80,6 +83,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
             .regions, .region, .transferLeader, .split, .move, .moves, .failpoints, .failpoint,
+            .tokens, .token, .ownToken,
             .page, .unknown:
             nil
         }
@@ -117,6 +121,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .split: "/v1/regions/{region_id}/split"
         case .move: "/v1/regions/{region_id}/move"
         case .moves: "/v1/moves"
+        case .tokens: "/v1/tokens"
+        case .token: "/v1/tokens/{name}"
+        case .ownToken: "/v1/token"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
         case .page: "/ui/"
@@ -140,6 +147,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .stores: [.get, .head, .post]
         case .store: [.delete, .patch]
         case .drain: [.post, .delete]
+        case .tokens, .ownToken: [.get, .head]
+        case .token: [.get, .head, .put, .delete]
         case .failpoints: [.get, .head, .delete]
         case .failpoint: [.get, .head, .put, .delete]
         case .unknown: []
@@ -161,7 +170,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
-            .failpoints,
+            .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             false
         }
@@ -179,6 +188,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let transferSuffix = Bytes("/transfer-leader".utf8)
     private static let splitSuffix = Bytes("/split".utf8)
     private static let moveSuffix = Bytes("/move".utf8)
+    private static let tokenPrefix = Bytes("/v1/tokens/".utf8)
     private static let failpointPrefix = Bytes("/v1/debug/failpoints/".utf8)
     /// The paths whose template has no `{…}`, except that of the page, which has files below it.
     private static let fixed: [(path: Bytes, route: Route)] = allCases.compactMap { route in
@@ -213,6 +223,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             return tail.hasSuffix(transferSuffix)
                 ? (.transferLeader, tail.dropLast(transferSuffix.count)) : (.region, tail)
         }
+        if path.starts(with: tokenPrefix) { return (.token, path.dropFirst(tokenPrefix.count)) }
         if path.starts(with: failpointPrefix) {
             return (.failpoint, path.dropFirst(failpointPrefix.count))
         }

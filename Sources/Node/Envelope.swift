@@ -66,6 +66,9 @@ package struct Envelope: Sendable {
         case located([RegionLocation])
         /// Tells the local gateways the zones of the stores, for reads from a near replica.
         case zones([StoreID: String])
+        /// About tokens: between the shards of core 0, where it may be lost, and within a node.
+        indirect case access(AccessMessage)
+        indirect case accessNotice(AccessNotice)
         indirect case shard(ShardMessage)
         /// From a leader to the gateway of its core: the lock has outlived its time to live.
         indirect case overdueLock(LockID, primary: LockID)

@@ -39,6 +39,7 @@ package enum Event: Sendable {
     /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
     case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
     indirect case placement(PlacementEvent)
+    indirect case access(AccessEvent)
     case readFinished(ReadToken, Result<Outcome, StorageError>)
     case request(ExchangeID, Request)
     /// A failpoint of the host rejects the request with this problem before any work is done.
@@ -101,6 +102,7 @@ package enum Effect: Sendable {
     /// Delete the staged snapshot with that position.
     case discardSnapshot(GroupID, LogPosition)
     indirect case placement(PlacementEffect)
+    indirect case access(AccessEffect)
     case respond(ExchangeID, Response, AccessRecord)
     /// The next step of a streamed response; report `writable` as `StreamStep` describes. The last
     /// step has the record, and releases an exchange that was cancelled.

@@ -46,6 +46,8 @@ package struct StorePast: Sendable {
     package var unfinished: [GroupID] = []
     /// The last `keep` that has reached the disk.
     package var cluster: ClusterState?
+    /// The last `AccessEffect.save` that has reached the disk.
+    package var tokens: TokenTable?
 
     package init() {}
 

@@ -21,6 +21,9 @@ package struct PeerEnvelope: Sendable {
         /// The reason why the sender ends the stream after this record, as text for the log.
         case farewell(String)
         indirect case placement(PlacementMessage)
+        indirect case access(AccessMessage)
+        /// The peer secret, on a connection whose greetings preceded it.
+        case proof(String)
     }
 
     /// The core of the requester.
@@ -41,8 +44,9 @@ package struct PeerEnvelope: Sendable {
         case .expire(let number): own = .expire(number)
         case .raft(let message): own = .raft(message)
         case .placement(let message): own = .placement(message)
+        case .access(let message): own = .access(message)
         case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
-            .servingSeen, .overdueLock, .overdueIntent, .located, .zones:
+            .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .accessNotice:
             return nil
         }
         self.init(core: core, body: own)
@@ -59,6 +63,7 @@ package struct PeerEnvelope: Sendable {
             request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
         case .placement: .placement
+        case .access, .proof: .services
         case .reply, .expire, .clock, .farewell: .first
         }
     }
@@ -105,6 +110,8 @@ package struct PeerEnvelope: Sendable {
                 for location in reply.locations { location.append(4, to: &bytes) }
             }
         case .placement(let message): message.append(10, to: &bytes)
+        case .access(let message): message.append(50, to: &bytes)
+        case .proof(let secret): bytes.appendField(51, optionalBytes: Bytes(secret.utf8))
         case .expire(let number): bytes.appendField(7, optionalVarint: number)
         case .farewell(let sentence): bytes.appendField(9, bytes: Bytes(sentence.utf8))
         case .clock(let instant):
@@ -134,6 +141,8 @@ package struct PeerEnvelope: Sendable {
             case 8: body = .clock(Instant(nanoseconds: try reader.fixed64(field)))
             case 9: body = .farewell(try reader.text(field))
             case 10: body = .placement(try PlacementMessage(reading: reader.message(field)))
+            case 50: body = .access(try AccessMessage(reading: reader.message(field)))
+            case 51: body = .proof(try reader.text(field))
             default: try reader.skip(field)
             }
         }

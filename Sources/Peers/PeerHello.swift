@@ -35,6 +35,8 @@ package struct PeerHello: Hashable, Sendable {
     package var level: ProgramLevel
     /// The estimated size of the snapshot on this stream; 0 if the sender does not tell it.
     package var snapshotBytes: UInt64 = 0
+    /// The peer secret; empty with TLS, and in a cluster without tokens.
+    package var secret = ""
 
     package init(
         cluster: String, store: StoreID, addressee: StoreID, incarnation: UInt64,
@@ -62,6 +64,7 @@ package struct PeerHello: Hashable, Sendable {
         bytes.appendField(8, varint: lane.rawValue)
         bytes.appendField(9, varint: level.number)
         bytes.appendField(10, varint: snapshotBytes)
+        bytes.appendField(50, bytes: Bytes(secret.utf8))
         return bytes
     }
 
@@ -91,6 +94,7 @@ package struct PeerHello: Hashable, Sendable {
                 lane = read
             case 9: level = ProgramLevel(try reader.varint(field))
             case 10: snapshotBytes = try reader.varint(field)
+            case 50: secret = try reader.text(field)
             default: try reader.skip(field)
             }
         }

@@ -1,10 +1,12 @@
 /// Decides whether the other side of a connection may be a store of this cluster, before it sends
 /// its identity.
 ///
-/// Without TLS every client that reaches the port is trusted, so such stores need a private
-/// network. With TLS a stream is accepted only if its connection has presented a certificate that
-/// an authority of `--peer-ca` signed. A store with TLS but without `--peer-ca` trusts no other
-/// store.
+/// Without TLS every client that reaches the port is trusted until the cluster has tokens, and from
+/// then on only one with the peer secret. With TLS a stream is accepted only if its connection has
+/// presented a certificate that an authority of `--peer-ca` signed. A store with TLS but without
+/// `--peer-ca` trusts no other store.
+package import Replication
+
 package enum PeerTrust: Hashable, Sendable {
     case anyStore
     case noStore
@@ -18,6 +20,22 @@ package enum PeerTrust: Hashable, Sendable {
         /// A certificate that was rejected, with the reason.
         case rejected(String)
         case certificate
+    }
+
+    /// Why a cluster with tokens refuses a stream. It is asked before anything else of a greeting
+    /// is compared. History: (1) a client opens a stream, and the refusal tells it the id of the
+    /// cluster, (2) it greets as a store, (3) it reads and writes all keys.
+    /// - Parameter hasSecret: whether the connection has shown the peer secret.
+    package func faultAmongTokens(hasSecret: Bool, level: ProgramLevel) -> PeerFault? {
+        guard self != .anyStore || hasSecret else {
+            return .unauthenticated(
+                "this cluster has tokens, and it lacks the peer secret; a store gets that when it "
+                    + "joins with an empty directory, --join and --token-file")
+        }
+        guard level < .services else { return nil }
+        return .unauthenticated(
+            "this cluster has tokens, which its version does not check; restart that node with "
+                + "the version of the other nodes")
     }
 
     package func fault(of shown: Shown) -> PeerFault? {

@@ -30,6 +30,7 @@ struct NodeParts {
     let stores: StoreDirectory
     let splits: SplitChecker
     let cluster: KeptCluster
+    let tokens: KeptTokens
     let logger: Logger
 
     init(
@@ -70,6 +71,8 @@ struct NodeParts {
         peers = Self.peers(
             settings, directory, engine, applied, cluster, group, switchboard, logger, receiver,
             threads, failpoints, tls, using: &generator)
+        peers.tokens = beginning.past.tokens?.head
+        tokens = KeptTokens(in: directory, logger: logger)
         stores = StoreDirectory(
             identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard)
         splits = SplitChecker(
@@ -83,7 +86,8 @@ struct NodeParts {
             failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
             scrape: scraper.scrape, peers: peers, stores: stores, splits: splits,
-            outbox: PeerOutbox(log: store.log, thread: threads.catchUp, peers: peers))
+            outbox: PeerOutbox(log: store.log, thread: threads.catchUp, peers: peers),
+            tokens: tokens)
         let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)
         let replicas = beginning.replicas.map {
@@ -107,6 +111,8 @@ struct NodeParts {
     ) -> Core {
         var settings = ShardSettings(cores: services.coreCount)
         settings.placement = beginning.placement
+        let tokens = beginning.past.tokens
+        let accessHost = AccessHost(core: index, loop: loop, services: services, tokens: tokens)
         let core = Core(
             index: index, loop: loop,
             front: Front(
@@ -114,12 +120,13 @@ struct NodeParts {
                 logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
-                cores: services.coreCount, info: info, generator: &generator),
+                cores: services.coreCount, info: info, tokens: tokens, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: replicas.first, others: Array(replicas.dropFirst()),
                 past: beginning.past, settings: settings),
-            services: services)
+            services: services, accessHost: accessHost)
+        core.front.screenBodies(by: accessHost)
         core.front.serving = core
         return core
     }
@@ -242,6 +249,7 @@ struct NodeParts {
         peers.end()
         try await group.shutdownGracefully()
         await cluster.finish()
+        await tokens.finish()
     }
 }
 

@@ -33,6 +33,8 @@ package final class RunningNode: Sendable {
     /// Maximum resident memory of the store. Connections and pending requests need additional
     /// memory, which has separate limits.
     package let storeMemoryBound: Int
+    /// Whether requests needed a token when the node started.
+    package let needsTokens: Bool
     private let tls: TLSAcceptor?
     private let parts: NodeParts
     private let listeners: Listeners
@@ -62,7 +64,8 @@ package final class RunningNode: Sendable {
                 metadata: ["event": "priority_refused"])
         }
         let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
-        let beginning = try StoreBeginning(recovered, in: directory, settings)
+        let beginning = try StoreBeginning(
+            recovered, in: directory, data: store.engine.view(), settings)
         try Self.refuseUnprovable(beginning, settings.tls)
         let parts = NodeParts(
             settings, directory: directory, store: store, beginning: beginning, tls: tls,
@@ -87,7 +90,8 @@ package final class RunningNode: Sendable {
             await failpoints.reachedAside(.startReady)
             let node = RunningNode(
                 parts, directory: directory, tls: tls, listeners: listeners, addresses: addresses,
-                diskWatch: watch, failpoints: failpoints)
+                diskWatch: watch, failpoints: failpoints,
+                needsTokens: beginning.past.tokens?.head.isEnforced == true)
             parts.peers.start(address: settings.advertise ?? node.defaultAddress)
             parts.splits.start()
             return node
@@ -118,9 +122,10 @@ package final class RunningNode: Sendable {
     private init(
         _ parts: NodeParts, directory: DataDirectory, tls: TLSAcceptor?,
         listeners: Listeners, addresses: [SocketAddress], diskWatch: DiskWatch,
-        failpoints: FailpointRegistry
+        failpoints: FailpointRegistry, needsTokens: Bool
     ) {
         self.failpoints = failpoints
+        self.needsTokens = needsTokens
         identity = directory.identity
         storeMemoryBound = parts.storeMemoryBound
         self.tls = tls

@@ -42,6 +42,8 @@ package struct ServeSettings: Hashable, Sendable {
     package let allowedOrigins: [String]
     /// URLs of nodes of the cluster that a new node joins; empty: it starts a new cluster.
     package let join: [String]
+    /// The file with the secret of an admin, for the requests to the nodes of `join`.
+    package let tokenFile: String?
     /// The URL under which other nodes reach this one; nil: the first address of `listen`.
     package let advertise: String?
     /// Nil: text on a terminal, JSON otherwise.
@@ -78,6 +80,7 @@ package struct ServeSettings: Hashable, Sendable {
         tls = try reader.tlsFiles()
         insecure = try reader.boolean(.insecure)
         join = try reader.urls(.join)
+        tokenFile = try reader.text(.tokenFile)
         advertise = try reader.urls(.advertise).first
         // Clients that use this URL send its host.
         allowedHosts = try reader.allowedHosts() + (advertise.map { [Self.host(of: $0)] } ?? [])

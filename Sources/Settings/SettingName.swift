@@ -19,6 +19,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
     case allowHost = "allow_host"
     case allowOrigin = "allow_origin"
     case join
+    case tokenFile = "token_file"
     case advertise
     case logFormat = "log_format"
     case logLevel = "log_level"
@@ -52,7 +53,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
 
     package var kind: Kind {
         switch self {
-        case .dataDir, .tlsCert, .tlsKey, .peerCA, .advertise, .failpoints: .text
+        case .dataDir, .tlsCert, .tlsKey, .peerCA, .advertise, .failpoints, .tokenFile: .text
         case .listen, .allowHost, .allowOrigin, .join, .label: .list
         case .cores, .replicas: .integer
         case .cacheSize, .regionSize, .capacity: .size
@@ -70,7 +71,8 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         case .insecure, .enableFailpoints: "false"
         case .logLevel: LogThreshold.info.rawValue
         case .cores, .cacheSize, .tlsCert, .tlsKey, .peerCA, .allowHost, .allowOrigin, .join,
-            .advertise, .logFormat, .failpoints, .regionSize, .capacity, .replicas, .label:
+            .advertise, .logFormat, .failpoints, .regionSize, .capacity, .replicas, .label,
+            .tokenFile:
             nil
         }
     }
@@ -108,6 +110,7 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
                 + "certificate has a wildcard"
         case .allowOrigin: "no web page of another origin"
         case .join: "a new data directory starts a new cluster"
+        case .tokenFile: "the node can join only a cluster without tokens"
         case .advertise: "the first address of listen, if it is no wildcard"
         case .logFormat: "text on a terminal, json otherwise"
         case .failpoints, .label: "none"

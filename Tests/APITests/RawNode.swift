@@ -55,7 +55,7 @@ struct RawNode {
             return respond(to: rest, with: try rest.commands.map(run), requestID: id)
         case .success(.stores(let command, let pretty)):
             return .cluster(cluster(command), pretty: pretty, requestID: id)
-        case .success(.failpoints):
+        case .success(.failpoints), .success(.tokens):
             return Response(Problem(.internal, "This router serves none."), requestID: id)
         }
     }

@@ -36,6 +36,10 @@ import Testing
             let placement = try Tool.succeed(
                 Tool.python("client_placement.py", client, node.url), within: .seconds(120))
             #expect(placement == "placement\n")
+            // This comes last, because requests need a token afterwards.
+            let tokens = try Tool.succeed(
+                Tool.python("client_tokens.py", client, node.url), within: .seconds(60))
+            #expect(tokens == "tokens\n")
         }
     }
 

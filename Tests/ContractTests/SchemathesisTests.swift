@@ -7,13 +7,15 @@ import Testing
     /// Seeded and bounded in Tests/Contract/schemathesis.toml; what is let pass, and why, is in
     /// schemathesis_hooks.py beside it.
     ///
-    /// Without failpoints: a random one would break the node under test.
+    /// Without failpoints, of which a random one would break the node under test, and without
+    /// single tokens, of which a random admin would lock the test out.
     @Test func allChecksPass() throws {
         try RecordedNode.run { node in
             let program = try Tool.python(
                 tool: "schemathesis", "--config-file", "Tests/Contract/schemathesis.toml", "run",
                 "openapi.yaml", "--url", node.url, "--checks", "all", "--no-color",
-                "--generation-database", "none", "--exclude-path-regex", "^/v1/debug/failpoints"
+                "--generation-database", "none", "--exclude-path-regex",
+                "^/v1/(debug/failpoints|tokens/)"
             ).with("PYTHONDONTWRITEBYTECODE", "1")
             let outcome = try program.run(within: .seconds(240))
             #expect(outcome.status == 0, "\(outcome.text.suffix(20_000))\(outcome.messages)")

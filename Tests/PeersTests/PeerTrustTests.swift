@@ -1,8 +1,16 @@
 // Which connections are trusted as stores, for each TLS configuration and kind of connection.
 import Peers
+import Replication
 import Testing
 
 struct PeerTrustTests {
+    @Test func tokensNeedTheSecretOrACertificateAndAProgramThatChecksThem() {
+        #expect(PeerTrust.anyStore.faultAmongTokens(hasSecret: true, level: .current) == nil)
+        #expect(PeerTrust.anyStore.faultAmongTokens(hasSecret: false, level: .current) != nil)
+        #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .current) == nil)
+        #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .placement) != nil)
+    }
+
     @Test func everyCase() {
         let shown: [PeerTrust.Shown] = [.clear, .nothing, .rejected("expired"), .certificate]
         for one in shown {

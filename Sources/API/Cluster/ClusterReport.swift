@@ -106,6 +106,8 @@ package struct StoresReport: Hashable, Sendable {
     /// nil in an active cluster if the leader of region 1 has not answered. The numbers in
     /// `StoreReport.placement` are then unknown.
     package var overview: ClusterOverview?
+    /// Only for a store that joins a cluster with tokens.
+    package var peerSecret: String?
 
     package init(
         cluster: String, clusterName: String, store: StoreID, stores: [StoreReport]
@@ -152,6 +154,7 @@ extension StoresReport {
         json.member("cluster_id", cluster)
         json.member("cluster_name", clusterName)
         json.member("store_id", "\(store)")
+        if let peerSecret { json.member("peer_secret", peerSecret) }
         if let outsider { json.member("not_member", outsider) }
         if isActive { json.write(summaryOf: overview) }
         json.name("stores")

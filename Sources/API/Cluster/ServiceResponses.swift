@@ -38,6 +38,8 @@ extension Response {
             json.member("stores", Route.stores.template)
             json.member("regions", Route.regions.template)
             json.member("moves", Route.moves.template)
+            json.member("tokens", Route.tokens.template)
+            json.member("own_token", Route.ownToken.template)
             json.member("limits", Route.limits.template)
             json.member("status", Route.status.template)
             json.member("liveness", Route.liveness.template)

@@ -31,6 +31,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case address
     case storeID
     case nonce
+    case role, rights, read, write, requestRate, byteRate, streams, audit, secretDigest, rotate
     case space
     case consistency
     case stalenessMax
@@ -95,6 +96,16 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .address: "address"
         case .storeID: "store_id"
         case .nonce: "nonce"
+        case .role: "role"
+        case .rights: "rights"
+        case .read: "read"
+        case .write: "write"
+        case .requestRate: "requests_per_second"
+        case .byteRate: "bytes_per_second"
+        case .streams: "streams"
+        case .audit: "audit"
+        case .secretDigest: "secret_sha256"
+        case .rotate: "rotate"
         case .space: "space"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"

@@ -58,7 +58,7 @@ extension Route {
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
-            .failpoints,
+            .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             false
         }

@@ -27,6 +27,12 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case methodNotAllowed = "method_not_allowed"
     case requestTimeout = "request_timeout"
     case unsupportedMediaType = "unsupported_media_type"
+    // 401, 403, 404, 409, 429: about tokens
+    case unauthenticated
+    case permissionDenied = "permission_denied"
+    case tokenNotFound = "token_not_found"
+    case lastAdmin = "last_admin"
+    case rateLimited = "rate_limited"
     // 403, 409: between stores
     case peerUnauthenticated = "peer_unauthenticated"
     case wrongCluster = "wrong_cluster"
@@ -82,7 +88,11 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .malformedRequest, .invalidBase64, .keyEmpty, .keyTooLarge, .bodyRequired,
             .invalidRange, .cursorInvalid, .cursorMismatch, .idempotencyUnsupported:
             400
-        case .originForbidden, .peerUnauthenticated: 403
+        case .unauthenticated: 401
+        case .originForbidden, .peerUnauthenticated, .permissionDenied: 403
+        case .tokenNotFound: 404
+        case .lastAdmin: 409
+        case .rateLimited: 429
         case .wrongCluster, .wrongStore, .storeConflict, .storeRemoved, .storeLeftBehind,
             .peerVersion, .clocksDiffer:
             409
@@ -116,6 +126,8 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .overloaded, .noLeader, .notReady, .replicaTooStale, .noFollower, .requestTimeout,
             .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated:
             "same_request"
+        case .rateLimited: "same_request"
+        case .unauthenticated, .permissionDenied, .tokenNotFound, .lastAdmin: "no"
         case .transactionConflict, .transactionAborted: "new_transaction"
         case .invalidArgument, .unknownParameter, .unknownField, .malformedJSON, .malformedRequest,
             .invalidBase64, .keyEmpty, .keyTooLarge, .bodyRequired, .invalidRange, .cursorInvalid,
@@ -184,10 +196,12 @@ package struct Problem: Error, Hashable, Sendable {
     package var transactionID: String?
     /// For `not_leader`: the address of the leader, if it is known.
     package var leader: String?
+    /// For `rate_limited`: the seconds until the limit allows the next request.
+    package var waitSeconds: Int?
 
     package var retry: String { isFinal ? "no" : mayRepeat ? "same_request" : code.retry }
     package var retryAfter: Int? {
-        isFinal ? nil : mayRepeat ? Limits.retrySeconds : code.retryAfter
+        isFinal ? nil : mayRepeat ? Limits.retrySeconds : waitSeconds ?? code.retryAfter
     }
 
     package init(

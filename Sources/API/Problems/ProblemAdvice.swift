@@ -38,9 +38,23 @@ extension ProblemCode {
         case .unsupportedMediaType:
             "The JSON paths take application/json, which may be in gzip (Content-Encoding); the kv "
                 + "paths any type, and no Content-Encoding."
+        case .unauthenticated:
+            "The request has no valid token. Send Authorization: Bearer SECRET, or the secret as "
+                + "the password of Basic. Commands take --token-file."
+        case .permissionDenied:
+            "The token lacks the right or the role that the detail names. Nothing was done. GET "
+                + "/v1/token shows what it may do."
+        case .tokenNotFound: "There is no such token; GET /v1/tokens lists them."
+        case .lastAdmin:
+            "The first token must have the role admin and no expiry, and one such token must "
+                + "remain. Nothing was done. Create one first."
+        case .rateLimited:
+            "The token has reached one of its limits on this node. Nothing was done; repeat the "
+                + "request after Retry-After."
         case .peerUnauthenticated:
             "Only stores may send this request, and they need a certificate: start the store with "
-                + "--tls-cert, --tls-key and --peer-ca."
+                + "--tls-cert, --tls-key and --peer-ca. Without TLS, they need the secret that a "
+                + "cluster with tokens gives them when they join."
         case .wrongCluster:
             "A store of another cluster has connected. Correct --join, or use another data "
                 + "directory."

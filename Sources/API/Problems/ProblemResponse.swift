@@ -235,6 +235,7 @@ extension Response {
             text.appendDecimal(retryAfter)
             set(.retryAfter, text)
         }
+        if problem.code == .unauthenticated { set(.challenge, Self.challenges) }
         if let allow = problem.allow { set(.allow, allow) }
         if let codings = problem.acceptEncoding { set(.acceptEncoding, codings) }
         if let type = problem.acceptPatch { set(.acceptPatch, type) }

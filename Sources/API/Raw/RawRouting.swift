@@ -30,7 +30,8 @@ extension Router {
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
-                .split, .move, .moves, .failpoints, .failpoint, .page, .unknown:
+                .split, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint, .page,
+                .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -113,7 +114,7 @@ extension Router {
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
-            .failpoints,
+            .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             return []
         }

@@ -150,7 +150,7 @@ extension TransactionIdentity {
             let checked = Bytes(cursor.bytes[..<cursor.offset])
             guard try cursor.readUInt64() == Fingerprint(of: checked).low,
                 anchor.bytes.count <= Limits.keyBytes,
-                (1...Limits.idempotencyKeyBytes).contains(name.count),
+                (1...Limits.idempotencyKeyBytes + Limits.outcomeOwnerBytes).contains(name.count),
                 subject.map({ $0.receivedAt <= Timestamp.newest.wall }) ?? true
             else { throw DecodeError(expected: "the checksum", offset: cursor.offset) }
             try cursor.expectEnd()

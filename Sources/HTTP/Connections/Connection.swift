@@ -200,6 +200,14 @@ final class Connection: ChannelDuplexHandler {
         }
     }
 
+    /// What the connection shows of its client.
+    var sender: Sender {
+        var sender = Sender()
+        guard let address = context?.channel.remoteAddress else { return sender }
+        (sender.address, sender.isLoopback) = (address.shownInLog, address.isLoopback)
+        return sender
+    }
+
     private var source: StreamSource {
         StreamSource(
             certificate: certificate,

@@ -47,6 +47,7 @@ extension Connection {
             let session = HTTP2Session(
                 state: front.state, isNameProven: isNameProven,
                 isCertified: certificate == .verified)
+            session.sender = sender
             mode = .http2(session)
             session.start()
             if front.isDraining { session.drain() }
@@ -102,6 +103,7 @@ extension Connection {
     private func startHTTP1(_ bytes: ByteBuffer) {
         let session = HTTP1Session(
             state: front.state, isEncrypted: isEncrypted, isNameProven: isNameProven)
+        session.sender = sender
         mode = .http1(session)
         if front.isDraining { session.drain() }
         feedHTTP1(bytes)
@@ -126,6 +128,7 @@ extension Connection {
         guard context != nil, let upgrade = http1.upgrade else { return }
         if front.state.failpoints.reached(.httpUpgrade) == .closed { return close(.failed) }
         let session = HTTP2Session(state: front.state)
+        session.sender = sender
         waiting = nil
         guard session.upgrade(settings: upgrade.settings, request: upgrade.request) else {
             _ = session.abandonEverything()

@@ -47,6 +47,9 @@ package final class Front {
 
     package var counters: FrontCounters { state.counters }
 
+    /// The core calls it once, before the first connection.
+    package func screenBodies(by screen: any BodyScreen) { state.bodyScreen = screen }
+
     // MARK: Connections
 
     /// Takes an accepted channel of this loop before it is active. If it returns false, the caller

@@ -18,6 +18,7 @@ package final class FrontState {
     var origins: OriginPolicy
     var names: RequestNames
     var log: RefusalLog
+    package weak var bodyScreen: (any BodyScreen)?
     /// The counters have their own allocation for the same reason as `HTTP2Slab`: each request
     /// changes a dozen of them.
     private let counted = UnsafeMutablePointer<FrontCounters>.allocate(capacity: 1)

@@ -10,6 +10,7 @@ struct HTTP1Head: Sendable {
     var method = Method.other
     var target: Bytes = []
     var headers = RequestHeaders()
+    var credential = Credential.none
     var isVersion10 = false
     /// nil without a Content-Length field.
     private(set) var contentLength: Int?
@@ -49,6 +50,7 @@ struct HTTP1Head: Sendable {
 
     var isChunked: Bool { codingCount > 0 }
     var hasBody: Bool { isChunked || (contentLength ?? 0) > 0 }
+    var hasLargeBody: Bool { isChunked || (contentLength ?? 0) > Limits.unauthenticatedBodyBytes }
     /// Whether the client expects the connection to stay open (RFC 9112 §9.3).
     var persists: Bool {
         !options.contains(.close) && (!isVersion10 || options.contains(.keepAlive))
@@ -95,7 +97,7 @@ struct HTTP1Head: Sendable {
         case .http2Settings:
             settings = Bytes(value)
             settingsCount += 1
-        case .priority: break
+        case .priority, .authorization: break
         }
     }
 

@@ -6,6 +6,7 @@
 /// two parsers could interpret the same bytes differently, because request smuggling relies on
 /// that: a line ends in CRLF only, no white space precedes a colon, lines are not folded, and CRLF
 /// follows each chunk. `HTTP1Head` interprets the head, and the session acts on it.
+internal import API
 internal import Base
 private import Glibc
 
@@ -52,6 +53,7 @@ struct HTTP1Parser: Sendable {
 
     private var state = State.requestLine
     private var head = HTTP1Head()
+    private var credentials = CredentialReader()
     /// The start of a line that is not complete.
     private var partial: Bytes = []
     /// Size of the fields in the current section.
@@ -210,7 +212,9 @@ struct HTTP1Parser: Sendable {
         }
         try count(line)
         let (name, value) = try HTTP1Grammar.field(line)
-        if let field = FieldName.recognise(name) { head.take(field, value) }
+        guard let field = FieldName.recognise(name) else { return }
+        guard case .authorization = field else { return head.take(field, value) }
+        head.credential = credentials.read(UnsafeRawBufferPointer(value), after: head.credential)
     }
 
     private mutating func count(_ line: UnsafeRawBufferPointer) throws(Failure) {

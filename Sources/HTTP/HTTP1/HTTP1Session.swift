@@ -37,6 +37,7 @@ package final class HTTP1Session {
     }
 
     let state: FrontState
+    var sender = Sender()
     /// The connection takes these events before it sends, and whenever it may end.
     package var events: Deque<SessionEvent> = []
     /// Why the connection ends after its output is sent.
@@ -121,7 +122,9 @@ package final class HTTP1Session {
 
     private func begin(_ received: consuming HTTP1Head) {
         var head = received
-        let problem = head.problem(&state.origins, isNameProven: isNameProven)
+        sender.credential = head.credential
+        var problem = head.problem(&state.origins, isNameProven: isNameProven)
+        if problem == nil, head.hasBody { problem = state.screen(&head, from: sender) }
         var exchange = Exchange(
             sequence: nextSequence, isHead: head.method == .head, isVersion10: head.isVersion10,
             persists: head.persists && !isDraining)
@@ -183,6 +186,7 @@ package final class HTTP1Session {
         since = state.tick
         var request = Request(
             method: head.method, target: head.target, headers: head.headers, body: body)
+        request.sender = sender
         body = nil
         defer { decoder = nil }
         if let settings = head.http2Settings, exchanges.count == 1, !isEncrypted {

@@ -127,6 +127,7 @@ extension HTTP2Session {
         }
         switch FieldName.recognise(name) {
         case .kept(let kept): slab[headerStream].headers.append(kept, Bytes(value))
+        case .authorization: takeCredential(value)
         case .host: slab[headerStream].host = Bytes(value)
         case .origin:
             if slab[headerStream].origin != nil { note(headerStream, Refusal.repeatedOrigin()) }
@@ -236,6 +237,7 @@ extension HTTP2Session {
         if slab[index].contentLength > Limits.bodyBytes {
             return refuse(index, Refusal.bodyTooLarge(slab[index].contentLength))
         }
+        if let problem = screen(index) { return refuse(index, problem) }
         if slab[index].expectation == .proceed { sendContinue(slab[index].id) }
     }
 
@@ -321,6 +323,7 @@ extension HTTP2Session {
         var request = Request(
             method: slab[index].method, target: slab[index].target, headers: slab[index].headers,
             body: slab[index].body)
+        request.sender = sender(of: index)
         slab[index].body = nil
         slab[index].takesGzip = AcceptEncoding.takesGzip(request.headers)
         if let problem = state.finishUndoing(

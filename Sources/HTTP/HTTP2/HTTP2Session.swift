@@ -59,6 +59,8 @@ package final class HTTP2Session {
     let isNameProven: Bool
     /// The last authority that the policy accepted. Comparing with it first saves an allocation.
     var approvedAuthority: Bytes?
+    var sender = Sender()
+    var credentials = CredentialReader()
     var idleSince: UInt32
     private(set) var drainState = DrainState.serving
     private var drainSince: UInt32 = 0

@@ -28,6 +28,7 @@ struct HTTP2Stream {
     var method = Method.get
     var target: Bytes = []
     var headers = RequestHeaders()
+    var credential = Credential.none
     var body: Bytes?
     /// The decoder of a gzip body.
     var decoder: GzipDecoder?

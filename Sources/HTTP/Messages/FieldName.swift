@@ -6,6 +6,8 @@ enum FieldName {
     /// A field that is passed on with the request.
     case kept(HeaderName)
     case host
+    /// Only its digest is passed on.
+    case authorization
     case origin
     case secFetchSite
     case contentLength
@@ -39,6 +41,7 @@ enum FieldName {
             default: add(name.rawValue, .kept(name))
             }
         }
+        add("authorization", .authorization)
         add("content-length", .contentLength)
         add("priority", .priority)
         add("connection", .connection)

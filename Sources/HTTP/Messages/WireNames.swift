@@ -17,6 +17,7 @@ extension ResponseHeaderName {
         case .accessControlMaxAge: "access-control-max-age"
         case .allow: "allow"
         case .cacheControl: "cache-control"
+        case .challenge: "www-authenticate"
         case .contentEncoding: "content-encoding"
         case .contentSecurityPolicy: "content-security-policy"
         case .contentTypeOptions: "x-content-type-options"

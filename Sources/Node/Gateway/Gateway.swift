@@ -8,6 +8,7 @@
 /// request that needs nothing else. Each folder has its parts and the extensions that use them:
 ///
 ///     Requests/       requests in progress, their deadlines, and the budget of a turn
+///     Access/         the check of each request by its token, and the routes of tokens
 ///     Routing/        regions and leaders, and what follows a refusal or a lost connection
 ///     Coordinators/   commits, range deletes and runs that span regions, and their steps
 ///     Streams/        responses that are sent in parts, and the scans that feed them
@@ -28,9 +29,13 @@ package import Transactions
 
 package struct Gateway {
     let address: UnitAddress
+    let cores: Int
     let info: NodeInfo
     let router: Router
     let rules: GatewayRules
+
+    var access: AccessControl
+    var meter: TokenMeter
 
     var names: RequestNames
     var requests = OpenRequests()
@@ -54,16 +59,20 @@ package struct Gateway {
     var counters = GatewayCounters()
 
     /// - Parameters:
+    ///   - tokens: the store's copy from before the start.
     ///   - turnWeightLimit: a simulation sets it smaller than production does.
     ///   - generator: gives this gateway's request ids their unique part.
     package init(
-        address: UnitAddress, cores: Int = 1, info: NodeInfo,
+        address: UnitAddress, cores: Int = 1, info: NodeInfo, tokens: TokenTable? = nil,
         turnWeightLimit: Int = Limits.batchWeightPerTurn,
         commitLimits: CommitLimits = CommitLimits(), mutations: Mutations = Mutations(),
         generator: inout SeededGenerator
     ) {
         self.address = address
+        self.cores = cores
         self.info = info
+        access = AccessControl(tokens, mutations: mutations)
+        meter = TokenMeter(cores: cores)
         router = Router(hasFailpoints: info.hasFailpoints)
         rules = GatewayRules(mutations: mutations)
         names = RequestNames(generator: &generator)
@@ -72,10 +81,16 @@ package struct Gateway {
         commits = HostedCommits(limits: commitLimits, mutations: mutations)
         steps = PendingSteps(address: address)
         oracleCalls = OracleCalls(mutations: mutations)
+        health.note(.tokensConfirmed(tokens == nil))
     }
 
     /// When the gateway wants `deadlineReached`; nil if nothing waits for a time.
     package var nextDeadline: Instant? {
+        guard accessDeadline < .distantFuture else { return workDeadline }
+        return min(accessDeadline, workDeadline ?? .distantFuture)
+    }
+
+    private var workDeadline: Instant? {
         if requests.isEmpty, streams.isEmpty { return isCoordinating ? coordinatorsDeadline : nil }
         let waiting = min(parked.nextDeadline, turn.nextDeadline, streams.nextDeadline)
         let next = min(requests.nextDeadline, coordinatorsDeadline, waiting)
@@ -108,7 +123,9 @@ package struct Gateway {
             case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
             case .located(let locations): follow(locations, at: now, into: &effects)
             case .zones(let zones): routing.learn(zones: zones)
-            case .request, .expire, .raft, .serving, .servingSeen, .shard, .placement:
+            case .accessNotice(let notice):
+                receive(notice, fromCore: envelope.from.core, at: now, into: &effects)
+            case .request, .expire, .raft, .serving, .servingSeen, .shard, .placement, .access:
                 invariant(false, "a gateway receives only replies and notifications")
             }
         case .refused(let exchange, let request, let problem):
@@ -116,6 +133,7 @@ package struct Gateway {
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
         case .writable(let exchange): resumeStream(exchange, at: now, into: &effects)
         case .deadlineReached:
+            reachAccessDeadline(at: now, into: &effects)
             expireDue(at: now, into: &effects)
             continueDueCoordinators(at: now, into: &effects)
             if parked.isDue(at: now.instant) { resend(parked.takeAll(), at: now, into: &effects) }
@@ -129,6 +147,7 @@ package struct Gateway {
         case .failpoints(let token, let states):
             failpoints(token, states, at: now, into: &effects)
         case .stores(let token, let result): stores(token, result, at: now, into: &effects)
+        case .access(let event): handle(event, into: &effects)
         case .diskSpace(let disk): health.note(.disk(disk.space))
         case .storeFailed(let error): health.note(.storeFailed(error))
         case .removed(let reason): health.note(.removed(reason: reason))
@@ -153,13 +172,18 @@ package struct Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
-        return begin(routed, context, at: now, into: &effects)
+        let permitted = admit(
+            routed, context, from: request.sender, bodyBytes: request.body?.count ?? 0, at: now,
+            into: &effects)
+        guard let permitted else { return nil }
+        return begin(permitted, at: now, into: &effects)
     }
 
     @inline(__always)
     mutating func begin(
-        _ routed: Routed, _ context: ExchangeContext, at now: Now, into effects: inout Effects
+        _ permitted: Permitted, at now: Now, into effects: inout Effects
     ) -> CommandQuestion? {
+        let (routed, context) = (permitted.routed, permitted.context)
         switch routed.result {
         case .failure(let problem): refuse(context, problem, at: now, into: &effects)
         case .success(.commands(var request)):
@@ -180,6 +204,8 @@ package struct Gateway {
         case .success(.metrics(let format)):
             let token = askHost(.metrics(format), context, within: routed.timeout, at: now)
             effects.append(.scrape(token))
+        case .success(.tokens(let command, let pretty)):
+            begin(command, pretty: pretty, context, within: routed.timeout, at: now, into: &effects)
         case .success(.failpoints(let command, let pretty)):
             let token = askHost(
                 .failpoints(command, pretty: pretty), context, within: routed.timeout, at: now)
@@ -319,6 +345,7 @@ package struct Gateway {
             return finishPage(exchange, at: now, into: &effects)
         }
         var outcomes = exchange.answer ?? exchange.batch.outcomes
+        conceal(&outcomes, from: exchange.context)
         let byteCount = outcomes.reduce(0) { $0 + $1.byteCount }
         if byteCount >= Limits.sharedAnswerBytes, exchange.answer == nil {
             let own = byteCount - largeValues.share(&outcomes, for: exchange.request.commands)
@@ -345,6 +372,7 @@ package struct Gateway {
     ) {
         let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
         counters.count(context, response, nanoseconds: duration)
+        charge(context, byteCount: response.body.count, at: now.instant)
         let record = AccessRecord(
             method: context.method, route: context.route, status: response.status,
             code: response.problem, failure: failure, requestID: context.requestID,

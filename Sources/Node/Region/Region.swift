@@ -155,7 +155,7 @@ struct Region {
             standing.readerSaw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
         case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock, .overdueIntent, .shard,
-            .placement, .located, .zones:
+            .placement, .located, .zones, .access, .accessNotice:
             invariant(false, "a region receives no messages for gateways or shards")
         }
     }

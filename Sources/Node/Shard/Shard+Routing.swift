@@ -19,6 +19,11 @@ extension Shard {
         case .oracle(let call): slot = table.slot(of: call.region)
         case .raft(let message): slot = route(message, from: envelope.from, at: now)
         case .shard(let message): return receive(message.content, at: now)
+        case .access(let message):
+            guard let sender = envelope.from.store ?? ownStore else { return }
+            return receive(message, from: sender, at: now)
+        case .accessNotice(let notice):
+            return receive(notice, fromCore: envelope.from.core, at: now)
         case .placement(let message):
             guard state.failure == nil else { return }
             if let store = envelope.from.store { return receive(message, from: store, at: now) }

@@ -22,6 +22,7 @@ package struct Shard {
     var directory: RegionDirectory
     var rounds = StoreSweep()
     var placement: StorePlacement
+    var access: StoreAccess
     /// Whether a region has taken a step since the last end of a turn.
     private var isTurnOpen = false
     /// The deadline of region 1 at the last end of a turn. `RegionTable` has those of the others.
@@ -45,6 +46,7 @@ package struct Shard {
         let regions = live.map(\.region) + (core == 0 && replica == nil ? [.whole] : [])
         directory = RegionDirectory(regions, mutations: settings.mutations)
         placement = StorePlacement(live: live, past: core == 0 ? past : .init(), settings: settings)
+        access = StoreAccess(core == 0 ? past.tokens : nil, cores: settings.cores)
         table.add(
             isVacant
                 ? Region(vacating: .first, core: core, settings)
@@ -80,7 +82,7 @@ package struct Shard {
         // History: (1) the end of a turn asks for a timestamp, (2) the grant arrives at once, and
         // the write joins the next batch, (3) only the next heartbeat ends another turn.
         if isTurnOpen { return .origin }
-        var next = min(state.peerDeadline, firstDeadline, placement.deadline)
+        var next = min(state.peerDeadline, firstDeadline, placement.deadline, access.deadline)
         if state.isSplit {
             let regions = max(table.deadlines.earliest, state.clusterTime.electionsBegin)
             next = min(next, regions, sweepDeadline, campaigns.nextDeadline)
@@ -157,6 +159,7 @@ package struct Shard {
         case .snapshotEnded(let group, let id, let index):
             state.tell(group, .snapshotEnded(group, to: id, at: index))
         case .placement(let event): handle(event, at: now)
+        case .access(let event): handle(event, at: now)
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
             .stores, .writable:
@@ -233,6 +236,7 @@ package struct Shard {
         state.conditionBytes = 0
         state.readBytes = 0
         if isCoordinator, state.failure == nil { endPlacementTurn(at: now) }
+        if access.isInUse { endAccessTurn(at: now) }
         if state.isSplit {
             startWaitingCampaigns(at: now)
             for slot in table.touched {
@@ -300,6 +304,7 @@ package struct Shard {
     mutating func noteUnreachable(_ store: StoreID, at now: Now) {
         withFirst(at: now) { $0.unreachable(store, at: $1, on: &$2) }
         if isPlaced, isCoordinator { doubt(store, at: now) }
+        access.calls.lose(store, at: now.instant)
         state.lossCount += 1
         state.losses[store] = state.lossCount
         rounds.hurry(at: now.instant)

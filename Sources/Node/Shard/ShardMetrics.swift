@@ -21,6 +21,7 @@ extension Shard {
                 }
             }
         }
+        if isCoordinator { access.measure(into: &scrape) }
         measureReplica(into: &scrape)
         measureRegions(into: &scrape)
         scrape.add(.coldReads, state.counters.readsCold)

@@ -6,6 +6,7 @@
 ///     STORES    the last known addresses of the other stores
 ///     FOUNDED, CLUSTER  the settings of a new cluster, and the store's copy of the cluster state:
 ///               see DataDirectory+Placement
+///     TOKENS, PEER_SECRET  the store's copy of the tokens: see DataDirectory+Tokens
 ///     JOINING   the nonce of a store that joins: see DataDirectory+Joining
 ///     log/      the Raft logs: a RocksDB whose write-ahead log is synced
 ///     db/       the data: a RocksDB without a write-ahead log
@@ -50,7 +51,8 @@ package final class DataDirectory: Sendable {
     /// a file system.
     private static let harmlessNames: Set<String> = [
         DirectoryLock.name, identityName + SystemFiles.freshSuffix, "lost+found",
-        joiningName, joiningName + SystemFiles.freshSuffix,
+        joiningName, joiningName + SystemFiles.freshSuffix, peerSecretName,
+        peerSecretName + SystemFiles.freshSuffix,
     ]
 
     /// Locks the directory, and creates it with a new identity if it is missing or empty.
@@ -84,6 +86,7 @@ package final class DataDirectory: Sendable {
         if let identity = try Self.readIdentity(path) {
             current = Mutex(identity)
         } else {
+            if joining?.hasServices != true { try Self.removePeerSecret(in: path) }
             let identity = joining ?? StoreIdentity(created: now, using: &generator)
             if failpoints.reached(.startIdentity) != nil { throw .injected(.startIdentity, path) }
             try Self.write(identity, path)
@@ -138,7 +141,7 @@ package final class DataDirectory: Sendable {
                 throw .olderFormat(path: path, found: found, supported: StoreIdentity.firstFormat)
             case .newerFormat(let found):
                 throw .newerFormat(
-                    path: path, found: found, supported: StoreIdentity.placementFormat)
+                    path: path, found: found, supported: StoreIdentity.servicesFormat)
             case .corrupt(let detail):
                 throw .corrupt(path: path + "/" + name, detail: detail)
             }
@@ -213,6 +216,17 @@ package final class DataDirectory: Sendable {
             var raised = identity
             guard raised.format < format else { return }
             raised.format = format
+            try replaceIdentity(by: raised)
+        }
+    }
+
+    /// Has to precede a confirmation of tokens. An earlier program would serve every client.
+    /// Blocks; can be called from any thread.
+    package func allowServices() throws(StorageError) {
+        try formatChange.withLock { _ throws(StorageError) in
+            var raised = identity
+            guard !raised.hasServices else { return }
+            raised.hasServices = true
             try replaceIdentity(by: raised)
         }
     }

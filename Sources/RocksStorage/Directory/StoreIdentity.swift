@@ -12,12 +12,16 @@ package struct StoreIdentity: Hashable, Sendable {
     package static let firstFormat: UInt64 = 2
     /// The format of a directory that may contain several regions.
     package static let regionsFormat: UInt64 = 3
-    /// The format of a directory that may have only some regions of its cluster, and the newest
-    /// one.
+    /// The format of a directory that may have only some regions of its cluster.
     package static let placementFormat: UInt64 = 4
+    /// The format of a directory that may have tokens, and the newest one. It is independent of the
+    /// regions, so one of the earlier formats follows it in the line `regions:`.
+    package static let servicesFormat: UInt64 = 5
 
-    /// The format of all files in the directory.
+    /// The format of the regions in the directory.
     package var format = firstFormat
+    /// Whether the file has `servicesFormat`.
+    package var hasServices = false
     /// 32 hexadecimal digits.
     package var cluster: String
     /// A readable name that is created with the id, such as "tidy-heron".
@@ -73,7 +77,7 @@ package struct StoreIdentity: Hashable, Sendable {
     package var encoded: Bytes {
         let body = """
             \(Self.title)
-            format: \(format)
+            format: \(hasServices ? "\(Self.servicesFormat)\nregions: " : "")\(format)
             cluster: \(cluster)
             name: \(clusterName)
             store: \(store)
@@ -108,7 +112,9 @@ package struct StoreIdentity: Hashable, Sendable {
         }
         var fields = Fields(lines: lines.dropFirst().dropLast())
         format = try fields.number("format")
-        guard format <= Self.placementFormat else { throw .newerFormat(format) }
+        guard format <= Self.servicesFormat else { throw .newerFormat(format) }
+        hasServices = format == Self.servicesFormat
+        if hasServices { format = try fields.number("regions") }
         guard format >= Self.firstFormat else { throw .olderFormat(format) }
         cluster = try fields.text("cluster")
         clusterName = try fields.text("name")

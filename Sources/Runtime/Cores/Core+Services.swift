@@ -30,6 +30,7 @@ extension Core {
         var stores: StoreDirectory
         var splits: SplitChecker
         var outbox: PeerOutbox
+        var tokens: KeptTokens
     }
 }
 

@@ -36,6 +36,7 @@ final class Core: Serving, @unchecked Sendable {
     private var units: Units
     private let services: Services
     private let parser: TransactionParser
+    private let accessHost: AccessHost
     private let inbox = Mutex(Inbox())
 
     private var queue: Deque<Delivery> = []
@@ -68,13 +69,13 @@ final class Core: Serving, @unchecked Sendable {
 
     init(
         index: Int, loop: any EventLoop, front: Front, gateway: consuming Gateway,
-        shard: consuming Shard, services: Services
+        shard: consuming Shard, services: Services, accessHost: AccessHost
     ) {
         self.index = index
         self.loop = loop
         self.front = front
         units = Units(gateway: gateway, shard: shard)
-        self.services = services
+        (self.services, self.accessHost) = (services, accessHost)
         parser = TransactionParser(
             loop: loop, thread: services.parserThread, failpoints: services.failpoints)
         outgoing = Array(repeating: [], count: services.coreCount)
@@ -198,6 +199,7 @@ final class Core: Serving, @unchecked Sendable {
     }
 
     private func execute(_ effect: consuming Effect) {
+        if accessHost.awaitsStatus { accessHost.observe(effect) }
         switch consume effect {
         case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
         case .sendFromLog(let group, let message):
@@ -228,6 +230,7 @@ final class Core: Serving, @unchecked Sendable {
             front.stream(exchange, step)
             if let access { services.access.write(access) }
         case .placement(let effect): services.execute(effect, on: loop)
+        case .access(let effect): accessHost.execute(effect)
         case .released(let exchange): front.release(exchange)
         case .append(let append):
             if services.failpoints.isSet(.changeLog), append.changesMembers {

@@ -10,7 +10,7 @@ internal import Storage
 struct StoreBeginning: Sendable {
     /// Region 1 is the first.
     let replicas: [RecoveredReplica]
-    let past: StorePast
+    private(set) var past: StorePast
     private(set) var placement = PlacementOptions()
     private(set) var logBytesKept = LogBytesKept()
 
@@ -19,10 +19,12 @@ struct StoreBeginning: Sendable {
     private static let logShares = (leader: 8, follower: 32)
 
     init(
-        _ recovered: RecoveredStore, in directory: DataDirectory, _ settings: NodeSettings
+        _ recovered: RecoveredStore, in directory: DataDirectory, data: any EngineView,
+        _ settings: NodeSettings
     ) throws(StorageError) {
         replicas = recovered.replicas
         past = StorePast(recovered, cluster: try KeptCluster.read(in: directory))
+        past.tokens = try KeptTokens.read(in: directory, data: data)
         let capacity = Int(clamping: settings.capacityBytes ?? .max)
         logBytesKept.byLeader = min(logBytesKept.byLeader, capacity / Self.logShares.leader)
         logBytesKept.byFollower = min(logBytesKept.byFollower, capacity / Self.logShares.follower)

@@ -24,6 +24,8 @@ struct InboundStream {
     var reader = RecordReader(limit: Limits.peerGreetingBytes)
     /// nil until the hello was accepted.
     var hello: PeerHello?
+    /// What it has shown as the peer secret.
+    var secret = ""
     var clock = ClockRate()
     /// Whether the snapshot thread is writing a chunk.
     var hasChunkUnderWay = false
@@ -148,6 +150,12 @@ extension PeerHub {
         case .placement(let message):
             let from = UnitAddress(core: 0, unit: .shard, store: store)
             delivery = Envelope(from: from, to: shard, body: .placement(message))
+        case .access(let message):
+            let from = UnitAddress(core: 0, unit: .shard, store: store)
+            delivery = Envelope(from: from, to: shard, body: .access(message))
+        case .proof(let secret):
+            stream.secret = secret
+            return nil
         case .request(let request):
             if settings.failpoints.reached(.forwardArrived) != nil { return nil }
             delivery = Envelope(from: gateway, to: shard, body: .request(request))
@@ -176,6 +184,8 @@ extension PeerHub {
     private func judge(
         _ hello: PeerHello, _ stream: inout InboundStream, _ name: PeerTable.StreamID
     ) -> PeerFault? {
+        if let fault = faultAmongTokens(of: hello) { return fault }
+        stream.secret = hello.secret
         let isRemoved = hasRemoved(hello.store)
         if isRemoved { forget(hello.store) }
         let now = Clocks.monotonic()

@@ -69,7 +69,9 @@ extension PeerHub {
         // An unknown record would end the connection with all its requests. The gateway has already
         // checked the level, and checks it again after this refusal. A program without placement
         // would store entries whose memberships it misreads.
-        let level = table.levelMin >= .placement ? max(body.level, .placement) : body.level
+        var level = table.levelMin >= .placement ? max(body.level, .placement) : body.level
+        // A program without tokens would serve its replicas to every client.
+        if tokens?.isEnforced == true { level = max(level, .services) }
         guard level <= client.level else { return lose(envelope, .outdated) }
         let byteCount = client.collect(body, at: turn.now) {
             let queued = turn.queuedBytes ?? clients.values.reduce(0) { $0 + $1.queuedBytes }

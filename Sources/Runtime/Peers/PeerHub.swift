@@ -71,6 +71,8 @@ final class PeerHub: @unchecked Sendable {
     /// Closes unused connections; nil while every store has every region.
     var idleCheck: RepeatedTask?
     var table: PeerTable
+    /// nil while the cluster has no tokens. It is set before the port opens.
+    var tokens: TokenTable.Head?
     var notices = RefusalNotices()
     var inbound: [PeerTable.StreamID: InboundStream] = [:]
     var streamNames: [StreamPlace: PeerTable.StreamID] = [:]
@@ -311,6 +313,7 @@ final class PeerHub: @unchecked Sendable {
             cluster: settings.identity.cluster, store: settings.identity.store,
             addressee: store, incarnation: settings.identity.incarnation,
             address: ownAddress ?? "", wall: Clocks.wall(), lane: lane, level: .current)
+        hello.secret = peerSecret ?? ""
         if lane == .snapshot { hello.snapshotBytes = senders[store]?.byteCount ?? 0 }
         return hello
     }

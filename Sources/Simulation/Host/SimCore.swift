@@ -129,6 +129,7 @@ final class SimCore {
     private func execute(_ effect: Effect, _ output: inout Output) {
         switch effect {
         case .placement(let effect): output.placement.append(effect)
+        case .access: invariant(false, "a simulated client asks for no token")
         case .send(let envelope):
             if envelope.to.store == nil, envelope.to.core == index {
                 queue.append((envelope.to.unit, .received(envelope)))

@@ -23,6 +23,7 @@ extension World {
         let link = Link(from: node.id, to: target)
         switch envelope.body {
         case .placement(let message): shipPlacement(message, link)
+        case .access(let message): shipToCoordinator(.access(message), link, mayDouble: false)
         case .raft(let message): shipRaft(message, link)
         case .request(let request):
             let timeLeft = request.deadline.since(node.clock.now(at: events.now).instant)
@@ -43,7 +44,7 @@ extension World {
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
         case .leader, .caughtUp, .drained, .slowDisk, .serving, .servingSeen, .overdueLock,
-            .overdueIntent, .oracle, .region, .shard, .located, .zones:
+            .overdueIntent, .oracle, .region, .shard, .located, .zones, .accessNotice:
             invariant(false, "\(envelope.body) does not leave a node")
         }
     }
@@ -106,11 +107,15 @@ extension World {
 
     private func shipPlacement(_ message: PlacementMessage, _ link: Link) {
         if case .order = message { targetStepOfMove(on: nodes[link.from]) }
+        shipToCoordinator(.placement(message), link, mayDouble: true)
+    }
+
+    private func shipToCoordinator(_ body: PeerEnvelope.Body, _ link: Link, mayDouble: Bool) {
         var bytes = Bytes()
-        PeerEnvelope(core: 0, body: .placement(message)).encode(into: &bytes, at: events.now)
+        PeerEnvelope(core: 0, body: body).encode(into: &bytes, at: events.now)
         let payload = Payload.placement(
             bytes, from: nodes[link.from].store, to: nodes[link.to].store)
-        for _ in 0..<(network.isDoubled() ? 2 : 1) {
+        for _ in 0..<(mayDouble && network.isDoubled() ? 2 : 1) {
             let delay = network.delay()
             guard network.passes(link), !network.isLost() else { continue }
             events.schedule(.carries(payload, link), after: delay)
@@ -120,12 +125,15 @@ extension World {
     private func deliverPlacement(_ bytes: Bytes, from store: StoreID, to node: SimNode) {
         do throws(DecodeError) {
             let decoded = try PeerEnvelope(decoding: WireReader(bytes), at: events.now)
-            guard case .placement(let message) = decoded.body else {
-                return violate(.answers, "a message of placement arrives as \(decoded.body)")
+            let body: Envelope.Body
+            switch decoded.body {
+            case .placement(let message): body = .placement(message)
+            case .access(let message): body = .access(message)
+            default: return violate(.answers, "a message of placement arrives as \(decoded.body)")
             }
             let envelope = Envelope(
                 from: UnitAddress(core: 0, unit: .shard, store: store),
-                to: UnitAddress(core: 0, unit: .shard), body: .placement(message))
+                to: UnitAddress(core: 0, unit: .shard), body: body)
             arrives(node.place(0), .shard, .received(envelope))
         } catch {
             violate(.answers, "a message of placement cannot be read: \(error)")

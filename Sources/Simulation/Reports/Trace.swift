@@ -134,6 +134,7 @@ struct TraceHash {
     mutating func mix(_ event: Event) {
         switch event {
         case .placement: mix(100)
+        case .access: mix(150)
         case .received(let envelope): mix(envelope)
         case .logged(_, let token): mix(1, token.number)
         case .applied(_, let index): mix(2, index)
@@ -171,6 +172,7 @@ struct TraceHash {
     mutating func mix(_ effect: Effect) {
         switch effect {
         case .placement: mix(101)
+        case .access: mix(151)
         case .append(let append):
             mix(20, append.write.token.number)
             for record in append.records { mix(record) }
@@ -219,6 +221,7 @@ struct TraceHash {
             message.append(1, to: &bytes)
             mix(bytes)
         case .located(let locations): mix(102, UInt64(locations.count))
+        case .access, .accessNotice: mix(152)
         case .zones(let zones): mix(103, UInt64(zones.count))
         case .request(let request):
             mix(30, request.number)

@@ -13,6 +13,7 @@ extension Event {
     var shown: String {
         switch self {
         case .placement(let event): event.shown
+        case .access(let event): event.shown
         case .received(let envelope): "← \(envelope.shown)"
         case .logged(let group, let token): "logged \(token)\(group.suffix)"
         case .applied(let group, let index): "applied up to entry \(index)\(group.suffix)"
@@ -52,6 +53,7 @@ extension Effect {
     var shown: String {
         switch self {
         case .placement(let effect): effect.shown
+        case .access(let effect): effect.shown
         case .append(let append):
             "append \(append.write.token): \(append.records.count) entries "
                 + "from \(append.write.firstIndex) on\(append.group.suffix)"
@@ -131,6 +133,8 @@ extension Envelope {
         let route = "\(from.shown)→\(to.shown)"
         switch body {
         case .placement(let message): return "\(route) \(message.shown)"
+        case .access(let message): return "\(route) \(message.shown)"
+        case .accessNotice(let notice): return "\(route) \(notice.shown)"
         case .located(let locations): return "\(route) located \(locations.shown)"
         case .zones(let zones): return "\(route) zones of \(zones.count) stores"
         case .request(let request):

@@ -12,9 +12,9 @@ package enum SystemSpace {
     package static func key(_ name: String) -> Key { Key([prefix] + Bytes(name.utf8)) }
 
     /// The content of a record as it is stored.
-    static func record(_ content: Bytes) -> Bytes { content + [trailer] }
+    package static func record(_ content: Bytes) -> Bytes { content + [trailer] }
 
-    static func content(of record: Bytes) throws(DecodeError) -> Bytes {
+    package static func content(of record: Bytes) throws(DecodeError) -> Bytes {
         guard record.last == trailer else {
             throw DecodeError(expected: "a record of the cluster", offset: record.count)
         }

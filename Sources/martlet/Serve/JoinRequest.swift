@@ -19,10 +19,12 @@ struct JoinRequest {
         /// The new identity; nil if the directory already has one.
         var identity: StoreIdentity?
         var peers: [StoreID: String]
+        /// nil unless the cluster has tokens.
+        var peerSecret: String?
     }
 
-    private let settings: ServeSettings
-    private let checks: StartChecks
+    let settings: ServeSettings
+    let checks: StartChecks
     private let failpoints: FailpointRegistry
     private let logger: Logger
 
@@ -53,7 +55,8 @@ struct JoinRequest {
         }
         try refuseMixed()
         try refuseItself()
-        let options = try clientOptions()
+        var options = try clientOptions()
+        options.authorization = try authorization()
         let body = try question()
         let began = ContinuousClock.now
         var failure = Failure(
@@ -67,7 +70,7 @@ struct JoinRequest {
             while let url = open.popLast() {
                 guard asked.insert(url).inserted else { continue }
                 switch await ask(url, body, options) {
-                case .joined(let joined): return joined
+                case .joined(let joined): return try keepPeerSecret(of: joined)
                 case .leads(let leaders):
                     open += leaders
                     mayHelpToWait = true
@@ -135,7 +138,9 @@ struct JoinRequest {
     /// not answer, but must belong to the same cluster. History: (1) all machines got new addresses
     /// at once, (2) each store was started with the address of another, (3) none of them used it.
     private func others(of identity: StoreIdentity) async throws(StartError) -> [StoreID: String] {
-        let options = try clientOptions()
+        var options = try clientOptions()
+        // A member needs no token, and its file may have been removed since the join.
+        options.authorization = try? authorization()
         var peers: [StoreID: String] = [:]
         var answered: [StoreID: String] = [:]
         for url in settings.join {
@@ -279,7 +284,9 @@ struct JoinRequest {
                 store: UInt64(taken.own.number), created: .current)
             let known = taken.stores.filter { !$0.address.isEmpty }
             let peers = Dictionary(known.map { ($0.id, $0.address) }) { $1 }
-            return .joined(Joined(identity: identity, peers: peers))
+            // The body has been parsed once already.
+            let secret = try? AnswerObject(answer.body).text("peer_secret")
+            return .joined(Joined(identity: identity, peers: peers, peerSecret: secret))
         } catch {
             return failure(error, url)
         }
@@ -310,6 +317,9 @@ struct JoinRequest {
             }
             failure.command = "martlet stores --remove \(absent.id) \(place)"
             return .blocked(failure)
+        case .unauthenticated, .permissionDenied:
+            failure.command = tokenAdvice
+            return .refused(failure)
         case .invalidArgument:
             failure.command = checks.layers.command(
                 changing: .advertise, to: ["http://10.0.0.2:7171"])
@@ -333,49 +343,6 @@ struct JoinRequest {
             reason: "that is this node itself; the first node of a cluster starts without --join",
             command: checks.layers.command(changing: .join, to: [])
                 + "   # only for the first; if other nodes run already: --join URL of one of them")
-    }
-
-    // MARK: TLS
-
-    /// Refuses TLS settings with which no join can succeed.
-    private func refuseMixed() throws(StartError) {
-        let wrong = settings.join.first {
-            $0.hasPrefix("https://") != (settings.tls != nil)
-        }
-        if let tls = settings.tls, tls.peerAuthorities == nil {
-            throw .joinFailed(
-                url: settings.join[0],
-                reason: "stores with TLS verify each other's certificates, and no --peer-ca names "
-                    + "their authority",
-                command: checks.layers.command(changing: .peerCA, to: ["ca.crt"]))
-        }
-        guard let wrong else { return }
-        let place = wrong.drop { $0 != ":" }
-        if settings.tls != nil {
-            throw .joinFailed(
-                url: wrong, reason: "this node has TLS, and stores talk over TLS or not at all",
-                command: checks.layers.command(changing: .join, to: ["https\(place)"]))
-        }
-        throw .joinFailed(
-            url: wrong, reason: "it has TLS, and this node has no certificate to show there",
-            command: checks.layers.command(changing: .peerCA, to: ["ca.crt"])
-                + " --tls-cert node.crt --tls-key node.key")
-    }
-
-    /// Uses the certificate and the authorities that the node will use as a store.
-    private func clientOptions() throws(StartError) -> ClientOptions {
-        var options = ClientOptions()
-        options.peerContext = try settings.tls.map { tls throws(StartError) in
-            try checks.acceptor(tls)
-        }?.peerContext
-        return options
-    }
-
-    /// Replaces the URL's scheme by that of this node, so that a response cannot turn off TLS.
-    private func origin(_ url: String) throws(ClientError) -> Origin {
-        var origin = try Origin.parse(url).origin
-        origin.scheme = settings.tls == nil ? .http : .https
-        return origin
     }
 
     private func failure(_ error: ClientError, _ url: String) -> Answer {

@@ -66,6 +66,7 @@ struct NodeStart {
             let node = try await RunningNode.start(
                 nodeSettings, directory: directory, failpoints: failpoints, logger: logger,
                 failed: failed)
+            if shouldWarn, !node.needsTokens { warnOfOpenAccess() }
             return Started(
                 node: node, certificate: certificate, logger: logger,
                 directory: resolvedPath(settings.dataDirectory) ?? settings.dataDirectory,
@@ -144,6 +145,16 @@ struct NodeStart {
         } catch {
             throw checks.startError(error)
         }
+    }
+
+    private func warnOfOpenAccess() {
+        guard let open = settings.listen.first(where: { !$0.isLoopback }) else { return }
+        report(
+            Diagnosis(
+                .warning, "no_tokens",
+                "every client that reaches \(open) may read and delete all data, because this "
+                    + "cluster has no tokens",
+                advice: "martlet token create root --role admin > root.token"), format: format)
     }
 
     private func warnOfIgnoredReplicas() {

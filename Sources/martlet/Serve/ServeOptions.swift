@@ -106,6 +106,12 @@ struct ServeOptions: ParsableArguments {
 
     @Option(
         help: ArgumentHelp(
+            "A file with an admin's token, which --join needs if the cluster has tokens.",
+            valueName: "file"), completion: .file())
+    var tokenFile: String?
+
+    @Option(
+        help: ArgumentHelp(
             "The URL at which other nodes reach this one. [the first address of --listen]",
             valueName: "url"))
     var advertise: String?
@@ -153,6 +159,7 @@ struct ServeOptions: ParsableArguments {
             case .allowHost: flags[name] = allowHost.isEmpty ? nil : allowHost
             case .allowOrigin: flags[name] = allowOrigin.isEmpty ? nil : allowOrigin
             case .join: flags[name] = join.isEmpty ? nil : join
+            case .tokenFile: flags[name] = tokenFile.map { [$0] }
             case .advertise: flags[name] = advertise.map { [$0] }
             case .logFormat: flags[name] = logFormat.map { [$0] }
             case .logLevel: flags[name] = logLevel.map { [$0] }

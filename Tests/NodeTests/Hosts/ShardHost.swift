@@ -139,7 +139,7 @@ struct ShardHost: ~Copyable {
                 _ = store.take(effect)
             case .respond, .released, .scrape, .sendFromLog, .sendSnapshot, .discardSnapshot,
                 .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream,
-                .placement:
+                .placement, .access:
                 break
             }
         }

@@ -34,6 +34,25 @@ import Testing
         return (attributes[.posixPermissions] as? NSNumber)?.intValue
     }
 
+    @Test func tokensRaiseTheFormatAndKeepThatOfTheRegions() throws {
+        try take().writeTokens([1, 2], peerSecret: "mlp_a")
+        let directory = try take()
+        #expect(directory.identity.hasServices && !directory.allowsRegions)
+        try directory.allowRegions()
+        let identity = try String(contentsOfFile: path + "/IDENTITY", encoding: .utf8)
+        #expect(identity.contains("\nformat: 5\nregions: 3\n"))
+        #expect(try directory.readTokens() == [1, 2] && directory.readPeerSecret() == "mlp_a")
+        #expect(try mode(path + "/TOKENS") == 0o600 && mode(path + "/PEER_SECRET") == 0o600)
+        try write("", "TOKENS")
+        #expect(throws: StorageError.self) { try directory.readTokens() }
+    }
+
+    @Test func aNewClusterDropsTheSecretOfAnInterruptedJoin() throws {
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+        try DataDirectory.keep(peerSecret: "mlp_a", in: path)
+        #expect(try take().readPeerSecret() == nil)
+    }
+
     // The same at each try, whatever came in between; and none once there is a store.
     @Test func whoAsksAClusterAgainSaysTheSame() throws {
         var generator = SeededGenerator(seed: 1)
@@ -167,9 +186,9 @@ import Testing
         let body =
             String(decoding: identity.encoded, as: UTF8.self)
             .split(separator: "\n").dropLast().joined(separator: "\n")
-            .replacingOccurrences(of: "format: 2", with: "format: 5") + "\nnew: thing\n"
+            .replacingOccurrences(of: "format: 2", with: "format: 6") + "\nnew: thing\n"
         try write(body + "checksum: \(checksum(body))\n", "IDENTITY")
-        #expect(refusal() == .newerFormat(path: path, found: 5, supported: 4))
+        #expect(refusal() == .newerFormat(path: path, found: 6, supported: 5))
     }
 
     /// An unreleased format is not converted.

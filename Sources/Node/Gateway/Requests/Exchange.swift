@@ -14,6 +14,8 @@ package struct ExchangeContext: Sendable {
     let route: Route
     let requestID: Bytes
     let startedAt: Instant
+    /// The token of the request; nil if it needs none.
+    package var caller: Token?
 
     package init(
         exchange: ExchangeID, method: Method, route: Route, requestID: Bytes, startedAt: Instant
@@ -149,9 +151,13 @@ package struct ScrapeExchange: Sendable {
         case failpoints(FailpointCommand, pretty: Bool)
         /// `changes` is true for a change, which continues even if the client leaves.
         case stores(pretty: Bool, changes: Bool)
+        indirect case token(TokenQuestion)
 
         /// The problem to report when the deadline passes.
         var expired: Problem {
+            if case .token(let question) = self {
+                return TokenAnswer.Refusal.unknown.problem(of: question.change.name)
+            }
             guard case .stores(_, changes: true) = self else {
                 return Problem(Refusal.deadlineExceeded)
             }

@@ -9,6 +9,8 @@ internal import Transactions
 package struct LargeTransaction: Sendable {
     package struct Parsed: Sendable {
         let method: Method
+        let sender: Sender
+        let bodyBytes: Int
         let routed: Routed
         let plan: CommitPlan?
         /// The request's timeout counts from this time.
@@ -29,7 +31,9 @@ package struct LargeTransaction: Sendable {
         if case .success(.commands(let raw)) = routed.result {
             plan = limits.plan(of: raw.commands, in: regions)
         }
-        return Parsed(method: request.method, routed: routed, plan: plan, arrival: arrival)
+        return Parsed(
+            method: request.method, sender: request.sender, bodyBytes: request.body?.count ?? 0,
+            routed: routed, plan: plan, arrival: arrival)
     }
 }
 
@@ -49,8 +53,17 @@ extension Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: parsed.method, route: routed.route,
             requestID: routed.requestID, startedAt: parsed.arrival.instant)
-        guard var question = begin(routed, context, at: now, into: &effects) else { return }
+        let permitted = admit(
+            routed, context, from: parsed.sender, bodyBytes: parsed.bodyBytes, at: now,
+            into: &effects)
+        guard let permitted, var question = begin(permitted, at: now, into: &effects) else {
+            return
+        }
         question.deadline = deadline(routed.timeout, at: parsed.arrival)
+        // The plan has the name of the outcome from before the token's id was added.
+        guard question.context.caller == nil || !question.request.isNamed else {
+            return ask(question, at: now, into: &effects)
+        }
         ask(question, plan: parsed.plan, at: now, into: &effects)
     }
 }

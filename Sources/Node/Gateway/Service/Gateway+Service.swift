@@ -21,10 +21,15 @@ extension Gateway {
         case .page(let request): return .page(request, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
         case .readiness(let verbose):
-            let checks = health.checks(leader: routing.leader(of: .first))
+            var checks = health.checks(leader: routing.leader(of: .first))
+            if !access.allows(.monitor, to: context) {
+                checks = checks.map {
+                    HealthCheck(name: $0.name, isPassing: $0.isPassing, detail: $0.name)
+                }
+            }
             return .readiness(checks, verbose: verbose, requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
-        case .commands, .metrics, .failpoints, .stores:
+        case .commands, .metrics, .failpoints, .stores, .tokens:
             invariant(false, "\(context.route) is not answered by the gateway alone")
             return Response(Problem(.internal, "No answer."), requestID: requestID)
         }
@@ -94,6 +99,9 @@ extension Gateway {
         switch result {
         case .success(.stores(var report)):
             report.outsider = health.outsiderReason
+            if exchange.context.route == .stores, exchange.context.method == .post {
+                report.peerSecret = access.copy?.table.head.peerSecret.text
+            }
             // The leader of region 1 sees only the disks of that region's members.
             if let own = report.stores.firstIndex(where: { $0.store == info.store }),
                 report.isActive, health.isDiskFull
@@ -124,7 +132,13 @@ extension Gateway {
         let routed = Routed(
             route: context.route, requestID: context.requestID,
             timeout: Limits.requestTimeoutDefault, result: .success(.commands(request)))
-        guard var question = begin(routed, context, at: now, into: &effects) else { return }
+        let permitted: Permitted
+        do throws(Problem) {
+            permitted = try access.check(routed, context, at: now)
+        } catch {
+            return refuse(context, error, at: now, into: &effects)
+        }
+        guard var question = begin(permitted, at: now, into: &effects) else { return }
         question.deadline = exchange.deadline
         ask(question, at: now, into: &effects)
     }

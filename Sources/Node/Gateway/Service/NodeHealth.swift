@@ -17,6 +17,7 @@ package struct NodeHealth: Sendable {
         case claimed(OutsideClaim?)
         case drained(Bool)
         case caughtUp
+        case tokensConfirmed(Bool)
         case stopping
     }
 
@@ -32,6 +33,8 @@ package struct NodeHealth: Sendable {
     private var isDrained = false
     /// Whether this store has what was committed when it started.
     private var hasCaughtUp = false
+    /// False while the store has a copy of the tokens that region 1 has not confirmed.
+    private var areTokensConfirmed = true
     package private(set) var isStopping = false
 
     package init() {}
@@ -45,6 +48,7 @@ package struct NodeHealth: Sendable {
         case .claimed(let claim): self.claim = claim
         case .drained(let isDrained): self.isDrained = isDrained
         case .caughtUp: hasCaughtUp = true
+        case .tokensConfirmed(let areConfirmed): areTokensConfirmed = areConfirmed
         case .stopping: isStopping = true
         }
     }
@@ -86,7 +90,7 @@ package struct NodeHealth: Sendable {
         let pace = hasSlowDisk ? "; its syncs are slow, so other stores lead if they can" : ""
         let progress =
             switch (hasCaughtUp, leader) {
-            case (true, _): "yes"
+            case (true, _): areTokensConfirmed ? "yes" : "region 1 has not confirmed the tokens yet"
             case (false, .unknown): "no store is known to lead since this one started"
             case (false, _): "entries committed before this store started are still missing"
             }
@@ -100,7 +104,8 @@ package struct NodeHealth: Sendable {
                 detail: isDrained
                     ? "this store was drained; it is ready again when it leads or restarts"
                     : "yes"),
-            HealthCheck(name: "caught_up", isPassing: hasCaughtUp, detail: progress),
+            HealthCheck(
+                name: "caught_up", isPassing: hasCaughtUp && areTokensConfirmed, detail: progress),
             HealthCheck(
                 name: "member", isPassing: outsiderReason == nil,
                 detail: outsiderReason ?? "yes"),

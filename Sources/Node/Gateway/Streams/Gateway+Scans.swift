@@ -20,7 +20,9 @@ extension Gateway {
     /// Takes a page that has its outcome.
     mutating func finishPage(_ page: CommandExchange, at now: Now, into effects: inout Effects) {
         let (context, exchange) = (page.context, page.context.exchange)
-        let outcome = page.batch.outcomes[0]
+        var outcomes = page.batch.outcomes
+        conceal(&outcomes, from: context)
+        let outcome = outcomes[0]
         // The head of the stream, or the problem of this page.
         let response = API.respond(
             to: page.request, with: [outcome], served: page.reads.served,
@@ -59,6 +61,7 @@ extension Gateway {
         switch step {
         case .part(let lines):
             turn.spend(answerBytes: lines.count)
+            charge(context, byteCount: lines.count, at: now.instant)
             streams.send(lines, on: exchange, into: &effects)
         case .read(let request):
             let question = CommandQuestion(
@@ -75,15 +78,18 @@ extension Gateway {
         }
     }
 
-    /// Ends a scan for a stopping node, without waiting for its page or for room for its cursor.
-    mutating func stopScan(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+    /// Ends a scan without waiting for its page or for room for its cursor.
+    mutating func stopScan(
+        _ exchange: ExchangeID, because problem: Problem = .streamOfStoppingNode, at now: Now,
+        into effects: inout Effects
+    ) {
         guard let stream = streams[exchange] else { return }
         scans[exchange]?.interrupt()
         if stream.begunAt == nil {
             forgetScan(exchange)
-            refuse(stream.context, .streamOfStoppingNode, at: now, into: &effects)
+            refuse(stream.context, problem, at: now, into: &effects)
         } else if scans[exchange]?.isWithinLine == false {
-            feedScan(exchange, at: now, into: &effects)
+            feedScan(exchange, problem: problem.code, at: now, into: &effects)
         }
         if case .commands(let page)? = requests.place(of: exchange) {
             abandon(page, at: now, into: &effects)

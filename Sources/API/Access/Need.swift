@@ -1,0 +1,164 @@
+/// What each route and each operation needs of a token.
+///
+/// No switch here has a `default`, so a new route or operation does not compile without its right.
+/// The demands come from the decoded commands, so a forged cursor gains nothing. They do not come
+/// from `extent` or `footprint`: the first has one key of an undo, the second no key of an
+/// inspection.
+package import Base
+internal import Commands
+internal import Raw
+package import Replication
+internal import Transactions
+
+/// What a route needs before its request is parsed.
+package enum Need: Hashable, Sendable {
+    case nothing
+    /// Any token.
+    case token
+    /// A token that meets the demands of the operation.
+    case keys
+    case role(TokenRole)
+
+    /// Whether a node serves it although its copy of the tokens is too old, because operators need
+    /// it to find the cause.
+    package var outlastsCopy: Bool { self == .nothing || self == .role(.monitor) }
+
+    package var isAudited: Bool {
+        if case .role(let role) = self { role != .monitor } else { false }
+    }
+}
+
+/// One thing that an operation does.
+package enum Demand: Hashable, Sendable {
+    case key(KeyActions, KeySpace, Key)
+    /// All keys of the range. Results are never filtered, because a count or a cursor would reveal
+    /// the others.
+    case range(KeyActions, KeySpace, KeyRange)
+    case role(TokenRole)
+}
+
+extension Route {
+    package func need(_ method: Method) -> Need {
+        switch self {
+        case .root, .liveness, .readiness, .openAPIYAML, .openAPIJSON, .problem, .limits, .page,
+            .unknown:
+            .nothing
+        case .version, .ownToken, .outcome: .token
+        case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
+            .rawCompareAndSwap, .rawTouch, .rawIncrement, .value, .entry, .scan, .count, .batch,
+            .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions:
+            .keys
+        case .metrics, .status: .role(.monitor)
+        case .settings: .role(method.isSafe ? .monitor : .operator)
+        // A store that joins receives data and the peer secret.
+        case .stores: .role(method.isSafe ? .monitor : .admin)
+        case .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves, .locks:
+            .role(.operator)
+        case .tokens, .token, .failpoints, .failpoint: .role(.admin)
+        }
+    }
+
+    /// The route of a request of which only the head has arrived.
+    package init(target: Bytes) { self = Route.of(target.prefix { $0 != UInt8(ascii: "?") }).route }
+}
+
+extension Operation {
+    /// Visits everything that the operation may do beyond the need of its route.
+    // Hot path: every request with a token.
+    package func forEachDemand(_ visit: (Demand) -> Void) {
+        switch self {
+        case .commands(let request): request.forEachDemand(visit)
+        case .readiness(let verbose): if verbose { visit(.role(.monitor)) }
+        case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,
+            .failpoints, .tokens:
+            break
+        }
+    }
+
+    /// Whether its response may stay open without a deadline, so that it counts as one of the
+    /// token's `streams` and has to be checked again.
+    package var isLasting: Bool {
+        switch self {
+        case .commands(let request): request.isStreamed
+        case .limits, .status, .root, .openAPI, .page, .liveness, .readiness, .metrics, .problem,
+            .stores, .failpoints, .tokens:
+            false
+        }
+    }
+
+    /// How many requests it counts as for `requests_per_second`.
+    package var weight: Int {
+        guard case .commands(let request) = self else { return 1 }
+        return request.commands.reduce(0) { sum, command in
+            guard case .transaction(let transaction) = command else { return sum + 1 }
+            return sum + max(1, transaction.then.count, transaction.otherwise.count)
+        }
+    }
+}
+
+extension CommandRequest {
+    fileprivate func forEachDemand(_ visit: (Demand) -> Void) {
+        for command in commands {
+            switch command {
+            case .raw(let raw): visit(raw.demand)
+            case .transaction(let transaction): transaction.forEachDemand(visit)
+            // No request is parsed into these.
+            case .commitStep, .rangeDeletion: visit(.role(.admin))
+            }
+        }
+    }
+}
+
+extension RawCommand {
+    /// A condition, a previous value and a count of deletions reveal what is stored.
+    fileprivate var demand: Demand {
+        switch self {
+        case .get(let key): .key(.read, .raw, key)
+        case .put(let put):
+            .key(put.condition == .none && !put.returnPrevious ? .write : .both, .raw, put.key)
+        case .delete(let delete):
+            .key(
+                delete.condition == .none && !delete.returnPrevious ? .write : .both, .raw,
+                delete.key)
+        case .compareAndSwap(let swap): .key(.both, .raw, swap.key)
+        case .touch(let touch): .key(.both, .raw, touch.key)
+        case .increment(let increment): .key(.both, .raw, increment.key)
+        case .scan(let scan): .range(.read, .raw, scan.range)
+        case .count(let range): .range(.read, .raw, range)
+        case .deleteRange(let range, let dryRun): .range(dryRun ? .read : .both, .raw, range)
+        }
+    }
+}
+
+extension Transaction {
+    /// Both branches count, because the client controls which one is taken.
+    fileprivate func forEachDemand(_ visit: (Demand) -> Void) {
+        for comparison in comparisons { visit(.key(.read, .versioned, comparison.key)) }
+        // The conflicts of a commit reveal changes of the keys that it writes.
+        let blind: KeyActions = readSet == nil ? .write : .both
+        for operation in then { visit(operation.demand(ofBlindWrite: blind)) }
+        for operation in otherwise { visit(operation.demand(ofBlindWrite: blind)) }
+        guard let readSet else { return }
+        for key in readSet.keys { visit(.key(.read, .versioned, key)) }
+        for range in readSet.ranges { visit(.range(.read, .versioned, range)) }
+    }
+}
+
+extension Transaction.Operation {
+    fileprivate func demand(ofBlindWrite blind: KeyActions) -> Demand {
+        switch self {
+        case .get(let key): .key(.read, .versioned, key)
+        case .scan(let scan): .range(.read, .versioned, scan.range)
+        case .count(let range): .range(.read, .versioned, range)
+        case .put(let key, _, _, let returnPrevious), .delete(let key, let returnPrevious):
+            .key(returnPrevious ? .both : blind, .versioned, key)
+        case .deleteRange(let range, let dryRun): .range(dryRun ? .read : .both, .versioned, range)
+        case .increment(let key, _, _), .touch(let key, _): .key(.both, .versioned, key)
+        case .undo(let undo): .range(.both, .versioned, undo.range)
+        case .configure: .role(isWrite ? .operator : .monitor)
+        case .inspect(let inspection):
+            inspection.key.map { .key(.read, .versioned, $0) } ?? .role(.operator)
+        case .expire: .role(.admin)
+        }
+    }
+}

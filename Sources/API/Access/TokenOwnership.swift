@@ -1,0 +1,62 @@
+/// Keeps the tokens of one cluster apart where their requests meet: in the names of recorded
+/// outcomes, and in responses that mention the keys of other transactions.
+internal import Base
+package import Commands
+internal import Transactions
+
+extension Limits {
+    /// The size of the owner before an `Idempotency-Key`: a mark and the id of a token.
+    static let outcomeOwnerBytes = 9
+}
+
+extension Token {
+    /// No `Idempotency-Key` contains this byte. Frozen.
+    fileprivate static let ownerMark: UInt8 = 0x01
+
+    /// Empty for `anonymous`, so that the clients from before the first token find their outcomes.
+    fileprivate var ownerPrefix: Bytes {
+        guard digest != nil else { return [] }
+        var prefix = [Self.ownerMark]
+        prefix.appendUInt64(id)
+        return prefix
+    }
+}
+
+extension CommandRequest {
+    /// Whether its outcome is recorded under a name, or it asks for such an outcome.
+    package var isNamed: Bool { transaction?.identity != nil }
+
+    /// Puts the id of the token before the `Idempotency-Key`, and refuses a question about the
+    /// request of another token. History: (1) a token sends a transaction with a key, (2) another
+    /// one uses the same key, or asks for the outcome, (3) it reads the results of the first, or
+    /// cancels it.
+    package mutating func assign(to token: Token) throws(Problem) {
+        guard var transaction, let name = transaction.identity?.name else { return }
+        let prefix = token.ownerPrefix
+        guard transaction.isQuestion else {
+            transaction.identity?.name = prefix + name
+            commands[0] = .transaction(transaction)
+            return
+        }
+        let isOwn = prefix.isEmpty ? name.first != Token.ownerMark : name.starts(with: prefix)
+        guard isOwn || token.has(.admin) else {
+            throw Problem(
+                .permissionDenied,
+                "This txn_id does not belong to the token \(token.name). Ask with the token that "
+                    + "sent the request, or with one of the role admin.")
+        }
+    }
+}
+
+extension Outcome {
+    /// The outcome without the locks of other transactions, whose keys only operators may see.
+    package var withoutLocks: Outcome {
+        if case .refused(.locked) = self { return .refused(.deadlineExceeded) }
+        guard case .transaction(var outcome) = self,
+            case .inspected(var report)? = outcome.results.first
+        else { return self }
+        report.locks = []
+        outcome.results[0] = .inspected(report)
+        return .transaction(outcome)
+    }
+}

@@ -1,0 +1,115 @@
+/// Executes the effects of access control for one core: it draws secrets, saves the tokens, screens
+/// large bodies for the front, and writes the audit log.
+internal import API
+internal import Base
+internal import HTTP
+internal import Logging
+internal import NIOCore
+internal import Node
+
+/// `@unchecked Sendable`: the variables are used only on `loop`.
+final class AccessHost: BodyScreen, @unchecked Sendable {
+    private let core: Int
+    private let loop: any EventLoop
+    private let services: Core.Services
+    private var logger: Logger
+    private var copy: AccessCopy?
+    /// The audited requests that have no status yet.
+    private var notes: [ExchangeID: AuditNote] = [:]
+    /// The refusals of the current second, which begins with the first of them.
+    private var refusals = 0
+
+    /// The status of a request whose client has left, as in the logs of nginx.
+    private static let clientLeft = 499
+
+    /// - Parameter tokens: the store's copy from before the start.
+    init(core: Int, loop: any EventLoop, services: Core.Services, tokens: TokenTable?) {
+        (self.core, self.loop, self.services) = (core, loop, services)
+        copy = tokens.map { AccessCopy($0, confirmedAt: nil) }
+        logger = services.peers.logger
+        // `--log-level` does not turn the audit off.
+        logger.logLevel = .notice
+    }
+
+    func execute(_ effect: AccessEffect) {
+        switch effect {
+        case .audit(let exchange, let note): notes[exchange] = note
+        case .screen(let new): copy = new
+        case .draw(let ticket):
+            let (secret, peers) = (Secrets.draw(), Secrets.draw(prefix: "mlp_"))
+            let event = AccessEvent.drawn(
+                ticket, secret: secret, Secrets.digest(of: Bytes(secret.utf8)),
+                PeerSecret(text: peers, digest: Secrets.digest(of: Bytes(peers.utf8))))
+            services.post(core, [Delivery(to: .gateway, .access(event))])
+        case .save(let table):
+            // The hub shares this event loop, so it has followed before the store confirms.
+            services.peers.later { $0.follow(tokens: table.head) }
+            services.tokens.save(table) { [post = services.post] revision in
+                post(0, [Delivery(to: .shard, .access(.saved(revision: revision)))])
+            }
+        }
+    }
+
+    func refusal(
+        of method: Method, _ target: Bytes, from sender: Sender, requestID: () -> Bytes
+    ) -> Problem? {
+        guard let copy else { return nil }
+        let route = Route(target: target)
+        guard let problem = copy.screen(method, route, from: sender, at: Clocks.now()) else {
+            return nil
+        }
+        if problem.code == .unauthenticated {
+            let note = AuditNote(
+                token: nil, address: sender.address, method: method, route: route,
+                requestID: requestID())
+            write(note, status: problem.code.status)
+        }
+        return problem
+    }
+
+    // MARK: The audit log
+
+    // Hot path: every effect.
+    var awaitsStatus: Bool { !notes.isEmpty }
+
+    /// Writes the line of a request when an effect gives it its status.
+    func observe(_ effect: borrowing Effect) {
+        switch effect {
+        case .respond(let exchange, let response, _): end(exchange, status: response.status)
+        case .stream(let exchange, .begin(let head), _): end(exchange, status: head.status)
+        case .released(let exchange): end(exchange, status: Self.clientLeft)
+        default: break
+        }
+    }
+
+    private func end(_ exchange: ExchangeID, status: Int) {
+        if let note = notes.removeValue(forKey: exchange) { write(note, status: status) }
+    }
+
+    private func write(_ note: AuditNote, status: Int) {
+        guard status != 401 && status != 403 || admitsRefusal() else { return }
+        var metadata: Logger.Metadata = [
+            "event": "audit", "caller": "\(note.token ?? "-")", "from": "\(note.address)",
+            "method": "\(note.method.name)", "route": "\(note.route.template)",
+            "status": "\(status)",
+            "request_id": "\(String(decoding: note.requestID, as: UTF8.self))",
+        ]
+        if let subject = note.subject { metadata["subject"] = "\(subject)" }
+        logger.notice("audit", metadata: metadata)
+    }
+
+    private func admitsRefusal() -> Bool {
+        refusals += 1
+        if refusals == 1 { loop.scheduleTask(in: .seconds(1)) { self.endSecond() } }
+        return refusals <= Limits.auditRefusalsPerSecond
+    }
+
+    private func endSecond() {
+        let omitted = refusals - Limits.auditRefusalsPerSecond
+        refusals = 0
+        guard omitted > 0 else { return }
+        logger.notice(
+            "further requests without a sufficient token were not logged one by one",
+            metadata: ["event": "audit_omitted", "count": "\(omitted)"])
+    }
+}

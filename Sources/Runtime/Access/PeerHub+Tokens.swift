@@ -1,0 +1,53 @@
+/// The hub of a cluster with tokens: it shows the peer secret, and demands it of others.
+///
+/// All stores have the secret before any demands it. Connections that are older than the secret
+/// show it in a record of their own, so that the first token breaks none of them.
+internal import Base
+internal import HTTP
+internal import Logging
+internal import Node
+internal import Peers
+internal import Replication
+
+extension PeerHub {
+    /// The secret to show; nil if there is none, or certificates take its place.
+    var peerSecret: String? { settings.trust == .anyStore ? tokens?.peerSecret.text : nil }
+
+    func follow(tokens head: TokenTable.Head) {
+        let before = tokens
+        tokens = head
+        if before == nil {
+            for client in clients.values where client.isOpen { prove(on: client) }
+        }
+        guard head.isEnforced, before?.isEnforced != true else { return }
+        logger.notice("requests need a token from now on", metadata: ["event": "tokens_enforced"])
+        let proven = Set(inbound.values.filter { isPeerSecret($0.secret) }.map(\.connection))
+        for (name, stream) in inbound {
+            guard let level = stream.hello?.level,
+                let fault = settings.trust.faultAmongTokens(
+                    hasSecret: proven.contains(stream.connection), level: level)
+            else { continue }
+            refuse(name, fault)
+        }
+    }
+
+    /// Shows the secret on a connection whose greetings may have lacked it.
+    func prove(on client: PeerClient) {
+        guard let secret = peerSecret, client.level >= .services else { return }
+        _ = client.collect(PeerEnvelope(core: 0, body: .proof(secret)), at: Clocks.monotonic()) {
+            0
+        }
+        client.flush()
+    }
+
+    func faultAmongTokens(of hello: PeerHello) -> PeerFault? {
+        guard tokens?.isEnforced == true else { return nil }
+        return settings.trust.faultAmongTokens(
+            hasSecret: isPeerSecret(hello.secret), level: hello.level)
+    }
+
+    private func isPeerSecret(_ shown: String) -> Bool {
+        guard let own = tokens?.peerSecret.text, !own.isEmpty else { return false }
+        return Secrets.areEqual(Bytes(own.utf8), Bytes(shown.utf8))
+    }
+}

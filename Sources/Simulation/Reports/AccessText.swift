@@ -1,0 +1,58 @@
+/// The events, effects and messages about tokens in a few words, for the columns of a trace.
+internal import API
+internal import Base
+internal import Node
+
+extension AccessEvent {
+    var shown: String {
+        switch self {
+        case .drawn: "drew secrets"
+        case .saved(let revision): revision.map { "saved the tokens of \($0)" } ?? "saved no tokens"
+        }
+    }
+}
+
+extension AccessEffect {
+    var shown: String {
+        switch self {
+        case .draw: "draw secrets"
+        case .audit(_, let note): "audit \(note.token ?? "-") at \(note.route.template)"
+        case .screen(let copy): "screen by the tokens of \(copy.table.revision)"
+        case .save(let table): "save the tokens of \(table.revision)"
+        }
+    }
+}
+
+extension AccessMessage {
+    var shown: String {
+        switch self {
+        case .report(_, let held, let confirmed): "has the tokens of \(held), confirms \(confirmed)"
+        case .reply(_, let revision, let changes): "tokens of \(revision) in \(changes.count) steps"
+        case .nudge: "report the tokens"
+        case .offer(let whole): "offers the tokens of \(whole.head.revision)"
+        case .ask(_, let request): "change the token \(request.change.name)"
+        case .answer(_, let answer): answer.shown
+        }
+    }
+}
+
+extension AccessNotice {
+    var shown: String {
+        switch self {
+        case .copy(let copy): "tokens of \(copy.table.revision)"
+        case .adopted(let revision): "checks by the tokens of \(revision)"
+        case .ask(_, let request): "change the token \(request.change.name)"
+        case .answer(_, let answer): answer.shown
+        case .used: "use of tokens"
+        }
+    }
+}
+
+extension TokenAnswer {
+    fileprivate var shown: String {
+        switch self {
+        case .done(_, _, let pending): "token changed, \(pending.count) stores pending"
+        case .refused(let refusal, _): "token not changed: \(refusal)"
+        }
+    }
+}

@@ -1,0 +1,165 @@
+// The leader of region 1 as the keeper of the tokens, without a log and without other stores.
+import API
+import Base
+import Node
+import Replication
+import Testing
+
+@Suite struct TokenKeeperTests {
+    private struct Host {
+        var keeper: TokenKeeper
+        var members: TokenKeeper.Members = [StoreID(1): .current, StoreID(2): .current]
+        var time: UInt64 = 0
+        var writes = 0
+        var answers: [UInt64: TokenAnswer] = [:]
+        var nudged: Set<UInt32> = []
+        var reply: (revision: UInt64, changes: [TokenTable.Changes]) = (0, [])
+
+        init(_ table: TokenTable?) { keeper = TokenKeeper(table) }
+
+        mutating func step(_ event: TokenKeeper.Event) {
+            var effects: [TokenKeeper.Effect] = []
+            keeper.step(event, among: members, at: accessTime(time), into: &effects)
+            for effect in effects {
+                switch effect {
+                case .write: writes += 1
+                case .send(.answer(let number, let answer), _):
+                    #expect(answers.updateValue(answer, forKey: number) == nil)
+                case .send(.reply(_, let revision, let changes), _): reply = (revision, changes)
+                case .send(_, let store): nudged.insert(store.number)
+                }
+            }
+        }
+
+        mutating func ask(_ number: UInt64, _ request: TokenRequest) {
+            step(.received(.ask(number: number, request), from: StoreID(1)))
+        }
+
+        mutating func report(_ store: UInt32, held: UInt64, confirmed: UInt64 = 0) {
+            let report = AccessMessage.report(sentAt: .origin, held: held, confirmed: confirmed)
+            step(.received(report, from: StoreID(store)))
+        }
+
+        /// The store fetches the present revision, and confirms it.
+        mutating func confirm(_ store: UInt32) {
+            report(store, held: 0)
+            report(store, held: reply.revision, confirmed: reply.revision)
+        }
+
+        mutating func pass(_ milliseconds: UInt64) {
+            time += milliseconds
+            step(.deadlineReached)
+        }
+
+        func pending(_ number: UInt64) -> [UInt32]? {
+            if case .done(_, _, let stores)? = answers[number] { stores.map(\.number) } else { nil }
+        }
+    }
+
+    private let first = TokenRequest.put("root", TokenTerms(role: .admin), by: nil)
+
+    @Test func theFirstTokenFollowsTheConfirmationsOfAllStores() {
+        var host = Host(nil)
+        host.ask(1, first)
+        host.step(.written(isApplied: true))
+        #expect(host.writes == 1 && host.nudged == [1, 2])
+        host.confirm(1)
+        host.report(2, held: 0)
+        #expect(host.reply.changes.map(\.head.isEnforced) == [false] && host.writes == 1)
+        host.confirm(2)
+        #expect(host.writes == 2)
+        host.step(.written(isApplied: true))
+        host.confirm(1)
+        #expect(host.answers.isEmpty)
+        host.confirm(2)
+        #expect(host.pending(1) == [] && host.keeper.nextDeadline == .distantFuture)
+    }
+
+    @Test func aStoreThatDoesNotConfirmPreventsTheFirstToken() {
+        var host = Host(nil)
+        host.ask(1, first)
+        host.step(.written(isApplied: true))
+        host.confirm(1)
+        host.pass(4_999)
+        #expect(host.answers.isEmpty)
+        host.pass(1)
+        #expect(host.answers == [1: .refused(.storeAbsent, StoreID(2))] && host.writes == 1)
+    }
+
+    @Test func theFirstStepIsNotTakenInVain() {
+        var host = Host(nil)
+        host.ask(1, .put("a", .keys(.read, "")))
+        host.ask(2, .revoke("a"))
+        host.members[StoreID(2)] = .placement
+        host.ask(3, first)
+        host.members[StoreID(2)] = .some(nil)
+        host.ask(4, first)
+        let expected: [UInt64: TokenAnswer] = [
+            1: .refused(.lastAdmin), 2: .refused(.notFound),
+            3: .refused(.storeOutdated, StoreID(2)), 4: .refused(.storeAbsent, StoreID(2)),
+        ]
+        #expect(host.answers == expected && host.writes == 0)
+    }
+
+    @Test func aLaterChangeNamesTheStoresThatAreMissing() {
+        var host = Host(.of(.named("a", TokenTerms())))
+        host.ask(1, .revoke("a"))
+        host.report(1, held: 10, confirmed: 10)
+        #expect(host.reply.revision == 10, "a reply has only what is applied")
+        host.step(.written(isApplied: true))
+        host.report(1, held: 10, confirmed: 10)
+        #expect(host.reply.changes.map(\.removed) == [["a"]])
+        host.confirm(1)
+        host.pass(5_000)
+        #expect(host.pending(1) == [2])
+        host.report(2, held: 3)
+        #expect(host.reply.changes.map(\.base) == [0], "an unknown revision gets the whole table")
+    }
+
+    @Test func changesThatArriveDuringAWriteShareTheNextOne() {
+        var host = Host(.of())
+        for number in 1...5 as ClosedRange<UInt64> {
+            host.ask(number, .put("t\(number)", TokenTerms()))
+        }
+        host.step(.written(isApplied: true))
+        host.step(.written(isApplied: true))
+        host.confirm(1)
+        host.confirm(2)
+        #expect(host.writes == 2 && host.answers.count == 5)
+    }
+
+    @Test func theEndOfATermSaysWhatMayHaveHappened() {
+        var host = Host(.of())
+        host.ask(1, .put("a", TokenTerms()))
+        host.ask(2, .put("b", TokenTerms()))
+        host.step(.written(isApplied: true))
+        host.ask(3, .put("c", TokenTerms()))
+        host.step(.deposed)
+        #expect(host.pending(1) == [1, 2])
+        #expect(host.answers[2] == .refused(.unknown) && host.answers[3] == .refused(.notLeader))
+    }
+
+    @Test func anExpiredTokenIsDeletedAlsoAfterARefusedWrite() {
+        var host = Host(.of(.named("a", TokenTerms(), expiresAt: accessTime(100).wall)))
+        host.pass(99)
+        #expect(host.writes == 0)
+        host.pass(1)
+        host.step(.written(isApplied: false))
+        #expect(host.writes == 1)
+        host.report(1, held: 10)
+        host.step(.written(isApplied: true))
+        host.report(1, held: 10)
+        #expect(host.writes == 2 && host.reply.changes.map(\.removed) == [["a"]])
+    }
+
+    /// After a recovery, region 1 may be older than a copy, or have no table at all.
+    @Test(arguments: [true, false]) func aNewerCopyReplacesTheTable(hasTable: Bool) {
+        var host = Host(hasTable ? .of(.named("revoked", TokenTerms())) : nil)
+        let newer = TokenTable.of(.named("new", TokenTerms()), revision: 20).whole
+        host.step(.received(.offer(newer), from: StoreID(2)))
+        host.step(.written(isApplied: true))
+        host.step(.received(.offer(TokenTable.of(revision: 15).whole), from: StoreID(1)))
+        host.report(1, held: 10)
+        #expect(host.writes == 1 && host.reply.changes == [newer])
+    }
+}

@@ -1,0 +1,83 @@
+// The rates and the streams of a token, on one core and on two.
+import API
+import Base
+import Node
+import Testing
+
+@Suite struct TokenMeterTests {
+    private func token(requests: UInt64? = nil, bytes: UInt64? = nil, streams: UInt64? = nil)
+        -> Token
+    {
+        var terms = TokenTerms()
+        (terms.requestsPerSecond, terms.bytesPerSecond, terms.streams) = (requests, bytes, streams)
+        return .named("a", terms)
+    }
+
+    /// The seconds to wait; nil if the request passes.
+    private func wait(
+        _ meter: inout TokenMeter, _ token: Token, weight: Int = 1, bytes: Int = 0, at time: UInt64
+    ) -> Int? {
+        do throws(Problem) {
+            try meter.admit(token, weight: weight, byteCount: bytes, at: accessTime(time).instant)
+            return nil
+        } catch {
+            return error.retryAfter
+        }
+    }
+
+    @Test func aBatchOverdrawsTheBucketAndIsPaidFor() {
+        var meter = TokenMeter(cores: 1)
+        let limited = token(requests: 10)
+        #expect(wait(&meter, limited, weight: 45, at: 0) == nil)
+        #expect(wait(&meter, limited, at: 0) == 4)
+        #expect(wait(&meter, limited, at: 3_500) == 1)
+        #expect(wait(&meter, limited, at: 3_501) == nil)
+        #expect(wait(&meter, token(requests: 11), at: 3_501) == nil, "a new rate begins anew")
+    }
+
+    @Test func responsesCountAndNoSizeOverflows() {
+        var meter = TokenMeter(cores: 1)
+        let limited = token(bytes: 1)
+        meter.charge(limited, byteCount: .max, at: accessTime(0).instant)
+        #expect(wait(&meter, limited, at: 0) == 86_400)
+    }
+
+    /// Clients ask each core five times as often as the limit allows.
+    @Test(arguments: [1, 2, 4]) func theCoresKeepTheRateTogether(cores: Int) {
+        var meters = Array(repeating: TokenMeter(cores: cores), count: cores)
+        let limited = token(requests: 200)
+        var passed = 0
+        for time in 0..<20_000 as Range<UInt64> {
+            let now = accessTime(time).instant
+            for core in meters.indices {
+                if wait(&meters[core], limited, at: time) == nil { passed += 1 }
+                guard meters[core].nextDeadline <= now,
+                    let share = meters[core].share(isOpen: { _ in true }, at: now)
+                else { continue }
+                for other in meters.indices where other != core {
+                    meters[other].take(share, fromCore: core, at: now)
+                }
+            }
+        }
+        #expect((4_000...4_600).contains(passed))
+    }
+
+    @Test func streamsCountOnAllCoresUntilTheyEnd() throws {
+        var (one, other) = (TokenMeter(cores: 2), TokenMeter(cores: 2))
+        let (limited, now) = (token(streams: 2), accessTime(0).instant)
+        func opens(_ meter: inout TokenMeter, _ stream: Int32) -> Bool {
+            let exchange = ExchangeID(slot: 0, generation: 0, stream: stream)
+            return (try? meter.open(exchange, of: limited, isOpen: { _ in true }, at: now)) != nil
+        }
+        func share(areOpen: Bool) throws {
+            let share = one.share(isOpen: { _ in areOpen }, at: now)
+            other.take(try #require(share), fromCore: 0, at: now)
+        }
+        #expect([opens(&one, 1), opens(&one, 2), opens(&one, 3)] == [true, true, false])
+        try share(areOpen: true)
+        #expect(opens(&other, 4) == false)
+        try share(areOpen: false)
+        #expect(opens(&other, 4) == true)
+        #expect(one.nextDeadline == .distantFuture)
+    }
+}
