@@ -675,6 +675,78 @@ paths:
               example: { entries: [{ key: users/42, value: ada, version: '464200000000000000' }], version: '464200000000000007' }
         '410': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/watch:
+    get:
+      operationId: watchKeys
+      tags: [KV]
+      summary: Follow the changes of a key or a range as a stream
+      description: |
+        The response is a stream of server-sent events, or with `Accept: application/x-ndjson` of
+        their JSON lines. Each is a WatchEvent. One `commit` event is one transaction, and versions
+        ascend across all regions. `progress` comes first and after every 5 idle seconds. To resume
+        on any node, send the last `version` of these two as `since`. A `problem` event ends the
+        stream. Generated clients use listChanges instead.
+      parameters:
+        - { $ref: '#/components/parameters/Key' }
+        - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/Start' }
+        - { $ref: '#/components/parameters/StartBase64' }
+        - { $ref: '#/components/parameters/End' }
+        - { $ref: '#/components/parameters/EndBase64' }
+        - { $ref: '#/components/parameters/Since' }
+        - { $ref: '#/components/parameters/KeysOnly' }
+        - { $ref: '#/components/parameters/Previous' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Initial' }
+        - { $ref: '#/components/parameters/LastEventId' }
+      responses:
+        '200':
+          description: The events, until the client leaves or a problem occurs.
+          content:
+            text/event-stream:
+              schema: { type: string }
+              example: |
+                event: commit
+                id: 471
+                data: {"event":"commit","version":"471","changes":[{"kind":"delete","key":"a"}]}
+        '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/changes:
+    get:
+      operationId: listChanges
+      tags: [KV]
+      summary: Wait for the next changes of a key or a range
+      description: |
+        Returns the first transactions after `since` that have changed the range, each as a whole,
+        up to about 4194304 bytes. Without one it waits for `wait_seconds`. Send the `version` of
+        the response as the next `since`. Once the changes after `since` are no longer retained, the
+        response is 410 `history_lost`.
+      parameters:
+        - { $ref: '#/components/parameters/Key' }
+        - { $ref: '#/components/parameters/KeyBase64' }
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/Start' }
+        - { $ref: '#/components/parameters/StartBase64' }
+        - { $ref: '#/components/parameters/End' }
+        - { $ref: '#/components/parameters/EndBase64' }
+        - { $ref: '#/components/parameters/Since' }
+        - { $ref: '#/components/parameters/KeysOnly' }
+        - { $ref: '#/components/parameters/Previous' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/WaitSeconds' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The commits, or none after the wait.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/CommitList' }
+              example: { commits: [{ version: '464200000000000007', changes: [{ kind: put, key: users/42, value: ada }] }], version: '464200000000000007' }
+        '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/count:
     get:
       operationId: countKeys
@@ -1891,6 +1963,31 @@ components:
       description: The name of the failpoint, as in the list.
       schema: { type: string }
       example: log.sync
+    Since:
+      name: since
+      in: query
+      description: The last version that the client has. Only later changes follow; by default those from now on.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
+    Previous:
+      name: previous
+      in: query
+      description: Add the value that each change replaces; false by default.
+      schema: { type: boolean }
+    Initial:
+      name: initial
+      in: query
+      description: Begin with the present entries, in `snapshot` events; false by default. Not with `since`.
+      schema: { type: boolean }
+    LastEventId:
+      name: Last-Event-ID
+      in: header
+      description: What a browser sends when it reconnects. It overrides `since` and `initial`.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
+    WaitSeconds:
+      name: wait_seconds
+      in: query
+      description: How long to wait for a commit, in addition to the request timeout; 30 by default.
+      schema: { type: integer, format: int32, minimum: 0, maximum: 600 }
     At:
       name: at
       in: query
@@ -2165,6 +2262,43 @@ components:
         next_cursor: { type: string, description: Absent on the last page. }
         version: { type: string, description: The version of the snapshot that all pages show. }
       example: { entries: [{ key: a, value: '1', version: '7' }], version: '9' }
+    KeyChange:
+      type: object
+      description: What a transaction has done to one key. No values with `keys_only`.
+      required: [kind]
+      properties:
+        kind: { type: string, description: '`put`, `delete` or `expire`.' }
+        key: { type: string }
+        key_base64: { type: string }
+        value: { type: string }
+        value_base64: { type: string }
+        expires_at: { type: string, format: date-time, description: Absent if the value never expires. }
+        previous: { $ref: '#/components/schemas/KvEntry' }
+      example: { kind: put, key: users/42, value: ada, previous: { value: eve, version: '7' } }
+    CommitChanges:
+      type: object
+      required: [version, changes]
+      properties:
+        version: { type: string }
+        changes: { type: array, description: In the order of their keys., items: { $ref: '#/components/schemas/KeyChange' } }
+      example: { version: '9', changes: [{ kind: delete, key: users/42 }] }
+    CommitList:
+      type: object
+      required: [commits, version]
+      properties:
+        commits: { type: array, items: { $ref: '#/components/schemas/CommitChanges' } }
+        version: { type: string, description: 'No change up to this version is missing. It is the next `since`.' }
+      example: { commits: [], version: '9' }
+    WatchEvent:
+      type: object
+      required: [event]
+      properties:
+        event: { type: string, description: '`snapshot`, `progress`, `commit` or `problem`.' }
+        version: { type: string, description: 'Where to resume, except in a `snapshot`. A `problem` before the first `progress` has none.' }
+        entries: { type: array, description: Of a snapshot., items: { $ref: '#/components/schemas/KvEntry' } }
+        changes: { type: array, description: Of a commit., items: { $ref: '#/components/schemas/KeyChange' } }
+        problem: { $ref: '#/components/schemas/Problem' }
+      example: { event: progress, version: '9' }
     KvKeyCount:
       type: object
       required: [count, version]
@@ -2845,6 +2979,8 @@ components:
         undo_changes_listed: { type: integer, format: int64, description: 'The changes that the dry run of an undo lists.' }
         history_seconds_min: { type: integer, format: int64 }
         history_seconds_max: { type: integer, format: int64 }
+        watches: { type: integer, format: int64, description: 'The watches and waiting requests for changes of a node.' }
+        changes_wait_seconds: { type: integer, format: int64 }
         idempotency_key_bytes: { type: integer, format: int64 }
         idempotency_answer_bytes: { type: integer, format: int64, description: 'The results of a request with an Idempotency-Key.' }
         idempotency_seconds: { type: integer, format: int64, description: 'How long the outcome of such a request is kept.' }
@@ -2882,6 +3018,8 @@ components:
         undo_changes_listed: 1000
         history_seconds_min: 60
         history_seconds_max: 2592000
+        watches: 20000
+        changes_wait_seconds: 600
         idempotency_key_bytes: 255
         idempotency_answer_bytes: 65536
         idempotency_seconds: 86400
@@ -3363,7 +3501,7 @@ components:
         retry_after: { type: integer, format: int32, description: 'Seconds to wait, as in Retry-After.' }
         actual_etag: { type: string, description: 'With `precondition_failed`, the etag of the current value.' }
         actual_version: { type: string, description: 'With `precondition_failed`, the version of the current value.' }
-        oldest_version: { type: string, description: 'With `snapshot_expired`, the oldest readable version.' }
+        oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
         txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key; see resolveTxn.' }
         key: { type: string, description: 'With `not_a_number` and `number_overflow`, the versioned key.' }
         key_base64: { type: string }

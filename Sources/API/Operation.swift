@@ -8,6 +8,7 @@ package import Transactions
 
 package enum Operation: Hashable, Sendable {
     case commands(CommandRequest)
+    indirect case watch(WatchRequest)
     case limits(pretty: Bool)
     case status(pretty: Bool)
     case root(pretty: Bool)

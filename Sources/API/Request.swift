@@ -48,6 +48,7 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case idempotencyKey = "idempotency-key"
     case ifMatch = "if-match"
     case ifNoneMatch = "if-none-match"
+    case lastEventID = "last-event-id"
     case origin
     case requestID = "martlet-request-id"
     case requestTimeout = "request-timeout"
@@ -58,7 +59,7 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     /// 9110 §5.3), or only identify the request.
     var isSingular: Bool {
         switch self {
-        case .contentType, .contentRange, .idempotencyKey, .requestTimeout: true
+        case .contentType, .contentRange, .idempotencyKey, .lastEventID, .requestTimeout: true
         default: false
         }
     }

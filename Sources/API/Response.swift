@@ -8,6 +8,7 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
     case text = "text/plain; charset=utf-8"
     case yaml = "application/yaml"
     case ndjson = "application/x-ndjson"
+    case events = "text/event-stream"
     case html = "text/html; charset=utf-8"
     case css = "text/css; charset=utf-8"
     case javaScript = "text/javascript; charset=utf-8"
@@ -20,7 +21,7 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics, .html, .css, .javaScript:
             true
-        case .bytes, .text: false
+        case .bytes, .text, .events: false
         }
     }
 }

@@ -29,6 +29,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case settings
     case locks
     case storedVersions
+    case watch
+    case changes
     case limits
     case status
     case root
@@ -86,6 +88,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .tokens, .token, .ownToken,
             .page, .unknown:
             nil
+        case .watch, .changes: nil
         }
     }
 
@@ -103,6 +106,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawCompareAndSwap: "/v1/raw/cas"
         case .rawTouch: "/v1/raw/touch"
         case .rawIncrement: "/v1/raw/increment"
+        case .watch: "/v1/watch"
+        case .changes: "/v1/changes"
         case .limits: "/v1/limits"
         case .status: "/v1/status"
         case .root: "/"
@@ -144,6 +149,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .regions, .region, .moves, .page:
             [.get, .head]
+        case .watch, .changes: [.get]
         case .stores: [.get, .head, .post]
         case .store: [.delete, .patch]
         case .drain: [.post, .delete]
@@ -173,6 +179,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             false
+        case .watch, .changes: false
         }
     }
 

@@ -79,6 +79,7 @@ package struct Router: Sendable {
             guard let versioned = route.versioned else { throw Route.notFound(tail) }
             let made = try versionedRequest(versioned, request, tail: tail, query: query)
             return versioned == .settings ? try settings(request, then: made) : .commands(made)
+        case .watch, .changes: return .watch(try watch(route, request, query: query))
         case .limits: return .limits(pretty: try pretty(query))
         case .status: return .status(pretty: try pretty(query))
         case .root: return .root(pretty: try pretty(query))

@@ -12,6 +12,8 @@ package enum Command: Hashable, Sendable {
     indirect case transaction(Transaction)
     /// A step of two-phase commit, which only gateways create.
     indirect case commitStep(CommitStep)
+    /// A read of the change feed, which only gateways create. It is alone in its request.
+    indirect case feed(FeedStep)
     /// A step of a raw range delete that spans regions. Only gateways create it.
     indirect case rangeDeletion(DeletionStep)
 }

@@ -10,7 +10,7 @@ extension Command {
         switch self {
         case .raw(let command): command.range
         case .rangeDeletion(let step): step.keys
-        case .transaction, .commitStep: nil
+        case .transaction, .commitStep, .feed: nil
         }
     }
 
@@ -21,6 +21,7 @@ extension Command {
     package var versionedExtent: KeyRange? {
         if case .transaction(let transaction) = self { return transaction.extent }
         if case .commitStep(let step) = self { return step.extent }
+        if case .feed(let step) = self { return step.extent }
         return nil
     }
 

@@ -12,6 +12,7 @@ extension Command {
     package enum Kind: UInt64, CaseIterable, Hashable, Sendable {
         case get, put, delete, swap, scan, count, deleteRange, touch, increment
         case transaction, commitStep, rangeDeletion
+        case feed = 40
     }
 
     package var kind: Kind {
@@ -19,6 +20,7 @@ extension Command {
         case .raw(let command): command.kind
         case .transaction: .transaction
         case .commitStep: .commitStep
+        case .feed: .feed
         case .rangeDeletion: .rangeDeletion
         }
     }
@@ -29,6 +31,7 @@ extension Command {
         case .raw(let command): command.level
         case .transaction(let transaction): transaction.level
         case .commitStep(let step): step.level
+        case .feed: .services
         case .rangeDeletion: .regions
         }
     }
@@ -38,6 +41,7 @@ extension Command {
         case .raw(let command): command.isWrite
         case .transaction(let transaction): transaction.isWrite
         case .commitStep: true
+        case .feed: false
         case .rangeDeletion(let step): step.action != .readMarks
         }
     }
@@ -47,7 +51,7 @@ extension Command {
         switch self {
         case .raw(let command): command.needsCurrentValue
         case .transaction, .commitStep: true
-        case .rangeDeletion: false
+        case .rangeDeletion, .feed: false
         }
     }
 
@@ -56,7 +60,7 @@ extension Command {
         switch self {
         case .raw(let command): command.freesSpace
         case .transaction(let transaction): transaction.freesSpace
-        case .commitStep: false
+        case .commitStep, .feed: false
         case .rangeDeletion: true
         }
     }

@@ -10,6 +10,7 @@ package enum Outcome: Hashable, Sendable {
     indirect case transaction(TransactionOutcome)
     /// The outcome of a step, or `blocked` for a latest read. Clients never receive it.
     indirect case commitStep(StepOutcome)
+    indirect case feed(FeedOutcome)
     indirect case rangeDeletion(DeletionOutcome)
     indirect case refused(Refusal)
     /// A value has expired by the clock but not by the record (`ReadTime`). Only the shard receives
@@ -26,6 +27,7 @@ extension Outcome {
         case .raw(let outcome): outcome.level
         case .transaction, .ruled, .expiryUnrecorded: .versions
         case .commitStep: .commits
+        case .feed: .services
         case .rangeDeletion: .regions
         case .refused(let refusal): refusal.level
         }
@@ -38,7 +40,7 @@ extension Outcome {
         if self.level <= level { return self }
         switch self {
         case .refused, .raw(.notIncremented): return .refused(.noLeader)
-        case .raw, .transaction, .commitStep, .rangeDeletion, .expiryUnrecorded, .ruled:
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .expiryUnrecorded, .ruled:
             return .refused(.outcomeUnknown("the answer needs a later version of Martlet"))
         }
     }
@@ -65,6 +67,7 @@ extension Outcome {
         case .raw(let outcome): outcome.byteCount
         case .transaction(let outcome): outcome.byteCount
         case .commitStep(let outcome): outcome.byteCount
+        case .feed(let outcome): outcome.byteCount
         case .rangeDeletion, .refused, .expiryUnrecorded, .ruled: 0
         }
     }
@@ -95,7 +98,7 @@ extension Outcome {
         case .raw(let outcome): outcome.mayHaveWritten
         // Only the gateway knows whether a transaction was a read.
         case .transaction, .commitStep, .rangeDeletion: true
-        case .refused, .expiryUnrecorded, .ruled: false
+        case .feed, .refused, .expiryUnrecorded, .ruled: false
         }
     }
 }

@@ -125,7 +125,7 @@ package struct BatchCoordinator: Sendable {
             case .refused(.outcomeUnknown): return nil
             // This write was not carried out either, and its outcome is final.
             case .refused(.notUnderstood): break
-            case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion,
+            case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion,
                 .refused:
                 if refused.contains(key) { return nil }
             }

@@ -69,6 +69,8 @@ package struct TwoPhaseCommit: Sendable {
         var failure: TransactionOutcome?
         /// Whether every part may still get a lock with a `minCommit`.
         var isAsync = false
+        /// What the prewrites of such an attempt name as the keys of the transaction.
+        var writes: [KeyRange]?
         /// The commit timestamp while parts are revised, and the parts that were not sent yet.
         var revision: (version: Timestamp, parts: [Int])?
     }
@@ -158,6 +160,7 @@ package struct TwoPhaseCommit: Sendable {
         attempt = Attempt(prepared: anchors.map { _ in nil })
         // No single part knows that the second branch is the right one.
         attempt.isAsync = plan?.allowsAsyncCommit == true && branch == .then
+        if attempt.isAsync { attempt.writes = plan?.writtenRanges(branch) }
         phase = .takingStartTimestamp
         effects.append(.send(.timestamp))
     }
@@ -178,6 +181,7 @@ package struct TwoPhaseCommit: Sendable {
                 id: lock(part), primary: lock(0), work: plan.work(ofPart: part, branch),
                 canWait: isAtOnce ? part == anchors.count - 1 : isAlone)
             prewrite.isAsync = attempt.isAsync
+            prewrite.writes = attempt.writes
             if attempt.isAsync, part == 0 { prewrite.secondaries = Array(anchors.dropFirst()) }
             effects.append(.send(.prewrite(prewrite)))
         }
@@ -257,7 +261,7 @@ package struct TwoPhaseCommit: Sendable {
     /// It is taken after all prewrites, so every reader with a later timestamp finds all locks.
     private mutating func takeCommitTimestamp(_ effects: inout [Effect]) {
         phase = .takingCommitTimestamp
-        effects.append(.send(.timestamp))
+        effects.append(.send(.commitTimestamp(plan?.writtenRanges(branch))))
     }
 
     // MARK: Expiries

@@ -12,11 +12,13 @@ enum CommitStepRecord {
         bytes.appendMessage(number) { bytes in
             if let id = step.lock { bytes.appendField(1, lock: id) }
             switch step {
-            case .timestamp: break
+            case .timestamp: bytes.appendField(40, writes: [])
+            case .commitTimestamp(let writes): bytes.appendField(40, writes: writes)
             case .grant(let request):
                 bytes.appendField(2, varint: Kind.grant.rawValue)
                 bytes.appendField(9, varint: UInt64(request.count))
                 bytes.appendField(10, packed: request.holds.map(\.rawValue))
+                bytes.appendField(40, writes: request.writes)
             case .prewrite(let prewrite):
                 bytes.appendField(2, varint: Kind.prewrite.rawValue)
                 bytes.appendField(3, lock: prewrite.primary)
@@ -25,6 +27,7 @@ enum CommitStepRecord {
                 bytes.appendField(11, bool: prewrite.isAsync)
                 for key in prewrite.secondaries { bytes.appendField(12, optionalBytes: key.bytes) }
                 bytes.appendField(13, optionalVarint: prewrite.revisedAt?.rawValue)
+                bytes.appendField(40, writes: prewrite.writes)
             case .heartbeat: bytes.appendField(2, varint: Kind.heartbeat.rawValue)
             case .status: bytes.appendField(2, varint: Kind.status.rawValue)
             case .check: bytes.appendField(2, varint: Kind.check.rawValue)
@@ -50,6 +53,7 @@ enum CommitStepRecord {
         var outcome = Bytes()
         var count = 0
         var holds: [UInt64] = []
+        var writes: [KeyRange]?
         while let field = try reader.next() {
             switch field.number {
             case 1: id = try reader.lock(field)
@@ -65,18 +69,19 @@ enum CommitStepRecord {
             case 11: isAsync = try reader.bool(field)
             case 12: secondaries.append(Key(try reader.copied(field)))
             case 13: revisedAt = Timestamp(rawValue: try reader.varint(field))
+            case 40: writes = try reader.writes(field)
             default: try reader.skip(field)
             }
         }
         switch (Kind(rawValue: kind), id, primary) {
-        case (.timestamp, _, _): return .timestamp
+        case (.timestamp, _, _): return writes == [] ? .timestamp : .commitTimestamp(writes)
         case (.grant, _, _) where (1...Limits.timestampsPerGrant).contains(count):
-            return .grant(
-                TimestampRequest(count: count, holds: holds.map { Timestamp(rawValue: $0) }))
+            let held = holds.map { Timestamp(rawValue: $0) }
+            return .grant(TimestampRequest(count: count, holds: held, writes: writes))
         case (.prewrite, let id?, let primary?) where !work.isUndo:
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)
             (prewrite.isAsync, prewrite.secondaries) = (isAsync, secondaries)
-            prewrite.revisedAt = revisedAt
+            (prewrite.revisedAt, prewrite.writes) = (revisedAt, writes)
             return .prewrite(prewrite)
         case (.heartbeat, let id?, _): return .heartbeat(id)
         case (.status, let id?, _): return .status(id)
@@ -104,6 +109,7 @@ enum StepOutcomeRecord {
                 bytes.appendField(1, varint: Kind.granted.rawValue)
                 bytes.appendField(2, varint: grant.first.rawValue)
                 bytes.appendField(7, varint: grant.safePoint.rawValue)
+                bytes.appendField(40, bool: grant.isIndexed)
             case .prepared(let part):
                 bytes.appendField(1, varint: Kind.prepared.rawValue)
                 TransactionOutcomeRecord.append(part.outcome, 4, to: &bytes)
@@ -132,7 +138,7 @@ enum StepOutcomeRecord {
         var (kind, verdict, excess): (UInt64, UInt64, UInt64) = (0, 0, 0)
         var version = Timestamp.zero
         var part = PreparedPart()
-        var safePoint = Timestamp.zero
+        var grant = TimestampGrant(first: .zero, safePoint: .zero)
         var secondaries: [Key] = []
         while let field = try reader.next() {
             switch field.number {
@@ -142,9 +148,10 @@ enum StepOutcomeRecord {
             case 4: part.outcome = try TransactionOutcomeRecord.read(reader.message(field))
             case 5: part.validUntil = WallTime(milliseconds: try reader.varint(field))
             case 6: excess = try reader.varint(field)
-            case 7: safePoint = Timestamp(rawValue: try reader.varint(field))
+            case 7: grant.safePoint = Timestamp(rawValue: try reader.varint(field))
             case 8: part.minCommit = Timestamp(rawValue: try reader.varint(field))
             case 9: secondaries.append(Key(try reader.copied(field)))
+            case 40: grant.isIndexed = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -152,7 +159,9 @@ enum StepOutcomeRecord {
         switch Kind(rawValue: kind) {
         case .undecided: return .undecided
         case .timestamp: return .timestamp(version)
-        case .granted: return .granted(TimestampGrant(first: version, safePoint: safePoint))
+        case .granted:
+            grant.first = version
+            return .granted(grant)
         case .prepared where excess == 0 || part.excess != nil: return .prepared(part)
         case .recorded: return .recorded(part.outcome)
         case .blocked: return .blocked

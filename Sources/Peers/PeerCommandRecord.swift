@@ -14,6 +14,7 @@ enum PeerCommandRecord {
             case .transaction(let transaction):
                 TransactionRecord.append(transaction, 17, to: &bytes)
             case .commitStep(let step): CommitStepRecord.append(step, 18, to: &bytes)
+            case .feed(let step): FeedStepRecord.append(step, 40, to: &bytes)
             case .rangeDeletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
             }
         }
@@ -98,6 +99,7 @@ enum PeerCommandRecord {
         var dryRun = false
         var transaction: Transaction?
         var step: CommitStep?
+        var feed: FeedStep?
         var deletion: DeletionStep?
         var delta: Int64 = 0
     }
@@ -127,6 +129,7 @@ enum PeerCommandRecord {
             case 17: fields.transaction = try TransactionRecord.read(reader.message(field))
             case 18: fields.step = try CommitStepRecord.read(reader.message(field))
             case 19: fields.deletion = try DeletionStepRecord.read(reader.message(field))
+            case 40: fields.feed = try FeedStepRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -182,15 +185,10 @@ enum PeerCommandRecord {
                 .increment(
                     RawIncrement(key: key, delta: fields.delta, timeToLive: fields.timeToLive)))
         case .transaction:
-            guard let transaction = fields.transaction else {
-                throw DecodeError(expected: "a transaction", offset: offset)
-            }
-            return .transaction(transaction)
+            return .transaction(try required(fields.transaction, "a transaction", at: offset))
         case .commitStep:
-            guard let step = fields.step else {
-                throw DecodeError(expected: "a step of a commit", offset: offset)
-            }
-            return .commitStep(step)
+            return .commitStep(try required(fields.step, "a step of a commit", at: offset))
+        case .feed: return .feed(try required(fields.feed, "a step of the feed", at: offset))
         case .rangeDeletion:
             guard let step = fields.deletion else {
                 throw DecodeError(expected: "a step of a deletion", offset: offset)
@@ -198,6 +196,13 @@ enum PeerCommandRecord {
             return .rangeDeletion(step)
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }
+    }
+
+    private static func required<Field>(
+        _ field: Field?, _ name: String, at offset: Int
+    ) throws(DecodeError) -> Field {
+        guard let field else { throw DecodeError(expected: name, offset: offset) }
+        return field
     }
 
     private static func condition(

@@ -174,7 +174,8 @@ package struct PeerEnvelope: Sendable {
         }
         // Shards rely on these properties.
         guard let first = commands.first, commands.count <= Limits.operationsPerBatch,
-            commands.allSatisfy({ $0.isWrite == first.isWrite })
+            commands.allSatisfy({ $0.isWrite == first.isWrite }),
+            commands.count == 1 || !commands.contains(where: { $0.kind == .feed })
         else {
             throw DecodeError(expected: "a request of reads or of writes", offset: start)
         }

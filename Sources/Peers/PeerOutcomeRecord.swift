@@ -12,6 +12,7 @@ enum PeerOutcomeRecord {
         case missing, found, written, deleted, conditionFailed, swapped, notSwapped, page, counted
         case measured, rangeDeleted, refused, touched, incremented, notIncremented
         case transaction, commitStep, rangeDeletion
+        case feed = 40
     }
 
     static func append(_ outcome: Outcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -25,6 +26,9 @@ enum PeerOutcomeRecord {
             case .commitStep(let outcome):
                 bytes.appendField(1, varint: Kind.commitStep.rawValue)
                 StepOutcomeRecord.append(outcome, 23, to: &bytes)
+            case .feed(let outcome):
+                bytes.appendField(1, varint: Kind.feed.rawValue)
+                FeedOutcomeRecord.append(outcome, 40, to: &bytes)
             case .rangeDeletion(let outcome):
                 bytes.appendField(1, varint: Kind.rangeDeletion.rawValue)
                 DeletionOutcomeRecord.append(outcome, 24, to: &bytes)
@@ -162,6 +166,7 @@ enum PeerOutcomeRecord {
         var expiresAt: WallTime?
         var transaction: TransactionOutcome?
         var step = StepOutcome.undecided
+        var feed = FeedOutcome.page(ChangePage())
         var deletion: DeletionOutcome?
         var lock: LockID?
         var regions: [RegionDescriptor] = []
@@ -201,6 +206,7 @@ enum PeerOutcomeRecord {
             case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
             case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
             case 31: fields.lock = try reader.lock(field)
+            case 40: fields.feed = try FeedOutcomeRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -240,6 +246,7 @@ enum PeerOutcomeRecord {
             }
             return .transaction(outcome)
         case .commitStep: return .commitStep(fields.step)
+        case .feed: return .feed(fields.feed)
         case .rangeDeletion:
             guard let outcome = fields.deletion else {
                 throw DecodeError(expected: "the outcome of a deletion", offset: offset)

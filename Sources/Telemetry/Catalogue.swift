@@ -5,7 +5,7 @@
 
 extension Metric {
     package static let all: [Metric] =
-        process + http + access + operations + raft + placement + peers + storage + engine
+        process + http + access + operations + watches + raft + placement + peers + storage + engine
 
     // MARK: Build and process
 

@@ -37,6 +37,7 @@ struct RawNode {
                 return Response(problem, requestID: id)
             }
             return respond(to: raw, with: try raw.commands.map(run), requestID: id)
+        case .success(.watch(let watch)): return watch.format.head(requestID: id)
         case .success(.limits(let pretty)): return .limits(pretty: pretty, requestID: id)
         case .success(.root(let pretty)):
             return .root(version: "0.1.0", pretty: pretty, requestID: id)
@@ -113,7 +114,7 @@ struct RawNode {
             case .increment(let increment): return try write(raw, increment.key)
             }
         case .transaction(let transaction): return try carryOut(transaction)
-        case .commitStep, .rangeDeletion: fatalError("only gateways create steps")
+        case .commitStep, .feed, .rangeDeletion: fatalError("only gateways create steps")
         }
     }
 

@@ -261,7 +261,8 @@ def main():
     for what, count in wrong.most_common(40):
         print(f"{count}x {what}\n    first for {examples[what]}")
     if "--every-operation" in sys.argv:
-        for missing in sorted(set(contract.operations) - succeeded):
+        # Only complete answers are recorded, and that of a watch never ends.
+        for missing in sorted(set(contract.operations) - succeeded - {("GET", "/v1/watch")}):
             wrong[missing] += 1
             print("never succeeded:", *missing)
     if wrong or "--quiet" not in sys.argv:

@@ -75,6 +75,20 @@ def pages():
     same(kv.count_keys(prefix="page/", at=version).count, 5)
 
 
+def changes() -> None:
+    since = kv.list_changes(prefix="watched/", wait_seconds=0).version
+    first = kv.put_entry(models.KvWrite(key="watched/a", value="1", ttl_seconds=3600)).version
+    last = transactions.run_txn(models.Txn(then=[
+        op("put", key="watched/b", value_base64="/w=="), op("delete", key="watched/a")])).version
+    found = kv.list_changes(prefix="watched/", since=since, previous=True)
+    same([commit.version for commit in found.commits], [first, last])
+    deleted, put = found.commits[1].changes
+    same((deleted.kind, deleted.key, deleted.previous.value), ("delete", "watched/a", "1"))
+    same((put.kind, put.value_base64, put.previous), ("put", "/w==", None))
+    same(kv.list_changes(key="watched/a", since=found.version, wait_seconds=0).commits, [])
+    fails(400, "invalid_argument", kv.watch_keys, since=since, initial=True)
+
+
 def numbers():
     same(kv.increment_key(models.KvIncrement(key="n", delta=41)).value, "41")
     same(kv.increment_key(models.KvIncrement(key="n")).value, "42")
@@ -212,7 +226,7 @@ def replays():
 
 if __name__ == "__main__":
     for part in [
-            values, entries, pages, numbers, optimism, repetition, replays, diagnostics,
+            values, entries, pages, changes, numbers, optimism, repetition, replays, diagnostics,
             transfers, settings, undo]:
         part()
         print(part.__name__, flush=True)

@@ -135,6 +135,19 @@ def judge_undo(raw):
         raise Wrong("a version is one that an answer told")
 
 
+def judge_changes(query: dict[str, object]) -> None:
+    fields = decoded(query)
+    if any(len(fields.get(name, b"")) > KEY_BYTES for name in ("key", *BOUNDS)):
+        raise Wrong("keys and bounds are limited in bytes")
+    if "key" in fields and (not fields["key"] or fields.keys() & {*BOUNDS}):
+        raise Wrong("a key that is not empty, or bounds")
+    judge_range("scan", fields)
+    if fields.get("end") and fields.get("start") == fields["end"]:
+        raise Wrong("a watched range is not empty")
+    if "since" in fields:
+        raise Wrong("a version is one that an answer told")
+
+
 def judge_comparison(raw):
     fields = decoded(raw)
     if not 0 < len(fields.get("key", b"")) <= KEY_BYTES:
@@ -242,6 +255,8 @@ def broken_rule(case):
             judge_range("scan", query)
             if keys := {name: query[name] for name in query.keys() & {"key", "key_base64"}}:
                 judge(RAW, "get", keys)
+        if case.path == "/v1/changes":
+            judge_changes(query)
         if case.path == "/v1/version" and query.keys() & {"time", "age_seconds"}:
             raise Wrong("a time that is over, or an age")
         if where in LISTS and isinstance(case.body, dict):
@@ -286,6 +301,11 @@ def map_case(context, case):
 @schemathesis.hook
 def before_call(context, case, kwargs):
     """Examples, and requests that are wrong elsewhere, do not pass map_case."""
+    if case.path == "/v1/changes":
+        # Nothing would end the wait. A wait that is refused stays as it is.
+        wait = str((case.query or {}).get("wait_seconds", 30))
+        if re.fullmatch(r"\d+(\.0+)?", wait) and float(wait) <= 600:
+            case.query = (case.query or {}) | {"wait_seconds": 0}
     if case.path == "/v1/stores" and isinstance(case.body, dict):
         if ADDRESS.fullmatch(str(case.body.get("address"))):
             # The node connects to a joining store, so the address is a closed loopback port.
@@ -326,7 +346,7 @@ def filter_failure(context, failure, case, response):
         return False
     if name == "RejectedPositiveData" and response.status_code == 410:
         # So is whether the history reaches back to the state that a request names.
-        return case.path not in ("/v1/version", "/v1/commit", "/v1/undo")
+        return case.path not in ("/v1/version", "/v1/commit", "/v1/undo", "/v1/changes")
     if name == "RejectedPositiveData" and response.status_code in (400, 404, 413):
         return broken_rule(case) is None
     if name == "ServerError" and response.status_code == 504:

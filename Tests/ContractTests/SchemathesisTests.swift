@@ -9,13 +9,14 @@ import Testing
     ///
     /// Without failpoints, of which a random one would break the node under test, and without
     /// single tokens, of which a random admin would lock the test out.
+    /// Watches never end, and /v1/changes has the same parameters.
     @Test func allChecksPass() throws {
         try RecordedNode.run { node in
             let program = try Tool.python(
                 tool: "schemathesis", "--config-file", "Tests/Contract/schemathesis.toml", "run",
                 "openapi.yaml", "--url", node.url, "--checks", "all", "--no-color",
                 "--generation-database", "none", "--exclude-path-regex",
-                "^/v1/(debug/failpoints|tokens/)"
+                "^/v1/(debug/failpoints|tokens/|watch$)"
             ).with("PYTHONDONTWRITEBYTECODE", "1")
             let outcome = try program.run(within: .seconds(240))
             #expect(outcome.status == 0, "\(outcome.text.suffix(20_000))\(outcome.messages)")

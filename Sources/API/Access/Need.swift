@@ -48,6 +48,7 @@ extension Route {
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .value, .entry, .scan, .count, .batch,
             .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions:
             .keys
+        case .watch, .changes: .keys
         case .metrics, .status: .role(.monitor)
         case .settings: .role(method.isSafe ? .monitor : .operator)
         // A store that joins receives data and the peer secret.
@@ -68,6 +69,7 @@ extension Operation {
     package func forEachDemand(_ visit: (Demand) -> Void) {
         switch self {
         case .commands(let request): request.forEachDemand(visit)
+        case .watch(let watch): visit(.range(.read, .versioned, watch.range))
         case .readiness(let verbose): if verbose { visit(.role(.monitor)) }
         case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,
             .failpoints, .tokens:
@@ -80,6 +82,7 @@ extension Operation {
     package var isLasting: Bool {
         switch self {
         case .commands(let request): request.isStreamed
+        case .watch: true
         case .limits, .status, .root, .openAPI, .page, .liveness, .readiness, .metrics, .problem,
             .stores, .failpoints, .tokens:
             false
@@ -103,7 +106,7 @@ extension CommandRequest {
             case .raw(let raw): visit(raw.demand)
             case .transaction(let transaction): transaction.forEachDemand(visit)
             // No request is parsed into these.
-            case .commitStep, .rangeDeletion: visit(.role(.admin))
+            case .commitStep, .feed, .rangeDeletion: visit(.role(.admin))
             }
         }
     }

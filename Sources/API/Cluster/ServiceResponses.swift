@@ -3,6 +3,7 @@ package import Base
 private import COpenAPI
 internal import Placement
 package import Telemetry
+internal import Transactions
 
 extension Response {
     /// Links for the first request of a new user.
@@ -28,6 +29,8 @@ extension Response {
             json.member("versioned_entry", VersionedRoute.entry.rawValue + "?key=")
             json.member("versioned_scan", VersionedRoute.scan.rawValue + "?prefix=")
             json.member("versioned_count", VersionedRoute.count.rawValue + "?prefix=")
+            json.member("watch", Route.watch.template + "?prefix=")
+            json.member("changes", Route.changes.template + "?prefix=&since=")
             json.member("current_version", VersionedRoute.version.rawValue)
             json.member("transaction", VersionedRoute.transaction.rawValue)
             json.member("undo", VersionedRoute.undo.rawValue)
@@ -88,6 +91,8 @@ extension Response {
             json.member("undo_changes_listed", Limits.changesListed)
             json.member("history_seconds_min", Limits.historySeconds.lowerBound)
             json.member("history_seconds_max", Limits.historySeconds.upperBound)
+            json.member("watches", Limits.watches)
+            json.member("changes_wait_seconds", Limits.changesWaitSecondsMax)
             json.member("idempotency_key_bytes", Limits.idempotencyKeyBytes)
             json.member("idempotency_answer_bytes", Limits.outcomeBytes)
             json.member("idempotency_seconds", Limits.outcomeKeptSeconds)

@@ -55,6 +55,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
     case stream
+    case since, initial, previous, wait
     case replicas, spreadBy, replaceAfter, moveRate, balance
     case empty
     case fromStoreID, toStoreID
@@ -135,6 +136,10 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .greater: "greater"
         case .atLeast: "at_least"
         case .stream: "stream"
+        case .since: "since"
+        case .initial: "initial"
+        case .previous: "previous"
+        case .wait: "wait_seconds"
         case .replicas: "replicas"
         case .spreadBy: "spread_by"
         case .replaceAfter: "replace_after_seconds"

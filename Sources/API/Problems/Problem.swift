@@ -55,6 +55,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case notANumber = "not_a_number"
     case numberOverflow = "number_overflow"
     case versionExpired = "snapshot_expired"
+    case historyLost = "history_lost"
     case transactionConflict = "txn_conflict"
     case transactionAborted = "txn_aborted"
     case outcomeExpired = "outcome_expired"
@@ -102,7 +103,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .notLeader, .notANumber, .numberOverflow, .transactionConflict, .transactionAborted:
             409
         case .methodNotAllowed: 405
-        case .versionExpired, .outcomeExpired: 410
+        case .versionExpired, .outcomeExpired, .historyLost: 410
         case .requestTimeout: 408
         case .unsupportedMediaType: 415
         case .preconditionFailed: 412
@@ -140,6 +141,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
+        case .historyLost: "no"
         }
     }
 
@@ -176,7 +178,7 @@ package struct Problem: Error, Hashable, Sendable {
     package var actualEntityTag: String?
     /// For `precondition_failed` in the versioned space: the current version.
     package var actualVersion: String?
-    /// For `snapshot_expired`: the oldest readable version.
+    /// For `snapshot_expired` and `history_lost`: the oldest readable version.
     package var oldestVersion: String?
     /// For `txn_conflict`: some of the keys that other clients have changed.
     package var conflicts: [ConflictingKey] = []

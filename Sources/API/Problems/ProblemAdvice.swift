@@ -116,6 +116,9 @@ extension ProblemCode {
         case .versionExpired:
             "The version is older than the retained history. oldest_version is the oldest readable "
                 + "one; a new scan or GET /v1/version uses the newest."
+        case .historyLost:
+            "The changes after since are no longer retained. Read the present state again, with "
+                + "GET /v1/watch?initial=true. The setting history_seconds keeps more."
         case .preconditionFailed:
             "If-Match, If-None-Match, if_etag or if_absent did not hold; nothing was written. "
                 + "actual_etag is the tag of the current value; it is omitted if the key is absent."

@@ -19,7 +19,7 @@ func valueResponse(
             return .unexpected(requestID)
         }
     case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion:
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion:
         return .unexpected(requestID)
     }
     let fingerprint = known ?? Fingerprint(of: found.value)
@@ -182,7 +182,8 @@ private struct BatchWriter {
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .raw, .transaction, .commitStep, .rangeDeletion, .refused, .expiryUnrecorded, .ruled:
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .refused, .expiryUnrecorded,
+            .ruled:
             json.member("ok", true)
             writeResult(
                 of: outcome.withoutPrevious, item, forcesBase64: answer.forcesBase64, to: &json)
@@ -210,7 +211,8 @@ extension Outcome {
                 .rangeDeleted, .touched, .incremented, .notIncremented:
                 self
             }
-        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused: self
+        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .refused:
+            self
         }
     }
 }
@@ -231,7 +233,7 @@ private func problem(
         }
     case .expiryUnrecorded: .valueMissing
     case .refused(let refusal): Problem(refusal)
-    case .transaction, .ruled, .commitStep, .rangeDeletion: nil
+    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion: nil
     }
 }
 
@@ -249,7 +251,7 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
             .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
             128
         }
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .rangeDeletion, .refused: 128
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .refused: 128
     }
 }
 

@@ -27,6 +27,7 @@ extension Router {
             case .rawTouch: try alone(.touch, request)
             case .rawIncrement: try alone(.increment, request)
             case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+                .watch, .changes,
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
@@ -111,6 +112,7 @@ extension Router {
         case .rawDeleteRange, .rawTouch, .rawIncrement: return FieldNames(.pretty)
         case .rawBatch, .rawCompareAndSwap: return shown
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+            .watch, .changes,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,

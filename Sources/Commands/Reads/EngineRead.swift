@@ -25,6 +25,7 @@ package enum EngineRead: Hashable, Sendable {
     indirect case garbage(Timestamp, from: GarbageSearch.Cursor, GarbageSearch.Scope)
     /// At most `limit` versioned values that expire between the two times.
     indirect case expiries(from: WallTime, through: WallTime, limit: Int)
+    indirect case changes(ChangeRead)
     /// The stored locks with anchors in this range.
     case locks(KeyRange)
 
@@ -79,6 +80,9 @@ package enum EngineRead: Hashable, Sendable {
                 try EngineRead.ruling(
                     of: step, engine.view(), wall: wall, records: time.group.records,
                     limits: limits, isWanted))
+        case .changes(let read):
+            return try read.run(
+                on: view ?? engine.view(), of: time.group.records, tier: tier, isWanted)
         case .locks(let keys):
             return try PartLock.all(of: keys, in: engine.view(), tier: tier).map {
                 .ruled(.locks($0))
@@ -114,7 +118,8 @@ package enum EngineRead: Hashable, Sendable {
             return try EngineRead.count(range, of: view, by: expiry, tier: tier, isWanted)
         case .countForDelete(let range):
             return try EngineRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
-        case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks:
+        case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks,
+            .changes:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }

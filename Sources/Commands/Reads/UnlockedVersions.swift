@@ -14,7 +14,12 @@ extension GarbageSearch {
         from start: Cursor, over view: any EngineView, _ isWanted: () -> Bool
     ) throws(StorageError) -> Finding {
         guard let ages = scope.outcomes else {
-            return try step(from: start, over: view, isWanted: isWanted)
+            let index = try stepOverChanges(from: start, over: view)
+            guard index.next == nil else { return index }
+            var finding = try step(from: start, over: view, isWanted: isWanted)
+            finding.keys += index.keys
+            finding.latest = max(finding.latest, index.latest)
+            return finding
         }
         let search = OutcomeSearch(
             safePoint: safePoint, ages: ages, scope: scope, hasSettings: records == .first)

@@ -143,7 +143,7 @@ extension EngineRead {
             return .stepped(
                 try FinishRule.decide(
                     id, verdict, outcome: outcome, in: view, records: records, limits: limits))
-        case .timestamp, .grant, .heartbeat:
+        case .timestamp, .commitTimestamp, .grant, .heartbeat:
             invariant(false, "the leader answers these steps without a read")
             return .unwanted
         }

@@ -22,6 +22,7 @@ package final class HTTP1Session {
         var isServed = false
         /// Whether the request changes nothing on the server (RFC 9110 §9.2.1).
         var isSafe = true
+        var isLongPoll = false
         /// Whether the client accepts gzip.
         var takesGzip = false
         /// The origin of the web page that sent the request and may read the response.
@@ -200,6 +201,7 @@ package final class HTTP1Session {
         if !exchanges[last].persists { acceptsInput = false }
         exchanges[last].takesGzip = AcceptEncoding.takesGzip(request.headers)
         exchanges[last].isSafe = request.method.isSafe
+        exchanges[last].isLongPoll = request.isLongPoll
         if let problem = state.finishUndoing(
             &request, by: decoder, held: &exchanges[last].held)
         {
@@ -265,6 +267,8 @@ package final class HTTP1Session {
     package func inputEnded() {
         hasInputEnded = true
         cancelStreams()
+        // It would keep its connection for minutes.
+        if exchanges.first?.isLongPoll == true, exchanges[0].isServed { closing = .byClient }
         guard acceptsInput else { return }
         acceptsInput = false
         if receiving != nil, let last = exchanges.popLast() { state.releaseRequestBytes(last.held) }

@@ -54,6 +54,7 @@ extension ContentType {
         case .text: "text/plain; charset=utf-8"
         case .yaml: "application/yaml"
         case .ndjson: "application/x-ndjson"
+        case .events: "text/event-stream"
         case .html: "text/html; charset=utf-8"
         case .css: "text/css; charset=utf-8"
         case .javaScript: "text/javascript; charset=utf-8"

@@ -12,6 +12,7 @@
 ///     Routing/        regions and leaders, and what follows a refusal or a lost connection
 ///     Coordinators/   commits, range deletes and runs that span regions, and their steps
 ///     Streams/        responses that are sent in parts, and the scans that feed them
+///     Watches/        watches, and the rounds that read their changes
 ///     Service/        health, status, and the requests that the host answers
 ///
 /// It leaves out bytes on the wire (`HTTP`), what the routes and answers look like (`API`), and
@@ -54,6 +55,8 @@ package struct Gateway {
 
     var streams = ResponseStreams()
     var scans: [ExchangeID: ScanStream] = [:]
+    var watches: Watches
+    var feed: ChangeFeed
 
     var health = NodeHealth()
     var counters = GatewayCounters()
@@ -65,8 +68,8 @@ package struct Gateway {
     package init(
         address: UnitAddress, cores: Int = 1, info: NodeInfo, tokens: TokenTable? = nil,
         turnWeightLimit: Int = Limits.batchWeightPerTurn,
-        commitLimits: CommitLimits = CommitLimits(), mutations: Mutations = Mutations(),
-        generator: inout SeededGenerator
+        commitLimits: CommitLimits = CommitLimits(), feedLimits: FeedLimits = FeedLimits(),
+        mutations: Mutations = Mutations(), generator: inout SeededGenerator
     ) {
         self.address = address
         self.cores = cores
@@ -81,6 +84,8 @@ package struct Gateway {
         commits = HostedCommits(limits: commitLimits, mutations: mutations)
         steps = PendingSteps(address: address)
         oracleCalls = OracleCalls(mutations: mutations)
+        watches = Watches(limits: feedLimits, cores: cores)
+        feed = ChangeFeed(limits: feedLimits, mutations: mutations)
         health.note(.tokensConfirmed(tokens == nil))
     }
 
@@ -91,15 +96,20 @@ package struct Gateway {
     }
 
     private var workDeadline: Instant? {
-        if requests.isEmpty, streams.isEmpty { return isCoordinating ? coordinatorsDeadline : nil }
+        if requests.isEmpty, streams.isEmpty, watches.isEmpty {
+            return isCoordinating ? coordinatorsDeadline : nil
+        }
         let waiting = min(parked.nextDeadline, turn.nextDeadline, streams.nextDeadline)
-        let next = min(requests.nextDeadline, coordinatorsDeadline, waiting)
+        let watching = min(watches.nextDeadline, feed.nextDeadline)
+        let next = min(requests.nextDeadline, coordinatorsDeadline, waiting, watching)
         // Streams that wait for their clients have no deadline.
         return requests.isEmpty && next == .distantFuture ? nil : next
     }
 
     /// Whether every request has its answer.
-    package var isIdle: Bool { requests.isEmpty && streams.isEmpty && !isCoordinating }
+    package var isIdle: Bool {
+        requests.isEmpty && streams.isEmpty && watches.isEmpty && !isCoordinating
+    }
 
     package mutating func step(
         _ event: consuming Event, at now: Now, into effects: inout Effects
@@ -131,6 +141,8 @@ package struct Gateway {
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
+        case .writable(let exchange) where watches[exchange] != nil:
+            resumeWatch(exchange, at: now, into: &effects)
         case .writable(let exchange): resumeStream(exchange, at: now, into: &effects)
         case .deadlineReached:
             reachAccessDeadline(at: now, into: &effects)
@@ -139,6 +151,7 @@ package struct Gateway {
             if parked.isDue(at: now.instant) { resend(parked.takeAll(), at: now, into: &effects) }
             sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
+            if !watches.isEmpty { continueDueWatches(at: now, into: &effects) }
             feedDeferredStreams(at: now, into: &effects)
         case .turnEnded: turn.endTurn()
         case .peerLost(let store): lost(store, at: now, into: &effects)
@@ -154,6 +167,7 @@ package struct Gateway {
         case .outside(let claim): health.note(.claimed(claim))
         case .stopping:
             health.note(.stopping)
+            stopWatches(at: now, into: &effects)
             stopStreams(at: now, into: &effects)
         case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
             .placement:
@@ -201,6 +215,8 @@ package struct Gateway {
             }
             return CommandQuestion(
                 context: context, request: request, deadline: deadline(routed.timeout, at: now))
+        case .success(.watch(let request)):
+            openWatch(request, context, timeout: routed.timeout, at: now, into: &effects)
         case .success(.metrics(let format)):
             let token = askHost(.metrics(format), context, within: routed.timeout, at: now)
             effects.append(.scrape(token))
@@ -378,12 +394,5 @@ package struct Gateway {
             code: response.problem, failure: failure, requestID: context.requestID,
             nanoseconds: duration, responseBytes: response.body.count)
         effects.append(.respond(context.exchange, response, record))
-    }
-}
-
-extension Outcome {
-    /// Why the store failed at a command.
-    var failure: String? {
-        if case .refused(.storageFailed(let reason)) = self { reason } else { nil }
     }
 }

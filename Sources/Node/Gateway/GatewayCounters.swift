@@ -50,6 +50,8 @@ package struct GatewayCounters: Sendable {
     /// Completed reads that were refused because too many large responses were queued.
     var answersRefused: UInt64 = 0
     var commits = CommitCounters()
+    var watchDelay = Histogram(.requestDuration)
+    var watchCommits: UInt64 = 0
 
     init() {}
 
@@ -91,6 +93,8 @@ package struct GatewayCounters: Sendable {
         scrape.add(.requestsCancelled, cancelled)
         scrape.add(.leaderWaits, leaderWaits)
         commits.measure(into: &scrape)
+        scrape.add(.watchDelay, watchDelay)
+        scrape.add(.watchCommits, watchCommits)
         for result in Forwarding.allCases {
             scrape.add(.forwarded, forwarded[result] ?? 0, [result.rawValue])
         }
@@ -103,5 +107,6 @@ extension Gateway {
         counters.measure(into: &scrape)
         scrape.add(.httpRequestsInFlight, UInt64(requests.count))
         scrape.add(.httpStreamsOpen, UInt64(streams.count))
+        scrape.add(.watchesOpen, UInt64(watches.count))
     }
 }

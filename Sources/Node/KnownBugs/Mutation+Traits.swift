@@ -92,6 +92,17 @@ extension Mutation {
         }
     }
 
+    /// Whether it shows only where clients watch keys.
+    package var isOfWatches: Bool {
+        switch self {
+        case .asyncPartNamesOnlyItself, .recentWritesBeginEmpty, .mergedWatchRepeats,
+            .childTrustsEmptyIndex, .cleanupPassesExpiry, .watchIgnoresSafePoint, .changesPassGrant,
+            .changesPassLocks:
+            true
+        default: false
+        }
+    }
+
     /// Whether the bug needs a split to show.
     package var isOfRegions: Bool {
         switch self {

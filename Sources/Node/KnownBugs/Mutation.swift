@@ -209,6 +209,22 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case checkWritesNoRollback
     /// A coordinator treats a lost reply to a prewrite as a rollback.
     case lostPrewriteIsRollback
+    /// The prewrite of an async commit names only its own keys to region 1.
+    case asyncPartNamesOnlyItself
+    /// A new leader of region 1 takes its empty `RecentWrites` for complete.
+    case recentWritesBeginEmpty
+    /// A watch that joins an earlier round gets its commits again.
+    case mergedWatchRepeats
+    /// The child of a split uses its index for versions from before it.
+    case childTrustsEmptyIndex
+    /// The cleanup removes an expired value that has no expiry record yet.
+    case cleanupPassesExpiry
+    /// A watch may begin below the safe point.
+    case watchIgnoresSafePoint
+    /// A read of changes does not wait for the timestamps that its leader has requested.
+    case changesPassGrant
+    /// A read of changes does not wait for locks.
+    case changesPassLocks
     /// An optimistic transaction writes in spite of a conflict.
     case conflictsAreIgnored
     /// The read ranges of an optimistic transaction are not checked.

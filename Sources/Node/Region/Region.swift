@@ -29,6 +29,7 @@ struct Region {
     var time: RegionTime
     var admission: Admission
     var proposals = Proposals()
+    var unapplied = UnappliedCommits()
     var reads = WaitingReads()
     var changes = GroupChanges()
     var preference = LeadershipPreference()
@@ -131,6 +132,7 @@ struct Region {
     /// Proposes the writes of this turn, and requests a read index for its reads.
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
         askOracle(on: &shard)
+        answerPolls(at: now, on: &shard)
         if !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)
         askForIndex(at: now, on: &shard)

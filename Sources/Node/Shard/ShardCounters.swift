@@ -70,6 +70,8 @@ package struct ShardCounters: Sendable {
     package var conflicts: UInt64 = 0
     /// Requests that were answered with the recorded outcome of an earlier one.
     package var replays: UInt64 = 0
+    /// Pages of changes, by how their positions were found.
+    package var changePages: (fromIndex: UInt64, fromScan: UInt64) = (0, 0)
     /// Commands refused because a queue was full.
     package var overloads: [Refusal.Resource: UInt64] = [:]
 
@@ -89,6 +91,11 @@ package struct ShardCounters: Sendable {
         }
         // The gateway counts a two-phase transaction once.
         if case .commitStep = command { return }
+        if case .feed = command {
+            guard case .feed(.page(let page)) = outcome else { return }
+            if page.isFromIndex { changePages.fromIndex += 1 } else { changePages.fromScan += 1 }
+            return
+        }
         // A range delete counts once in each region, and a repeated read counts when it is served.
         if case .rangeDeletion(let step) = command, step.action != .apply { return }
         if outcome.isClosed { return }
@@ -145,7 +152,7 @@ extension Command {
             }
         case .rangeDeletion: .deleteRange
         case .transaction(let transaction): transaction.operation
-        case .commitStep: .transaction
+        case .commitStep, .feed: .transaction
         }
     }
 }
@@ -190,7 +197,7 @@ extension Outcome {
             case .conditionFailed, .notSwapped, .notIncremented: .mismatch
             }
         case .transaction(let outcome): outcome.result
-        case .ruled, .commitStep, .rangeDeletion:
+        case .ruled, .commitStep, .feed, .rangeDeletion:
             .ok
         case .expiryUnrecorded: .missing
         case .refused: .refused

@@ -32,6 +32,8 @@ extension Shard {
         scrape.add(.versionsCollected, state.counters.versionsCollected)
         scrape.add(.cleanupLag, UInt64(cleanupLag.components.seconds), ["\(state.address.core)"])
         scrape.add(.versionsExpired, state.counters.versionsExpired)
+        scrape.add(.watchReads, state.counters.changePages.fromIndex, ["index"])
+        scrape.add(.watchReads, state.counters.changePages.fromScan, ["scan"])
         scrape.add(.transactionConflicts, state.counters.conflicts)
         scrape.add(.transactionReplays, state.counters.replays)
         scrape.add(.writesWaiting, UInt64(state.work.latches.queuedCount))

@@ -27,6 +27,7 @@ package struct ShardSettings: Sendable {
     package var looksInline = Limits.looksInline
     /// The host passes the same limits to the reads of its threads.
     package var rules = RuleLimits()
+    package var feed = FeedLimits()
     package var placement = PlacementOptions()
     package var mutations = Mutations()
 

@@ -9,7 +9,7 @@ package import Base
 package import Raft
 internal import Raw
 package import Storage
-internal import Transactions
+package import Transactions
 
 package struct TimeRecord: Hashable, Sendable {
     /// The term of the leader that wrote the record.
@@ -20,6 +20,9 @@ package struct TimeRecord: Hashable, Sendable {
     package var lastExpiry = WallTime(milliseconds: 0)
     /// An upper bound for all timestamps issued so far.
     package var bound = WallTime(milliseconds: 0)
+    /// In region 1: every later commit of every region is in the `ChangeIndex`. An earlier program,
+    /// which writes no index, drops the field before it issues a timestamp.
+    package var indexedFrom: Timestamp?
 
     package init() {}
 
@@ -56,6 +59,7 @@ package struct TimeRecord: Hashable, Sendable {
         bytes.appendField(3, varint: expired.milliseconds)
         bytes.appendField(4, varint: lastExpiry.milliseconds)
         bytes.appendField(5, varint: bound.milliseconds)
+        bytes.appendField(40, optionalVarint: indexedFrom?.rawValue)
         return RawRecord.encode(bytes, expiresAt: nil)
     }
 
@@ -70,6 +74,7 @@ package struct TimeRecord: Hashable, Sendable {
             case 3: expired.milliseconds = try reader.varint(field)
             case 4: lastExpiry.milliseconds = try reader.varint(field)
             case 5: bound.milliseconds = try reader.varint(field)
+            case 40: indexedFrom = Timestamp(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -16,6 +16,7 @@
 ///     locks, outcomes   stay where they are, with the keys that they are anchored at
 ///     safe point        a copy of the parent's (`Region.addVersionRecords`)
 ///     expiry index      a backlog, from which its leader builds the index anew
+///     change index      its items of the parent's newest records, and a mark below them
 ///
 /// It needs no largest read timestamp: it commits only with timestamps that region 1 issues after
 /// the split (`OracleClient`). It needs no election promise either: the child exists only once the

@@ -82,7 +82,7 @@ extension Envelope {
 extension CommitStep {
     var scenarioName: String {
         switch self {
-        case .timestamp: "timestamp"
+        case .timestamp, .commitTimestamp: "timestamp"
         case .grant(let request): "grant \(request.count)"
         case .prewrite(let prewrite): "prewrite \(prewrite.id.part)"
         case .heartbeat: "heartbeat"

@@ -272,6 +272,7 @@ struct TraceHash {
             mix(51, outcome.version.rawValue)
             mix(52, UInt64(outcome.byteCount))
         case .rangeDeletion: mix(66)
+        case .feed: mix(140)
         case .ruled: mix(53)
         case .commitStep: mix(62)
         }

@@ -179,6 +179,7 @@ extension EngineRead {
         case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
         case .expiries(_, let end, _): "look for values that expire until \(end.milliseconds)"
         case .locks: "load the locks"
+        case .changes: "read changes"
         }
     }
 }
@@ -232,6 +233,10 @@ extension Command {
             }
         case .commitStep(let step):
             return step.scenarioName + (step.lock.map { " of \($0.start.rawValue)" } ?? "")
+        case .feed(.poll(let poll)):
+            return "poll \(poll.range.shown) after \(poll.after?.rawValue ?? 0)"
+        case .feed(.changes(let query)):
+            return "changes of \(query.range.shown) up to \(query.through.rawValue)"
         case .rangeDeletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
@@ -262,6 +267,9 @@ extension Outcome {
             }
         case .expiryUnrecorded: "an expiry is not recorded"
         case .transaction(let outcome): "transacted at \(outcome.version.rawValue)"
+        case .feed(.news(let news)):
+            "news up to \(news.version.rawValue) in \(news.ranges.count) ranges"
+        case .feed(.page(let page)): "\(page.changes.count) changes"
         case .rangeDeletion(let outcome): "\(outcome)"
         case .ruled: "ruled"
         case .commitStep(.prepared): "prepared"

@@ -1,8 +1,10 @@
 /// Finds versions that no read can see any more.
 ///
 /// For each key, reads at the safe point or above see its newest version up to the safe point and
-/// the later ones. Everything older can go; the newest one too, if it is a deletion or has expired
-/// by then, but never before the values that it hides.
+/// the later ones. Everything older can go; the newest one too, if it is a deletion or an expiry
+/// record, but never before the values that it hides. An expired value stays until it has such a
+/// record. History otherwise: (1) expiry records lag after a long stop, (2) the cleanup removes the
+/// value and its entry in the `ExpiryIndex`, (3) no watch ever hears of the expiry.
 package import Base
 package import Storage
 
@@ -25,6 +27,8 @@ package struct GarbageSearch {
         /// What all regions have reported to region 1: none has a lock of a transaction that was
         /// decided below it. A store that lacks a region cannot prove that from its own data.
         package var unlockedBelow = Timestamp.zero
+        /// False only for a known bug.
+        package var keepsExpiredValues = true
 
         package init() {}
     }
@@ -103,7 +107,7 @@ private struct GarbageWalk {
     private var prefix: Bytes = []
     /// The newest version of the present key that is not above the safe point, once it was seen.
     private var visible: Timestamp?
-    /// That version, if it is a deletion or has expired: it goes after all older ones.
+    /// That version, if it is a deletion or an expiry record: it goes after all older ones.
     private var hidden: (key: Key, expiresAt: WallTime?)?
 
     init(_ search: GarbageSearch) { self.search = search }
@@ -166,7 +170,8 @@ private struct GarbageWalk {
 
     private mutating func noteVisible(_ version: Timestamp, _ content: VersionRecord.Content) {
         visible = version
-        guard !content.isVisible(at: search.safePoint.wall) else { return }
+        let isKept = search.scope.keepsExpiredValues && content.valueCount != nil
+        guard !isKept, !content.isVisible(at: search.safePoint.wall) else { return }
         hidden = (VersionedSpace.key(prefix, at: version), content.expiresAt)
     }
 

@@ -45,12 +45,25 @@ package struct PendingWrites: Hashable, Sendable {
         var count: Int
         var areDeletions: Bool
         var expiries: ClosedRange<WallTime>?
+        var hull: KeyRange?
     }
 
     package init() {}
 
     package var isEmpty: Bool { count == 0 && processed.isEmpty && settings == nil }
     package var count: Int { order.count + (encoded?.count ?? 0) }
+
+    /// The smallest range with all written keys; nil if there is none.
+    package var hull: KeyRange? {
+        guard let first = order.min(), let last = order.max() else { return encoded?.hull }
+        return KeyRange(start: first, end: last.successor).hull(with: encoded?.hull)
+    }
+
+    /// The written keys, for the `ChangeIndex`.
+    package var keys: CommittedKeys {
+        guard count > Limits.keysPerPart, let hull else { return .listed(order) }
+        return .span(hull)
+    }
 
     package mutating func write(_ key: Key, _ write: Write) {
         storedBytes += Self.storedBytes(of: key, write)
@@ -75,7 +88,7 @@ package struct PendingWrites: Hashable, Sendable {
         }
         var made = Encoded(
             count: fixed.count, areDeletions: fixed.areDeletions,
-            expiries: fixed.expiries(from: Timestamp.zero.wall))
+            expiries: fixed.expiries(from: Timestamp.zero.wall), hull: fixed.hull)
         fixed.store(at: .zero, in: records, into: &made.batch)
         (encoded, writes, order) = (made, timed.writes, timed.order)
     }

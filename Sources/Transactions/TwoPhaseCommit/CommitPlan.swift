@@ -106,6 +106,19 @@ package struct CommitPlan: Sendable {
             identity: part == 1 ? alias : nil)
     }
 
+    /// A few ranges with all keys that a branch may write.
+    package func writtenRanges(_ branch: Branch) -> [KeyRange] {
+        let (list, operations): (List, _) =
+            branch == .then ? (.then, transaction.then) : (.otherwise, transaction.otherwise)
+        let hulls = parts.compactMap { part in
+            part.reduce(nil) { (hull: KeyRange?, item) in
+                item.list == list && operations[item.index].isWrite
+                    ? item.range.hull(with: hull) : hull
+            }
+        }
+        return NamedRanges.covering(hulls, limit: Limits.rangesPerCommit)
+    }
+
     /// The first comparison of the transaction that does not hold.
     package func mismatch(in prepared: [PreparedPart]) -> TransactionOutcome.Mismatch? {
         prepared.enumerated().compactMap { part, found in

@@ -7,8 +7,10 @@
 package import Base
 
 package enum CommitStep: Hashable, Sendable {
-    /// Issues a unique timestamp, later than all earlier ones.
+    /// Issues a unique timestamp, later than all earlier ones. Nothing is written at it.
     case timestamp
+    /// The same for a commit that may write these keys; nil from an earlier program.
+    case commitTimestamp([KeyRange]?)
     /// The same for the commits and reads of another region.
     case grant(TimestampRequest)
     case prewrite(Prewrite)
@@ -26,7 +28,7 @@ package enum CommitStep: Hashable, Sendable {
     /// The lock that the step concerns; nil for a timestamp.
     package var lock: LockID? {
         switch self {
-        case .timestamp, .grant: nil
+        case .timestamp, .commitTimestamp, .grant: nil
         case .prewrite(let prewrite): prewrite.id
         case .heartbeat(let id), .status(let id), .check(let id), .finish(let id, _, _): id
         }

@@ -32,6 +32,7 @@ package enum FinishRule {
             let writes = try intents(of: keys, in: view)
             writes.store(at: version, in: records, into: &decision.batch)
             decision.expiries = writes.expiries(from: version.wall)
+            if writes.count > 0 { decision.commit = .init(keys: writes.keys, version: version) }
         }
         for key in keys { decision.batch.delete(.raw, Intent.key(of: key)) }
         guard keys.endIndex == lock.written.count else {

@@ -21,6 +21,10 @@ package struct Prewrite: Hashable, Sendable {
     package var isAsync = false
     /// The anchors of the parts from 1 on, in the primary part of an async commit.
     package var secondaries: [Key] = []
+    /// The keys that all parts of an async commit may write, because any `minCommit` may become its
+    /// version; nil from an earlier program. History without the other parts: (1) part A gets 10,
+    /// (2) a watch reads A up to 12, (3) B gets 15, and both commit at 15, (4) it reads only B.
+    package var writes: [KeyRange]?
     /// The commit timestamp, if the part is locked already and a value that it has read has expired
     /// by then. The operations run again at this version, and replace the intents. History that
     /// this prevents: (1) keys of a range expire every millisecond, (2) each attempt is outdated
@@ -130,6 +134,15 @@ package struct StepDecision: Hashable, Sendable {
     package var freesSpace = false
     /// When the first and the last of the committed values expire.
     package var expiries: ClosedRange<WallTime>?
+    /// The keys that the step commits, for the `ChangeIndex`.
+    package var commit: Commit?
+    /// The keys that the request for its `minCommit` names.
+    package var namedRanges: [KeyRange] = []
+
+    package struct Commit: Hashable, Sendable {
+        package var keys: CommittedKeys
+        package var version: Timestamp
+    }
 
     /// A lock that is not in the batch yet, because it needs its `minCommit`.
     fileprivate var pendingLock: PartLock?

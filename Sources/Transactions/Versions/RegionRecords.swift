@@ -20,6 +20,12 @@ package struct RegionRecords: Hashable, Sendable {
     /// The prefix of the `ExpiryIndex`.
     var expiries: Bytes { (prefix ?? []) + "u".utf8 }
 
-    /// The record of the keys that the index does not cover yet. Region 1 never has one.
+    /// The prefix of the `ChangeIndex`.
+    var changes: Bytes { (prefix ?? []) + "x".utf8 }
+
+    /// The record of the version up to which that index is incomplete. Region 1 never has one.
+    var indexedFrom: Key? { prefix.map { Key($0 + "indexed-from".utf8) } }
+
+    /// The record of the keys that the expiry index does not cover yet. Region 1 never has one.
     var indexBacklog: Key? { prefix.map { Key($0 + "backlog".utf8) } }
 }

@@ -46,10 +46,14 @@ package struct TimestampRequest: Hashable, Sendable {
     package var count: Int
     /// Versions that clients read there, whose history has to be kept.
     package var holds: [Timestamp]
+    /// The keys that may be written at these timestamps (`RecentWrites`); nil from an earlier
+    /// program.
+    package var writes: [KeyRange]?
 
-    package init(count: Int, holds: [Timestamp]) {
+    package init(count: Int, holds: [Timestamp], writes: [KeyRange]? = nil) {
         self.count = count
         self.holds = holds
+        self.writes = writes
     }
 }
 
@@ -58,6 +62,8 @@ package struct TimestampGrant: Hashable, Sendable {
     package var first: Timestamp
     /// Every region may remove the history below it.
     package var safePoint: Timestamp
+    /// Whether commits at these timestamps belong into the `ChangeIndex`.
+    package var isIndexed = false
 
     package init(first: Timestamp, safePoint: Timestamp) {
         self.first = first

@@ -26,6 +26,7 @@ final class ClusterGateway {
     }
 
     var responses: [Response] { host.responses }
+    var streamed: [StreamStep] { host.streamed }
     var isIdle: Bool { host.isIdle && cluster.stores.allSatisfy { $0.shard.heldResource == nil } }
 
     /// Loses all coordinators. Their held requests still arrive when `holds` lets them.
@@ -42,6 +43,11 @@ final class ClusterGateway {
         var scrape = Scrape()
         host.gateway.measure(into: &scrape)
         return scrape.merged().first { $0.metric == metric }?.value
+    }
+
+    func step(_ event: Event) throws {
+        host.step(event)
+        try settle()
     }
 
     func dropHeld() { queued = [] }

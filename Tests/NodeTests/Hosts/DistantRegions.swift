@@ -164,6 +164,7 @@ final class DistantRegions {
         case .commitStep(.grant):
             return .commitStep(.granted(TimestampGrant(first: version, safePoint: .zero)))
         case .commitStep: return .commitStep(.timestamp(version))
+        case .feed: return .refused(.noLeader)
         }
     }
 

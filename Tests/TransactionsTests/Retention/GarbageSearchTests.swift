@@ -72,6 +72,25 @@ import Transactions
         #expect(first.next?.hiddenBy != nil && second.keys.isEmpty && second.next == nil)
     }
 
+    @Test func anExpiredValueStaysUntilItsExpiryRecordIsHistory() throws {
+        let engine = MemoryEngine()
+        func write(_ write: PendingWrites.Write, at milliseconds: UInt64) throws {
+            var (writes, batch) = (PendingWrites(), WriteBatch())
+            writes.write(Self.keys[0], write)
+            writes.store(at: Timestamp(WallTime(milliseconds: milliseconds)), into: &batch)
+            try engine.write(batch, sync: false)
+        }
+        func garbage(at milliseconds: UInt64) throws -> Int {
+            try GarbageSearch(safePoint: Timestamp(WallTime(milliseconds: milliseconds)))
+                .step(from: .start, over: engine.view()).versionCount
+        }
+        try write(.put([1], .after(1)), at: 100)
+        #expect(try garbage(at: 5_000) == 0)
+        try write(.expire, at: 6_000)
+        #expect(try garbage(at: 5_000) == 0)
+        #expect(try garbage(at: 6_000) == 2)
+    }
+
     @Test func theProgressHasFrozenBytes() throws {
         var progress = CleanupProgress()
         progress.versions.beganAt.milliseconds = 1

@@ -76,7 +76,9 @@ extension Gateway {
 
     /// Whether a response has not ended.
     private var isOpen: (ExchangeID) -> Bool {
-        { [streams, requests] in streams[$0] != nil || requests.place(of: $0) != nil }
+        { [streams, requests, watches] in
+            streams[$0] != nil || watches[$0] != nil || requests.place(of: $0) != nil
+        }
     }
 
     // MARK: Responses
@@ -153,6 +155,9 @@ extension Gateway {
     private mutating func end(
         stream exchange: ExchangeID, with problem: Problem, at now: Now, into effects: inout Effects
     ) {
+        guard watches[exchange] == nil else {
+            return endWatch(exchange, with: problem, at: now, into: &effects)
+        }
         stopScan(exchange, because: problem, at: now, into: &effects)
     }
 }

@@ -87,7 +87,7 @@ extension Gateway {
         switch owner {
         case .commit(let commit): commits.exchange(of: commit)
         case .deletion(let deletion): deletions.exchange(of: deletion)
-        case .resolver, .leader, .leaders: nil
+        case .resolver, .leader, .leaders, .feed: nil
         }
     }
 
@@ -101,6 +101,8 @@ extension Gateway {
             stepDeletion(deletion, event, at: now, into: &effects)
         case .resolver(let lock, let step, let outcome):
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
+        case .feed(let group, let step, let outcome):
+            continueFeed(of: group, after: step, outcome, at: now, into: &effects)
         case .leader(let call): answer(call, into: &effects)
         case .leaders(let grant):
             for call in oracleCalls.finish(with: grant, at: now.instant) {

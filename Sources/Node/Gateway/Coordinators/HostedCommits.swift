@@ -47,7 +47,7 @@ package struct HostedCommits: Sendable {
             switch step {
             // The leader names the lock for which a prewrite has waited until then.
             case .prewrite: clientDeadline
-            case .timestamp: max(now + stepTimeout, clientDeadline)
+            case .timestamp, .commitTimestamp: max(now + stepTimeout, clientDeadline)
             case .finish(let id, let verdict, _) where id.part == 0 && verdict != .rolledBack:
                 max(now + stepTimeout, clientDeadline)
             case .finish, .heartbeat, .status, .check, .grant: now + stepTimeout

@@ -41,6 +41,9 @@ package struct OracleCalls: Sendable {
         while let next = waiting.first, request.join(next.call.request) {
             asked.append(waiting.removeFirst())
         }
+        request.writes = request.writes.map {
+            NamedRanges.covering($0, limit: Limits.rangesPerMessage)
+        }
         return (request, first.deadline)
     }
 
@@ -76,6 +79,7 @@ extension TimestampRequest {
         else { return false }
         count += other.count
         holds += other.holds
+        writes?.append(contentsOf: other.writes ?? [.all])
         return true
     }
 }

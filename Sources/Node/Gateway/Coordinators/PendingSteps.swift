@@ -28,9 +28,10 @@ package struct PendingStep: Sendable {
         /// The calls of several such leaders (`OracleCalls`).
         case leaders
         case deletion(HostedDeletion.Handle)
+        case feed(ChangeFeed.GroupNumber)
     }
 
-    /// A step of a transaction, or of a range delete that spans regions.
+    /// A step of a transaction, of a range delete that spans regions, or of the change feed.
     package let command: Command
     package let owner: Owner
     fileprivate let deadline: Instant
@@ -56,6 +57,7 @@ package struct PendingSteps: Sendable {
         case leader(OracleCall)
         case leaders(TimestampGrant?)
         case deletion(HostedDeletion.Handle, CrossRegionDeletion.Event)
+        case feed(ChangeFeed.GroupNumber, FeedStep, Outcome)
     }
 
     package static let unanswered = Outcome.refused(.outcomeUnknown("the leader did not answer"))
@@ -118,7 +120,7 @@ package struct PendingSteps: Sendable {
         guard !steps.isEmpty else { return }
         for handle in steps.handles {
             guard let pending = steps[handle], let store = pending.target?.store,
-                case .commitStep(let step) = pending.command, step.isRepeatable,
+                pending.command.kind != .rangeDeletion, pending.command.isRepeatable,
                 routing.regions.route(of: pending.command).region == region,
                 routing.leader(of: region) != .store(store),
                 routing.target(of: pending.command, by: pending.route).store != store
@@ -254,7 +256,8 @@ extension PendingStep {
         case (.deletion(let deletion), .rangeDeletion(let step))
         where map.route(ofAll: command) == nil:
             .deletion(deletion, .returned(step))
-        case (_, .commitStep(.prewrite)) where map.route(ofAll: command) == nil:
+        case (_, .commitStep(.prewrite)) where map.route(ofAll: command) == nil,
+            (_, .feed) where map.route(ofAll: command) == nil:
             report(.refused(.staleRoute([])))
         default: nil
         }
@@ -265,6 +268,7 @@ extension PendingStep {
         case (.commit(let commit), .commitStep(let step)):
             return .commit(commit, .answered(step, outcome))
         case (.resolver(let lock), .commitStep(let step)): return .resolver(lock, step, outcome)
+        case (.feed(let group), .feed(let step)): return .feed(group, step, outcome)
         case (.leader(var call), _):
             if case .commitStep(.granted(let grant)) = outcome { call.grant = grant }
             return .leader(call)
@@ -281,7 +285,8 @@ extension PendingStep {
 }
 
 extension Command {
-    private var isRepeatable: Bool {
+    fileprivate var isRepeatable: Bool {
+        if case .feed = self { return true }
         if case .commitStep(let step) = self { return step.isRepeatable }
         // The coordinator of a delete must learn that a prepare or a commit may have happened.
         guard case .rangeDeletion(let step) = self else { return false }

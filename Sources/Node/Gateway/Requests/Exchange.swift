@@ -178,3 +178,10 @@ package struct ScrapeExchange: Sendable {
         self.deadline = deadline
     }
 }
+
+extension Outcome {
+    /// Why the store failed at a command.
+    var failure: String? {
+        if case .refused(.storageFailed(let reason)) = self { reason } else { nil }
+    }
+}

@@ -29,7 +29,7 @@ extension Gateway {
             }
             return .readiness(checks, verbose: verbose, requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
-        case .commands, .metrics, .failpoints, .stores, .tokens:
+        case .commands, .watch, .metrics, .failpoints, .stores, .tokens:
             invariant(false, "\(context.route) is not answered by the gateway alone")
             return Response(Problem(.internal, "No answer."), requestID: requestID)
         }

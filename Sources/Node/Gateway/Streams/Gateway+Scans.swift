@@ -23,6 +23,9 @@ extension Gateway {
         var outcomes = page.batch.outcomes
         conceal(&outcomes, from: context)
         let outcome = outcomes[0]
+        if watches[exchange] != nil {
+            return finishSnapshot(outcome, of: exchange, at: now, into: &effects)
+        }
         // The head of the stream, or the problem of this page.
         let response = API.respond(
             to: page.request, with: [outcome], served: page.reads.served,

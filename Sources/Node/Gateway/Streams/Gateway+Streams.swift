@@ -15,14 +15,21 @@ extension Gateway {
     /// otherwise use up the budget of every turn.
     mutating func feedDeferredStreams(at now: Now, into effects: inout Effects) {
         guard let exchange = streams.nextReady() else { return }
-        feedScan(exchange, at: now, into: &effects)
+        feedStream(exchange, at: now, into: &effects)
         feedStreams(at: now, into: &effects)
     }
 
-    private mutating func feedStreams(at now: Now, into effects: inout Effects) {
+    mutating func feedStreams(at now: Now, into effects: inout Effects) {
         while turn.canSendLargeAnswer, let exchange = streams.nextReady() {
-            feedScan(exchange, at: now, into: &effects)
+            feedStream(exchange, at: now, into: &effects)
         }
+    }
+
+    private mutating func feedStream(
+        _ exchange: ExchangeID, at now: Now, into effects: inout Effects
+    ) {
+        if watches[exchange] != nil { return feedWatch(exchange, at: now, into: &effects) }
+        feedScan(exchange, at: now, into: &effects)
     }
 
     /// Ends a stream that has begun. Its duration counts up to the head, because the rest depends

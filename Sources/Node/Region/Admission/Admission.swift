@@ -82,6 +82,7 @@ package struct Admission: Sendable {
         case .commitStep(.prewrite(let prewrite)) where prewrite.revisedAt == nil:
             return enter(write, prewrite, splitBorder: splitBorder, at: now, on: &work)
         case .commitStep(let step): return enter(write, step, at: now, on: &work)
+        case .feed: return .begins
         }
     }
 
@@ -180,7 +181,7 @@ package struct Admission: Sendable {
         case .status(let id) where locks.isAlive(id, at: now):
             return .answered(.commitStep(.undecided))
         case .finish(let id, _, _): locks.noteEnding(id)
-        case .timestamp, .grant, .status, .check, .prewrite: break
+        case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite: break
         }
         return takeLatch(of: step.lock, for: write, on: &work)
     }
@@ -299,7 +300,7 @@ package struct Admission: Sendable {
         case .rangeDeletion: endDeletionStep(write, on: &work)
         case .commitStep(let step):
             if let id = step.lock { work.admitAgain(locks.remove(id, claimant: write)) }
-        case .raw, .transaction: break
+        case .raw, .transaction, .feed: break
         }
     }
 

@@ -31,8 +31,10 @@ extension Region {
         guard hasTooMuchUnsynced(on: shard) else { return nil }
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {
-        case .commitStep(.timestamp), .commitStep(.grant), .commitStep(.heartbeat): return nil
-        case .raw, .transaction, .commitStep, .rangeDeletion:
+        case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant),
+            .commitStep(.heartbeat):
+            return nil
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion:
             return .overloaded(resource: .unsyncedWrites)
         }
     }
@@ -72,7 +74,7 @@ extension Region {
             if let refusal = range.refusal(ofWrite: command) { return .refused(refusal) }
             let known = leadership?.intent.answer(step, at: now.instant)
             return known.map { .answered(.rangeDeletion($0)) }
-        case .raw, .transaction, .commitStep: return nil
+        case .raw, .transaction, .commitStep, .feed: return nil
         }
     }
 
@@ -90,7 +92,7 @@ extension Region {
         case .begins:
             switch command {
             case .raw(let raw): decideRaw(write, raw, at: now, on: &shard)
-            case .transaction, .commitStep: decideTransaction(write, at: now, on: &shard)
+            case .transaction, .commitStep, .feed: decideTransaction(write, at: now, on: &shard)
             case .rangeDeletion(let step): decide(step, write, at: now, on: &shard)
             }
         }

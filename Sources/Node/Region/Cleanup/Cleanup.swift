@@ -45,7 +45,7 @@ package struct Cleanup: Sendable {
     private var rounds: GarbageRounds
     private var passes: GarbagePasses
     private var holds: RecordedHolds
-    private var historyKept: Duration
+    package private(set) var historyKept: Duration
     /// The entry that contains a change of the cluster's settings, until it is settled.
     package private(set) var settingsEntry: UInt64?
 
@@ -189,6 +189,7 @@ package struct Cleanup: Sendable {
         let limit = rules.removedBelow(rounds.recordedSafePoint, last: last)
         var scope = search.scope
         scope.unlockedBelow = unlockedBelow
+        scope.keepsExpiredValues = rules.cleanupWaitsForExpiries
         return .garbage(limit, from: search.start, scope)
     }
 

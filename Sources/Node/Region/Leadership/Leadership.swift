@@ -12,6 +12,8 @@ struct Leadership: Sendable {
     var timeWaiters = TimeWaiters()
     var oracle: OracleClient
     var versionReads: VersionReads
+    /// Used only in region 1.
+    var polls: FeedPolls
     var cleanup: Cleanup
     var expiries: ExpiryRounds
     var intent: RangeIntent
@@ -26,7 +28,7 @@ struct Leadership: Sendable {
         in range: borrowing RegionRange, recordsEvery pause: Duration, hasEntriesInFlight: Bool
     ) -> Instant {
         var next = time.deadline(every: pause, hasEntriesInFlight: hasEntriesInFlight)
-        next = min(next, min(intent.deadline, split?.deadline ?? .distantFuture))
+        next = min(next, min(intent.deadline, polls.deadline, split?.deadline ?? .distantFuture))
         guard range.mayHaveVersions(by: time.record) else { return next }
         return min(next, min(expiries.deadline, cleanup.deadline(isShared: !range.hasAllVersions)))
     }

@@ -43,7 +43,9 @@ extension Region {
                 time: RecordedTime(record, writtenAt: succession.timeWrittenAt),
                 oracle: OracleClient(
                     number: succession.oracleNumber, mutations: settings.mutations),
-                versionReads: VersionReads(mutations: settings.mutations), cleanup: cleanup,
+                versionReads: VersionReads(mutations: settings.mutations),
+                polls: FeedPolls(limits: settings.feed, mutations: settings.mutations),
+                cleanup: cleanup,
                 expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent)
             replaceLeadership(by: new)
             time.beginLeading(after: record)

@@ -37,6 +37,7 @@ extension Region {
             refuseNext(Refusal(failure), at: now, on: &shard)
             return nil
         }
+        storeIndex()
         let time = takeTime(at: now)
         let (id, entry, batch) = proposals.propose(time: time, at: now.instant)
         if !entry.writes.isEmpty {
@@ -62,6 +63,7 @@ extension Region {
     mutating func refuseNext(_ refusal: Refusal, at now: Now, on shard: inout ShardState) {
         guard hasNext else { return }
         _ = takeTime(at: now)
+        unapplied.discard(proposals.nextEntry)
         finish(proposals.discardNext(), refusal, at: now, on: &shard)
     }
 
@@ -72,6 +74,7 @@ extension Region {
         guard let (entry, committedAt) = proposals.settle(id, at: version) else {
             return invariant(false, "a proposal is settled exactly once")
         }
+        unapplied.settled(entry.number)
         let refusal: Refusal? =
             switch fate {
             case .applied: nil
@@ -118,7 +121,7 @@ extension Region {
                 switch task.command {
                 case .commitStep(let step): noteApplied(step, task, at: now, on: &shard)
                 case .rangeDeletion: deletionStepApplied(at: now, on: &shard)
-                case .raw, .transaction: break
+                case .raw, .transaction, .feed: break
                 }
             }
             // Entries are applied in log order, so the version only rises.

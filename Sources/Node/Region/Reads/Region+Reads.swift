@@ -65,7 +65,9 @@ extension Region {
             begin(request, by: rule, from: requester, at: now, on: &shard)
             return
         }
-        if request.needsTimestamp {
+        if case .feed = request.commands[0] {
+            if awaitsGrant(request, from: requester, on: &shard) { return }
+        } else if request.needsTimestamp {
             guard isOracle else {
                 return awaitVersion(for: request, from: requester, at: now, on: &shard)
             }
@@ -161,7 +163,7 @@ extension Region {
     ) -> Outcome? {
         switch command {
         case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
-        case .raw(.count), .raw(.deleteRange), .commitStep: return nil
+        case .raw(.count), .raw(.deleteRange), .commitStep, .feed: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
         case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
             .raw(.touch), .raw(.increment), .transaction, .rangeDeletion:
@@ -276,7 +278,7 @@ extension Command {
             }
         case .transaction(let transaction):
             if let key = transaction.pointRead { return .newest(key) }
-        case .commitStep: break
+        case .commitStep, .feed: break
         case .rangeDeletion: return .marks
         }
         invariant(false, "\(self) is a write")

@@ -15,6 +15,14 @@ extension Region {
         guard hasLeadership else {
             return refuse(request.commands, of: handle, .noLeader, on: &shard)
         }
+        switch request.commands[0] {
+        case .feed(.poll(let poll)): return begin(poll, handle, at: now, on: &shard)
+        case .feed(.changes(let query)):
+            let (entry, locks) = (unapplied.lastEntry(upTo: query.through), admission.locks)
+            let read = leadership?.versionReads.plan(query, of: handle, after: entry, among: locks)
+            return runWhenReady(read, at: now, on: &shard)
+        default: break
+        }
         guard let commands = withVersions(request.commands, of: handle, at: now, on: &shard) else {
             return
         }
@@ -22,13 +30,18 @@ extension Region {
             shard.requests[handle]?.granted ?? time.issueRead(recorded: recordedStart, at: now)
         recordBound(for: version)
         let entry = hasNext ? proposals.nextEntry : proposals.lastEntry
-        guard
-            var read = leadership?.versionReads.plan(
-                commands, of: handle, at: version, after: entry, among: admission.locks)
-        else { return }
+        let read = leadership?.versionReads.plan(
+            commands, of: handle, at: version, after: entry, among: admission.locks)
+        runWhenReady(read, at: now, on: &shard)
+    }
+
+    private mutating func runWhenReady(
+        _ planned: VersionReads.Read?, at now: Now, on shard: inout ShardState
+    ) {
+        guard var read = planned else { return }
         if !read.locks.isEmpty {
             shard.counters.lockWaits += 1
-            let deadline = shard.requests[handle]?.deadline ?? .distantFuture
+            let deadline = shard.requests[read.handle]?.deadline ?? .distantFuture
             read.givesUpAt = admission.endOfLockWait(before: deadline, at: now.instant)
         }
         let isReady = leadership?.versionReads.isReady(
@@ -98,6 +111,7 @@ extension Region {
 
     mutating func refuseVersionReads(_ refusal: Refusal, on shard: inout ShardState) {
         for read in leadership?.versionReads.takeAll() ?? [] { refuse(read, refusal, on: &shard) }
+        refusePolls(refusal, on: &shard)
     }
 
     private mutating func refuse(
@@ -111,8 +125,11 @@ extension Region {
         guard shard.requests.contains(read.handle) else { return }
         let view = shard.engine.view()
         for (index, command) in read.commands.enumerated() {
-            guard case .transaction(let transaction) = command else { continue }
             let place = CommandPlace(request: read.handle, index: index)
+            if case .feed(.changes(let query)) = command {
+                readChanges(query, at: place, of: view, at: now, on: &shard)
+            }
+            guard case .transaction(let transaction) = command else { continue }
             readElsewhere(
                 .atVersion(transaction, transaction.namedVersion ?? read.version), of: view,
                 .answer(place, command), at: now, on: &shard)

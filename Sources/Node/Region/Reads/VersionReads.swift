@@ -51,6 +51,19 @@ package struct VersionReads: Sendable {
             handle: handle, commands: commands, entry: entry, version: version, locks: awaited)
     }
 
+    /// The same for a read of changes, whose version was issued to its gateway.
+    package func plan(
+        _ query: ChangeQuery, of handle: PendingRequest.Handle, after entry: UInt64,
+        among locks: LockTable
+    ) -> Read {
+        let keys = KeySet(Transaction.Footprint(ranges: [query.range]))
+        let holders = locks.isEmpty || !rules.changesWaitForLocks ? [] : locks.holders(of: keys)
+        return Read(
+            handle: handle, commands: [.feed(.changes(query))], entry: entry,
+            version: query.through,
+            locks: holders.filter { locks.mayCommit($0, upTo: query.through) })
+    }
+
     package func isReady(_ read: Read, settledThrough entry: UInt64, among locks: LockTable) -> Bool
     {
         !read.locks.contains(where: locks.contains)
@@ -86,8 +99,9 @@ extension Transaction {
 }
 
 extension RegionRequest {
-    /// Whether its reads need a timestamp: all but a read of the newest version of one key.
+    /// Whether its reads are at a timestamp: all but a read of the newest version of one key.
     var needsTimestamp: Bool {
+        if case .feed? = commands.first { return true }
         guard case .transaction(let first)? = commands.first else { return false }
         return commands.count > 1 || !first.isPointRead
     }

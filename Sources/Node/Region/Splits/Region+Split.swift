@@ -110,6 +110,11 @@ extension Region {
             if rules.childInheritsSafePoint {
                 command.put(.raw, child.records.safePoint, SafePoint.encode(safePoint))
             }
+            do throws(StorageError) {
+                command.append(try inheritedIndex(of: split.child, on: shard))
+            } catch {
+                return shard.effects.append(.damaged(error))
+            }
         }
         stepReplica(.propose(GroupChanges.proposal, command), at: now, on: &shard)
     }

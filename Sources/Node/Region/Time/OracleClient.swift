@@ -43,6 +43,15 @@ package struct OracleClient: Sendable {
             case .decide, .read, .expiries, .cleanup, .hold: nil
             }
         }
+
+        /// The keys that may be written at its timestamp.
+        fileprivate var writes: [KeyRange] {
+            switch self {
+            case .commit(_, let decision): decision.writes.hull.map { [$0] } ?? []
+            case .prewrite(_, let decision): decision.namedRanges
+            case .decide, .read, .expiries, .cleanup, .hold: []
+            }
+        }
     }
 
     private let rules: RegionRules
@@ -50,6 +59,8 @@ package struct OracleClient: Sendable {
     private var asked: [Waiter] = []
     /// The writes of the last grant that take the next one, before all later waiters.
     private var postponed: [Waiter] = []
+    /// The reads of changes that wait until the writes in `asked` have their timestamps.
+    private var followers: [PendingRequest.Handle] = []
     /// The versions whose history region 1 has to keep.
     private var holds: Set<Timestamp> = []
     /// The number of the request in flight.
@@ -90,7 +101,8 @@ package struct OracleClient: Sendable {
             asked.removeLast(next.count)
         }
         number += 1
-        let request = TimestampRequest(count: asked.count, holds: holds.sorted())
+        let writes = NamedRanges.covering(asked.flatMap(\.writes), limit: Limits.rangesPerCommit)
+        let request = TimestampRequest(count: asked.count, holds: holds.sorted(), writes: writes)
         holds = []
         return OracleCall(region: region, number: number, request: request)
     }
@@ -102,6 +114,22 @@ package struct OracleClient: Sendable {
         let waiters = rules.waitersOfGrant(asked: &asked, later: &next)
         for waiter in waiters { decidedBytes -= waiter.byteCount ?? 0 }
         return waiters
+    }
+
+    /// Whether a write may have a timestamp that has not arrived yet.
+    package var hasAskedForWrites: Bool { asked.contains { $0.byteCount != nil } }
+
+    /// Lets a read wait for the request in flight. Returns false if too many wait.
+    package mutating func follow(by read: PendingRequest.Handle) -> Bool {
+        guard followers.count < Limits.readsForIndex else { return false }
+        followers.append(read)
+        return true
+    }
+
+    package mutating func takeFollowers(of call: OracleCall) -> [PendingRequest.Handle] {
+        guard call.number == number else { return [] }
+        defer { followers = [] }
+        return followers
     }
 
     /// The next entry has no room for this write.
@@ -119,6 +147,6 @@ package struct OracleClient: Sendable {
     /// Returns all waiters. The grant of the request in flight will be ignored.
     package mutating func cancel() -> [Waiter] {
         defer { self = OracleClient(number: number + 1, mutations: rules.mutations) }
-        return asked + postponed + next
+        return asked + postponed + next + followers.map(Waiter.read)
     }
 }

@@ -9,6 +9,7 @@
 package import Base
 package import Raft
 package import Replication
+package import Transactions
 
 package struct RecordedTime: Hashable, Sendable {
     /// The applied record, which every later leader has too.
@@ -67,6 +68,30 @@ package struct RecordedTime: Hashable, Sendable {
     mutating func record(ifBefore needed: WallTime, every pause: Duration, at now: Instant) {
         if record.expired < needed, writtenAt + pause <= now { isDue = true }
     }
+
+    // MARK: The index of changes
+
+    /// Whether commits are indexed: from the proposal of the beginning until the end is applied.
+    package var writesIndex: Bool { record.indexedFrom != nil || next.indexedFrom != nil }
+    package var isIndexEnding: Bool { record.indexedFrom != nil && next.indexedFrom == nil }
+
+    /// The version above which readers may rely on the index.
+    package var indexedFrom: Timestamp? {
+        record.indexedFrom == next.indexedFrom ? record.indexedFrom : nil
+    }
+
+    /// - Parameter last: the last timestamp that was issued.
+    package mutating func beginIndex(after last: Timestamp) {
+        guard next.indexedFrom == nil else { return }
+        (next.indexedFrom, isDue) = (last, true)
+    }
+
+    package mutating func endIndex() {
+        guard next.indexedFrom != nil else { return }
+        (next.indexedFrom, isDue) = (nil, true)
+    }
+
+    // MARK: Entries
 
     /// The record for the next entry; nil if it needs none.
     /// - Parameter now: with the time of the leader's clock.

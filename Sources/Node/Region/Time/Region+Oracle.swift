@@ -16,9 +16,11 @@ extension Region {
         let (first, isRecordOld) = time.grant(request.count, recorded: recordedStart, at: now)
         for version in request.holds where version < first { hold(version, at: now) }
         leadership?.cleanup.noteGrant(first.wall)
-        let grant = TimestampGrant(first: first, safePoint: safePoint)
+        noteIssued(first...time.last, for: request.writes)
+        var grant = TimestampGrant(first: first, safePoint: safePoint)
+        grant.isIndexed = writesIndex
         if isRecordOld, proposals.countInFlight == 0 { leadership?.time.raiseBound(to: now.wall) }
-        answerWhenRecorded(time.last, write, .commitStep(.granted(grant)), at: now, on: &shard)
+        answer(write, withTimestamps: .granted(grant), at: now, on: &shard)
     }
 
     // MARK: Other regions
@@ -51,9 +53,11 @@ extension Region {
 
     mutating func receive(_ call: OracleCall, at now: Now, on shard: inout ShardState) {
         let waiters = leadership?.oracle.takeWaiters(of: call) ?? []
+        let followers = leadership?.oracle.takeFollowers(of: call) ?? []
         guard let grant = call.grant, shard.failure == nil else {
-            return refuse(waiters, .noLeader, at: now, on: &shard)
+            return refuse(waiters + followers.map { .read($0) }, .noLeader, at: now, on: &shard)
         }
+        unapplied.isIndexGranted = grant.isIndexed
         for (offset, waiter) in waiters.enumerated() {
             if waiter.byteCount != nil, isNextFull {
                 leadership?.oracle.postpone(waiter)
@@ -63,6 +67,7 @@ extension Region {
             resume(waiter, grant, at: now, on: &shard)
         }
         leadership?.oracle.endGrant()
+        for handle in followers { readWhenConfirmed(handle, at: now, on: &shard) }
     }
 
     private mutating func resume(
@@ -106,6 +111,13 @@ extension Region {
             return refuseReads(handle, refusal, on: &shard)
         }
         shard.requests[handle]?.granted = time.last
+        readWhenConfirmed(handle, at: now, on: &shard)
+    }
+
+    private mutating func readWhenConfirmed(
+        _ handle: PendingRequest.Handle, at now: Now, on shard: inout ShardState
+    ) {
+        guard let request = shard.requests[handle]?.reads else { return }
         if certainlyLeads(for: request, at: now) {
             read(request, handle, isCold: false, at: now, on: &shard)
         } else if reads.hasRoomForIndex {

@@ -22,7 +22,8 @@ extension Region {
             return readElsewhere(read, .decide(write), at: now, on: &shard)
         }
         let version = time.issueCommit(at: now.wall)
-        answerWhenRecorded(version, write, .commitStep(.timestamp(version)), at: now, on: &shard)
+        if case .commitTimestamp(let writes) = step { noteIssued(version...version, for: writes) }
+        answer(write, withTimestamps: .timestamp(version), at: now, on: &shard)
     }
 
     /// Adds what the rule of a step has decided to the next entry.
@@ -37,7 +38,8 @@ extension Region {
         if isPrewrite, isTooMuch(task, on: shard) {
             return abandon(write, .overloaded(resource: .unsyncedWrites), at: now, on: &shard)
         }
-        if decision.needsMinCommit {
+        if decision.needsMinCommit, case .prewrite(let prewrite) = step {
+            decision.namedRanges = rules.rangesNamed(by: prewrite)
             guard
                 isOracle || task.attempt.hasTimestamp
                     || injectBug(insteadOfAskingOracle: .minCommitIsNotFromOracle)
@@ -45,6 +47,7 @@ extension Region {
                 return awaitTimestamp(for: .prewrite(write, decision), at: now, on: &shard)
             }
             let version = time.issueCommit(at: now.wall)
+            if isOracle { noteIssued(version...version, for: decision.namedRanges) }
             decision.setMinCommit(version)
             minCommit = version
         }
@@ -69,6 +72,7 @@ extension Region {
             recordBound(for: time.issuePresent(at: now.wall))
         }
         proposals.add { $0.append(decision.batch) }
+        noteFinish(decision)
         injectBug(afterStepOf: id)
         shard.writes[write]?.attempt.noteStored(decision)
         joinNext(write, outcome, at: now, on: &shard)

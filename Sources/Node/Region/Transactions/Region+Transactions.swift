@@ -36,7 +36,7 @@ extension Region {
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
             shard.writes[write]?.attempt.noteDecision(by: wall)
             evaluate(transaction, write, by: wall, at: now, on: &shard)
-        case .raw, .rangeDeletion: invariant(false, "only a versioned write has a timestamp")
+        case .raw, .rangeDeletion, .feed: invariant(false, "only a versioned write has a timestamp")
         }
     }
 
@@ -176,8 +176,9 @@ extension Region {
         guard record.count <= Limits.outcomeBytes else {
             return abandon(write, .answerTooLarge, at: now, on: &shard)
         }
+        let indexBytes = writesIndex ? decision.writes.keys.byteCount : 0
         if let refusal = takeSpace(
-            for: command, decision.writes.storedBytes + record.count,
+            for: command, decision.writes.storedBytes + record.count + indexBytes,
             freesSpace: decision.writes.areDeletions, on: &shard)
         {
             return abandon(write, refusal, at: now, on: &shard)
@@ -188,6 +189,7 @@ extension Region {
         if let first = expiries?.lowerBound { leadership?.expiries.note(first, at: now) }
         if decision.writes.settings != nil { leadership?.cleanup.noteSettings(in: entry) }
         proposals.add { decision.writes.store(at: version, in: records, into: &$0) }
+        noteCommit(of: decision.writes, at: version)
         if let identity, rules.recordsOutcome(of: identity) {
             proposals.put(OutcomeSpace.key(identity, at: version), record)
             if case .transaction(let named) = command, let alias = named.alias {

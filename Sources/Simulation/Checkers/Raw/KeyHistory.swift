@@ -161,7 +161,7 @@ struct KeyHistories {
             case .count, .deleteRange: break
             }
         // The bank checks the versioned space.
-        case .transaction, .commitStep, .rangeDeletion: break
+        case .transaction, .commitStep, .feed, .rangeDeletion: break
         }
     }
 
@@ -345,7 +345,7 @@ extension Command {
             case .get, .delete, .scan, .count, .deleteRange, .touch, .increment:
                 return nil
             }
-        case .transaction, .commitStep, .rangeDeletion:
+        case .transaction, .commitStep, .feed, .rangeDeletion:
             return nil
         }
     }
@@ -367,7 +367,7 @@ extension Call {
             (.raw(.scan), _), (.raw(.count), _),
             (.raw(.deleteRange), _), (.raw(.touch), _), (.raw(.increment), _), (.transaction, _),
             (.commitStep, _),
-            (.rangeDeletion, _):
+            (.feed, _), (.rangeDeletion, _):
             []
         }
     }

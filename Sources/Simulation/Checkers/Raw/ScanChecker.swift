@@ -72,7 +72,7 @@ struct CountChecker {
                 case .get, .put, .delete, .compareAndSwap, .scan, .touch, .increment:
                     return nil
                 }
-            case .transaction, .commitStep, .rangeDeletion:
+            case .transaction, .commitStep, .feed, .rangeDeletion:
                 return nil
             }
             guard let end = call.endedAt, let count = call.answer?.count else { return nil }

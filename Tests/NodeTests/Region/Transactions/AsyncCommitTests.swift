@@ -36,7 +36,8 @@ import Transactions
 
     private static func name(of command: Command) -> String {
         switch command {
-        case .commitStep(.timestamp), .commitStep(.grant): "timestamp"
+        case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant):
+            "timestamp"
         case .commitStep(.prewrite): "prewrite"
         case .commitStep(.finish): "finish"
         default: "other"

@@ -136,7 +136,9 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         ]
         // Only a response can supply a cursor. A simulated client takes only whole responses, and
         // the pages of a stream are the scans that it already sends.
+        // Watches have clients of their own.
+        let ofWatches = ["since", "initial", "previous", "wait_seconds"]
         let unused = Set(AnyRequests.unused(in: 3_000))
-        #expect(unused == others.union(["cursor", "stream"]))
+        #expect(unused == others.union(["cursor", "stream"]).union(ofWatches))
     }
 }

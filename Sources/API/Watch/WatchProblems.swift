@@ -1,0 +1,58 @@
+/// Why a watch is refused or ends, and how its client goes on.
+internal import Base
+package import Commands
+package import Transactions
+
+extension Problem {
+    package static func tooManyWatches(limit: Int) -> Problem {
+        Problem(
+            .overloaded,
+            "This core of the node has its share of the node's \(limit) watches. Repeat the "
+                + "request later, ask another node, or watch one common prefix instead of many.",
+            limit: limit)
+    }
+
+    package static let watchOfStoppingNode = Problem(
+        .notReady,
+        "This node is stopping. Continue on any other node, with the last version as since.")
+
+    package static let watchTimeout = Problem(
+        .deadlineExceeded,
+        "The request timeout passed before the changes were read. Repeat the request. A "
+            + "transaction may have locked the range: GET /v1/locks.")
+
+    package init(ofWatch refusal: Refusal) {
+        switch refusal {
+        case .versionExpired(let oldest):
+            self = .historyDeleted(
+                before: oldest,
+                "Earlier changes are gone. Read the present state again: GET /v1/watch with "
+                    + "initial=true. The setting history_seconds keeps more.")
+            code = .historyLost
+        case .outcomeUnknown, .deadlineExceeded, .noLeader, .staleRoute:
+            self.init(
+                .noLeader,
+                "No leader has answered for these keys. Continue with the last version as since, "
+                    + "on any node. A leader needs more than half of the voters: GET /v1/stores.")
+        default: self.init(refusal)
+        }
+    }
+
+    package static func commitTooLarge(at version: Timestamp, limit: Int) -> Problem {
+        Problem(
+            .answerTooLarge,
+            "The changes of version \(version.rawValue) exceed the \(limit) bytes of one event. "
+                + "Continue without previous, with keys_only=true or with a smaller range, or "
+                + "read the present state again with initial=true.", limit: limit)
+    }
+}
+
+extension WatchRequest {
+    /// - Parameter last: the newest version of the cluster.
+    package func unissuedVersion(last: Timestamp) -> Problem {
+        .mistake(
+            .invalidArgument, at: sinceName,
+            "This version does not exist yet: the cluster is at \(last.rawValue). It may come from "
+                + "another cluster. Leave it out to begin now.")
+    }
+}

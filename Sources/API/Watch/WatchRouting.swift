@@ -1,0 +1,111 @@
+/// The requests `GET /v1/watch` and `GET /v1/changes`, which differ only in how they are answered.
+package import Base
+internal import Commands
+package import Transactions
+
+package struct WatchRequest: Hashable, Sendable {
+    package enum Form: Hashable, Sendable {
+        /// A stream of server-sent events.
+        case events
+        /// A stream of JSON lines.
+        case lines
+        /// One response with the first commits, or with none after the wait.
+        case answer(wait: Duration, isPretty: Bool)
+    }
+
+    /// It is never empty.
+    package var range: KeyRange
+    /// The last version that the client has; nil for the present.
+    package var since: Timestamp?
+    /// Whether the entries at the present version come first.
+    package var isInitial = false
+    package var format: WatchFormat
+    /// The parameter or header field that has named `since`.
+    var sinceName = FieldName.since.text
+
+    package init(range: KeyRange, since: Timestamp? = nil, format: WatchFormat) {
+        self.range = range
+        self.since = since
+        self.format = format
+    }
+
+    /// The request for a page of the initial entries.
+    /// - Parameter version: that of the first page; nil for the first page itself.
+    package func snapshotPage(of rest: KeyRange, at version: Timestamp?, limit: Int)
+        -> CommandRequest
+    {
+        var scan = Transaction.Scan(range: rest)
+        scan.limit = limit
+        scan.keysOnly = !format.detail.hasValues
+        let read = Transaction(then: [.scan(scan)], asOf: version.map { .version($0) } ?? .latest)
+        return CommandRequest(
+            commands: [.transaction(read)],
+            answer: AnswerFormat(.versioned(.stream(ScanCursor(origin: range)))))
+    }
+}
+
+extension Router {
+    func watch(
+        _ route: Route, _ request: Request, query: ArraySlice<UInt8>?
+    ) throws(Problem) -> WatchRequest {
+        let own = route == .watch ? FieldNames(.initial) : FieldNames(.wait, .pretty)
+        let shared = FieldNames(.key, .keyBase64, .since, .keysOnly, .previous, .encoding)
+        let fields = try Fields(query: query, allowed: Fields.boundNames.union(shared).union(own))
+
+        var format = WatchFormat(Self.prefersLines(request.headers) ? .lines : .events)
+        if route == .changes {
+            let seconds = try fields.integer(.wait, in: 0...Limits.changesWaitSecondsMax)
+            format.form = .answer(
+                wait: .seconds(seconds ?? Limits.changesWaitSecondsDefault),
+                isPretty: try fields.flag(.pretty) ?? false)
+        }
+        format.detail.hasValues = try fields.flag(.keysOnly) != true
+        format.detail.hasPrevious = try fields.flag(.previous) ?? false
+        format.forcesBase64 = try fields.forcesBase64()
+
+        var watch = WatchRequest(
+            range: try fields.watchedRange(), since: try fields.timestamp(.since), format: format)
+        watch.isInitial = try fields.flag(.initial) ?? false
+        guard !watch.isInitial || watch.since == nil else {
+            throw fields.mistake(
+                .invalidArgument, .initial,
+                "Begins with the present entries, so it does not go with since. Leave out one.")
+        }
+        // A browser repeats the first URL when it reconnects.
+        if route == .watch, let last = request.headers[.lastEventID], !last.isEmpty {
+            watch.sinceName = HeaderName.lastEventID.rawValue
+            guard let version = UInt64(decimal: last) else {
+                throw .mistake(
+                    .invalidArgument, at: watch.sinceName,
+                    "Must be the id of an event of this service: a decimal number.")
+            }
+            (watch.since, watch.isInitial) = (Timestamp(rawValue: version), false)
+        }
+        return watch
+    }
+}
+
+extension Fields {
+    fileprivate func watchedRange() throws(Problem) -> KeyRange {
+        let bounds = try bounds()
+        guard names.isDisjoint(with: FieldNames(.key, .keyBase64)) else {
+            guard bounds == nil else {
+                throw mistake(.invalidArgument, given(.key), "Give a key or bounds, not both.")
+            }
+            return KeyRange(only: try key())
+        }
+        guard bounds?.range.isEmpty != true else {
+            throw mistake(
+                .invalidRange, given(.end),
+                "Equals the start, so nothing could change. For one key, use key.")
+        }
+        return bounds?.range ?? .all
+    }
+}
+
+extension Request {
+    /// Whether the response may take minutes although nothing is wrong.
+    package var isLongPoll: Bool {
+        target.starts(with: Route.changes.template.utf8)
+    }
+}

@@ -1,0 +1,139 @@
+/// Reads the changes of several regions up to one version, and merges them into whole commits.
+///
+///     nextQuery ─▶ receive, for each region ─▶ takeCommits ─▶ the regions with the lowest version ─┐
+///         ▲──────────────────────── until no region has a next page ──────────────────────────────┘
+///
+/// Each page names the position of its next change. Every version below the lowest of those is
+/// complete in all regions, so no client sees a part of a transaction, or a later one first.
+///
+/// The pages share one budget. Only a region with the lowest version may exceed it, by one change,
+/// so the round holds little more than the budget and the commit that it is reading.
+package import Base
+package import Replication
+package import Transactions
+
+package struct FeedRound: Sendable {
+    /// The keys of one region, as far as the map knows.
+    private struct Piece: Sendable {
+        var range: KeyRange
+        var from: ChangePosition
+        var needsProgress = false
+        /// When its page was first asked for.
+        var askedAt: Instant?
+    }
+
+    private let news: FeedNews
+    private let detail: ChangeDetail
+    private let limits: FeedLimits
+    /// The next one is last.
+    private var due: [Piece]
+    private var asked: [Piece] = []
+    /// They have a next page, which is not needed yet.
+    private var resting: [Piece] = []
+    private var found: [Change] = []
+    private var byteCount = 0
+
+    /// - Parameter ranges: ascending and disjoint.
+    package init(
+        _ ranges: [KeyRange], of news: FeedNews, detail: ChangeDetail,
+        limits: FeedLimits = FeedLimits()
+    ) {
+        self.news = news
+        self.detail = detail
+        self.limits = limits
+        let from = ChangePosition(news.quietThrough.successor)
+        due = ranges.reversed().map {
+            Piece(range: $0, from: from, needsProgress: ranges.count == 1)
+        }
+    }
+
+    /// Whether all commits up to the version of the news were taken.
+    package var isDone: Bool { due.isEmpty && asked.isEmpty && resting.isEmpty && found.isEmpty }
+
+    /// After `takeCommits`: whether the next commit is larger than an event may be.
+    package var isOversize: Bool { byteCount > limits.roundBytes + limits.commitBytes }
+
+    // MARK: Pages
+
+    /// The next query to send; nil while the round waits for replies.
+    package mutating func nextQuery(by map: RegionMap, pageBytes: Int, at now: Instant)
+        -> ChangeQuery?
+    {
+        guard asked.count < Limits.regionsPerRound, var piece = due.popLast() else { return nil }
+        let first = map.firstPiece(of: piece.range, in: .versioned)
+        if first != piece.range, let border = first.end {
+            var rest = piece
+            rest.range.start = border
+            due.append(rest)
+            piece.range = first
+        }
+        piece.askedAt = piece.askedAt ?? now
+        asked.append(piece)
+        let share = max(0, limits.roundBytes - byteCount) / (due.count + asked.count)
+        var query = ChangeQuery(
+            range: piece.range, from: piece.from, through: news.version,
+            byteLimit: min(pageBytes, piece.needsProgress ? max(share, pageBytes / 16) : share))
+        query.detail = detail
+        query.needsProgress = piece.needsProgress
+        query.indexedFrom = news.indexedFrom
+        return query
+    }
+
+    /// Since when the round waits for this page; nil if it does not.
+    package func waitBegan(for query: ChangeQuery) -> Instant? {
+        place(of: query).flatMap { asked[$0].askedAt }
+    }
+
+    package mutating func receive(_ page: ChangePage, for query: ChangeQuery) {
+        guard let place = place(of: query) else { return }
+        let range = asked.remove(at: place).range
+        found += page.changes
+        byteCount += page.changes.reduce(0) { $0 + $1.byteCount }
+        if let next = page.next { resting.append(Piece(range: range, from: next)) }
+    }
+
+    /// The query was refused, and is sent again by the present map.
+    /// - Parameter hasLeader: whether the wait for the page begins anew.
+    package mutating func retry(_ query: ChangeQuery, hasLeader: Bool) {
+        guard let place = place(of: query) else { return }
+        var piece = asked.remove(at: place)
+        if hasLeader { piece.askedAt = nil }
+        due.append(piece)
+    }
+
+    private func place(of query: ChangeQuery) -> Int? {
+        guard query.through == news.version else { return nil }
+        return asked.firstIndex { $0.range == query.range && $0.from == query.from }
+    }
+
+    // MARK: Slow regions
+
+    /// The ranges whose page has been missing for at least this long.
+    package func ranges(lateBy lateness: Duration, at now: Instant) -> [KeyRange] {
+        asked.filter { ($0.askedAt ?? now) + lateness <= now }.map(\.range)
+    }
+
+    /// Goes on without these ranges of pages, for which no watch is left.
+    package mutating func drop(_ ranges: [KeyRange]) {
+        asked.removeAll { ranges.contains($0.range) }
+    }
+
+    // MARK: Commits
+
+    /// The changes of the next commits in order, and the version up to which all are taken now.
+    /// - Returns: nil while pages are missing.
+    package mutating func takeCommits() -> (changes: [Change], through: Timestamp)? {
+        guard due.isEmpty, asked.isEmpty else { return nil }
+        let lowest = resting.lazy.map(\.from.version).min()
+        let through = lowest?.predecessor ?? news.version
+        found.sort { $0.position < $1.position }
+        let count = found.firstIndex { $0.position.version > through } ?? found.count
+        let changes = Array(found[..<count])
+        found.removeFirst(count)
+        byteCount -= changes.reduce(0) { $0 + $1.byteCount }
+        due = resting.filter { $0.from.version == lowest }
+        resting.removeAll { $0.from.version == lowest }
+        for place in due.indices { due[place].needsProgress = true }
+        return (changes, through)
+    }
+}

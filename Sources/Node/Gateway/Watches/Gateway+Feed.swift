@@ -1,0 +1,114 @@
+/// Connects the `ChangeFeed` with the delivery of its steps, and with the watches that get its
+/// commits.
+internal import API
+internal import Base
+internal import Commands
+internal import DequeModule
+internal import Telemetry
+internal import Transactions
+
+extension Gateway {
+    mutating func joinFeed(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        guard let request = watches[exchange]?.request else { return }
+        let version = watches[exchange]?.version
+        watches[exchange]?.stage = .following
+        stepFeed(at: now, into: &effects) {
+            $0.follow(
+                exchange, of: request.range, after: version, detail: request.format.detail, in: &$1)
+        }
+    }
+
+    /// Takes the outcome of a step.
+    mutating func continueFeed(
+        of group: ChangeFeed.GroupNumber, after step: FeedStep, _ outcome: Outcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        stepFeed(at: now, into: &effects) { $0.receive(outcome, of: step, for: group, in: &$1) }
+        feedStreams(at: now, into: &effects)
+    }
+
+    /// Steps come first: a watch that ends on its delivery withdraws those of its group.
+    mutating func stepFeed(
+        at now: Now, into effects: inout Effects,
+        _ body: (inout ChangeFeed, inout ChangeFeed.Turn) -> Void
+    ) {
+        var turn = ChangeFeed.Turn(
+            map: routing.regions, pageBytes: watches.pageBytes, at: now.instant)
+        body(&feed, &turn)
+        for output in turn.outputs {
+            switch output {
+            case .send(let step, let group):
+                let timeout =
+                    step.extent == nil
+                    ? watches.limits.pollWait + Limits.leaderWait : Limits.requestTimeoutDefault
+                send(.feed(step), for: .feed(group), until: now.instant + timeout, into: &effects)
+            case .withdraw(let group): steps.withdrawAll(of: .feed(group), into: &effects)
+            case .accepted, .caughtUp, .deliver, .failed: break
+            }
+        }
+        for output in turn.outputs { pass(output, at: now, into: &effects) }
+    }
+
+    private mutating func pass(
+        _ output: ChangeFeed.Output, at now: Now, into effects: inout Effects
+    ) {
+        switch output {
+        case .send, .withdraw: break
+        case .accepted(let exchange, let version):
+            beginWatch(exchange, at: version, at: now, into: &effects)
+        case .caughtUp(let exchange):
+            guard let watch = watches[exchange], let wait = watch.request.format.wait else {
+                return
+            }
+            watches[exchange]?.hasCaughtUp = true
+            let end = watch.context.startedAt + wait
+            guard end <= now.instant, let version = feed.version(of: exchange) else {
+                return watches.setDue(exchange, at: end)
+            }
+            answerWatch(exchange, with: [], through: version, at: now, into: &effects)
+        case .deliver(let delivery, let version, let announcedAt):
+            counters.watchDelay.observe(from: announcedAt, to: now.instant)
+            deliver(delivery, through: version, at: now, into: &effects)
+        case .failed(let exchange, let failure, let version):
+            guard let request = watches[exchange]?.request else { return }
+            if let version { watches[exchange]?.version = version }
+            let problem: Problem =
+                switch failure {
+                case .refused(let refusal): Problem(ofWatch: refusal)
+                case .unissued(let last): request.unissuedVersion(last: last)
+                case .commitTooLarge(let version):
+                    .commitTooLarge(at: version, limit: watches.limits.commitBytes)
+                }
+            endWatch(exchange, with: problem, at: now, into: &effects)
+        }
+    }
+
+    /// The events are encoded once for each format, and all their streams share those bytes.
+    private mutating func deliver(
+        _ delivery: WatchGroup.Delivery, through version: Timestamp, at now: Now,
+        into effects: inout Effects
+    ) {
+        let changes = delivery.changes
+        let commitCount = changes.indices.count {
+            $0 == 0 || changes[$0].position.version != changes[$0 - 1].position.version
+        }
+        var parts: [(format: WatchFormat, bytes: Bytes)] = []
+        for exchange in delivery.watches {
+            guard let format = watches[exchange]?.request.format else { continue }
+            guard format.wait == nil else {
+                answerWatch(exchange, with: changes, through: version, at: now, into: &effects)
+                continue
+            }
+            counters.watchCommits += UInt64(commitCount)
+            var part = parts.first { $0.format == format }?.bytes ?? []
+            if part.isEmpty {
+                part = format.commits(changes)
+                parts.append((format, part))
+            }
+            guard queue(part, for: exchange, at: now) else { continue }
+            watches[exchange]?.stage = .paused
+            watches[exchange]?.version = version
+            stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
+        }
+    }
+}

@@ -1,0 +1,200 @@
+/// The watches of a gateway as their clients see them: what each has been sent, what waits for its
+/// connection, and when it needs a progress event or its answer.
+///
+///     open ─▶ [snapshot, page by page] ─▶ following ⇄ paused ─▶ remove
+///
+/// A watch whose client is slow pauses. It then keeps only its version and the events that were
+/// already read, and follows again when those are sent. So it loses nothing while history lasts.
+package import API
+package import Base
+internal import DequeModule
+package import Transactions
+
+package struct Watch: Sendable {
+    package enum Stage: Hashable, Sendable {
+        /// These keys of the initial entries are left. No page is requested.
+        case snapshot(KeyRange)
+        case queuedForPage(KeyRange)
+        case readingPage
+        /// The `ChangeFeed` has the watch and its version.
+        case following
+        case paused
+    }
+
+    package let context: ExchangeContext
+    package let request: WatchRequest
+    /// The time for the beginning, and for each page of the snapshot.
+    package let timeout: Duration
+    package var stage: Stage
+    /// The version of the snapshot, or that at which the watch has begun or paused.
+    package var version: Timestamp?
+    /// Whether the first progress event is queued, so that the client may resume.
+    package var isResumable = false
+    /// Whether a request for changes has all commits from before its arrival.
+    package var hasCaughtUp = false
+    package fileprivate(set) var isWritable = false
+
+    /// Ascends in the order of opening.
+    fileprivate var number = 0
+    fileprivate var dueAt = Instant.distantFuture
+    fileprivate var parts: Deque<Bytes> = []
+    fileprivate var queuedBytes = 0
+    /// The size of the part that the connection has not acknowledged.
+    fileprivate var sentBytes = 0
+
+    package init(_ request: WatchRequest, _ context: ExchangeContext, timeout: Duration) {
+        self.context = context
+        self.request = request
+        self.timeout = timeout
+        stage = request.isInitial ? .snapshot(request.range) : .paused
+        version = request.since
+    }
+
+    package var hasParts: Bool { !parts.isEmpty }
+    /// The parts that were not sent, oldest first.
+    package var unsent: [Bytes] { Array(parts) }
+}
+
+package struct Watches: Sendable {
+    /// By how much pages and queues shrink while the clients of the core hold too much.
+    private static let shrinkage = 64
+
+    package let limits: FeedLimits
+    private let capacity: Int
+    private var watches: [ExchangeID: Watch] = [:]
+    private var openedCount = 0
+    /// The bytes that wait for all clients. A part that several share counts for each.
+    private var heldBytes = 0
+    private var pageQueue: Deque<ExchangeID> = []
+    private var pagesInFlight = 0
+    /// No watch is due before this time.
+    package private(set) var nextDeadline = Instant.distantFuture
+
+    /// - Parameter cores: those of the node, which share its limit.
+    package init(limits: FeedLimits = FeedLimits(), cores: Int = 1) {
+        self.limits = limits
+        capacity = (limits.watches + cores - 1) / cores
+    }
+
+    package var count: Int { watches.count }
+    package var isEmpty: Bool { watches.isEmpty }
+    package var isFull: Bool { count >= capacity }
+
+    /// The open watches, oldest first.
+    package var exchanges: [ExchangeID] { Self.inOrder(watches) }
+
+    package subscript(_ exchange: ExchangeID) -> Watch? {
+        _read { yield watches[exchange] }
+        _modify { yield &watches[exchange] }
+    }
+
+    package mutating func open(_ watch: Watch) {
+        openedCount += 1
+        watches[watch.context.exchange] = watch
+        watches[watch.context.exchange]?.number = openedCount
+    }
+
+    package mutating func remove(_ exchange: ExchangeID) -> Watch? {
+        guard let watch = watches.removeValue(forKey: exchange) else { return nil }
+        heldBytes -= watch.queuedBytes + watch.sentBytes
+        if watch.stage == .readingPage { pagesInFlight -= 1 }
+        if case .queuedForPage = watch.stage { pageQueue.removeAll { $0 == exchange } }
+        if watches.isEmpty { nextDeadline = .distantFuture }
+        return watch
+    }
+
+    private static func inOrder(_ watches: [ExchangeID: Watch]) -> [ExchangeID] {
+        watches.map { ($0.value.number, $0.key) }.sorted { $0.0 < $1.0 }.map(\.1)
+    }
+
+    // MARK: Parts
+
+    package var pageBytes: Int { shrunk(limits.pageBytes) }
+    package var snapshotEntries: Int { shrunk(limits.snapshotEntries) }
+
+    private func shrunk(_ limit: Int) -> Int {
+        heldBytes > limits.heldBytes ? max(1, limit / Self.shrinkage) : limit
+    }
+
+    /// Queues events, which also postpone the next progress event.
+    /// - Returns: whether the watch has to pause.
+    @discardableResult
+    package mutating func queue(_ part: Bytes, for exchange: ExchangeID, at now: Instant) -> Bool {
+        guard let place = watches.index(forKey: exchange) else { return false }
+        let dueAt = now + limits.progressPause
+        watches.values[place].parts.append(part)
+        watches.values[place].queuedBytes += part.count
+        watches.values[place].dueAt = dueAt
+        heldBytes += part.count
+        nextDeadline = min(nextDeadline, dueAt)
+        return watches.values[place].queuedBytes - part.count > shrunk(limits.queuedBytes)
+    }
+
+    /// What the connection gets next, if it has room. Small parts are joined.
+    package mutating func takePart(of exchange: ExchangeID) -> Bytes? {
+        guard let place = watches.index(forKey: exchange), watches.values[place].isWritable,
+            var part = watches.values[place].parts.popFirst()
+        else { return nil }
+        while let size = watches.values[place].parts.first?.count,
+            part.count + size <= Limits.streamUnsentBytes
+        {
+            part += watches.values[place].parts.removeFirst()
+        }
+        watches.values[place].queuedBytes -= part.count
+        watches.values[place].sentBytes = part.count
+        watches.values[place].isWritable = false
+        return part
+    }
+
+    /// The connection has sent nearly all that it was given.
+    package mutating func noteWritable(_ exchange: ExchangeID) {
+        guard let place = watches.index(forKey: exchange) else { return }
+        heldBytes -= watches.values[place].sentBytes
+        watches.values[place].sentBytes = 0
+        watches.values[place].isWritable = true
+    }
+
+    // MARK: Snapshots
+
+    /// Lets a watch wait for its turn to read a page.
+    package mutating func queueForPage(_ exchange: ExchangeID) {
+        guard case .snapshot(let rest)? = watches[exchange]?.stage else { return }
+        watches[exchange]?.stage = .queuedForPage(rest)
+        pageQueue.append(exchange)
+    }
+
+    /// The next watch that may read a page, and the keys that it lacks.
+    package mutating func nextPage() -> (watch: Watch, rest: KeyRange)? {
+        guard pagesInFlight < Limits.snapshotPagesPerCore, let exchange = pageQueue.popFirst(),
+            let watch = watches[exchange], case .queuedForPage(let rest) = watch.stage
+        else { return nil }
+        watches[exchange]?.stage = .readingPage
+        pagesInFlight += 1
+        return (watch, rest)
+    }
+
+    /// - Parameter rest: nil after the last page.
+    package mutating func pageArrived(for exchange: ExchangeID, rest: KeyRange?) {
+        guard watches[exchange]?.stage == .readingPage else { return }
+        watches[exchange]?.stage = rest.map { .snapshot($0) } ?? .paused
+        pagesInFlight -= 1
+    }
+
+    // MARK: Time
+
+    package mutating func setDue(_ exchange: ExchangeID, at time: Instant) {
+        watches[exchange]?.dueAt = time
+        nextDeadline = min(nextDeadline, time)
+    }
+
+    /// The watches whose time has come. Each is due again after the pause of progress events.
+    /// The search visits all watches, so it rests for a fiftieth of that pause.
+    package mutating func takeDue(at now: Instant) -> [ExchangeID] {
+        guard nextDeadline <= now else { return [] }
+        let due = Self.inOrder(watches.filter { $0.value.dueAt <= now })
+        for exchange in due { watches[exchange]?.dueAt = now + limits.progressPause }
+        let next = watches.values.lazy.map(\.dueAt).min() ?? .distantFuture
+        nextDeadline = max(next, now + limits.progressPause / 50)
+        return due
+    }
+}

@@ -1,0 +1,89 @@
+/// Limits and periods of watches and of the change feed behind them.
+package import Base
+
+extension Limits {
+    /// Maximum number of watches and waiting requests for changes on a node: one for each of its
+    /// connections. Each core has an equal share.
+    package static let watches = connections
+    /// Default and maximum of `wait_seconds`. Proxies end a silent request after a minute.
+    package static let changesWaitSecondsDefault: UInt64 = 30
+    package static let changesWaitSecondsMax: UInt64 = 600
+
+    /// Number of ranges that a coordinator names for its commit: one for each part of an async one.
+    package static let rangesPerCommit = partsPerAsyncCommit
+    /// Number of ranges in a request for timestamps or in the reply to a poll: 32 KiB at most.
+    package static let rangesPerMessage = 256
+    /// Bytes to which the bounds of a named range are rounded. Longer keys seldom differ only
+    /// behind them.
+    package static let namedBoundBytes = 64
+    /// Number of named ranges that a poll sorts, in about a millisecond. More become their hull.
+    package static let rangesSortedPerPoll = 4_096
+    /// Time that each answered poll uses up, so that region 1 answers 20,000 per second at most.
+    package static let pollPause = Duration.microseconds(50)
+    /// Number of polls that are answered together after a quiet time.
+    package static let pollsAtOnce = 200
+
+    /// Size from which on a record of the change index is complete, so that a narrow watch parses
+    /// little in vain.
+    package static let changeRecordBytes = 64 << 10
+    /// Number of changes that an event loop reads itself, each in a few microseconds.
+    package static let changesReadInline = 32
+    /// Number of regions that one round reads at a time.
+    package static let regionsPerRound = 64
+    /// Number of groups of watches that one core serves at a time. Others wait for their turn.
+    package static let roundsPerCore = 64
+    /// Number of pages that one core reads at a time for the snapshots of its watches.
+    package static let snapshotPagesPerCore = 32
+}
+
+/// The limits that a simulation makes smaller.
+package struct FeedLimits: Hashable, Sendable {
+    // MARK: Region 1
+
+    /// Number of named ranges that it remembers: a second of heavy load, in 12 MiB at most.
+    package var recentWrites = 65_536
+    package var boundBytes = Limits.namedBoundBytes
+    /// How long it keeps a poll without news.
+    package var pollWait = Duration.seconds(1)
+
+    // MARK: Leaders
+
+    /// Age from which on a search first tries the keys of its range instead of the index.
+    package var oldAfter = Duration.seconds(1)
+    /// Number of records that this attempt visits: 1,000 keys with a few versions each.
+    package var recordsScanned = 4_000
+    /// Number of indexed changes after which a page ends, even if none was in its range: about
+    /// twenty milliseconds of a reader thread.
+    package var indexedPerPage = 100_000
+    /// Bytes of the newest index records that the child of a split inherits, for the watches that
+    /// are a moment behind.
+    package var inheritedBytes = 1 << 20
+
+    // MARK: Gateways
+
+    /// Bytes of changes in one page. An event loop encodes them in a few milliseconds.
+    package var pageBytes = 1 << 20
+    /// Bytes of changes that a round keeps while it waits for other regions.
+    package var roundBytes = 8 << 20
+    /// Maximum size of the changes of one commit: four times the largest request. Only range
+    /// deletes can exceed it.
+    package var commitBytes = 4 * Limits.bodyBytes
+    /// Bytes of changes from which on a response of `GET /v1/changes` is complete.
+    package var answerBytes = Limits.bytesPerPage
+    /// Number of entries in a snapshot event.
+    package var snapshotEntries = 1_000
+    /// Bytes that may wait for one client before its watch pauses.
+    package var queuedBytes = 1 << 20
+    /// Bytes that may wait for all clients of a core. Above it, pages and queues are 64 times
+    /// smaller.
+    package var heldBytes = 128 << 20
+    /// Idle time after which a watch gets a progress event, well within the timeouts of proxies.
+    package var progressPause = Duration.seconds(5)
+    /// How long the watches of other ranges wait for a slow or locked region.
+    package var lateness = Duration.milliseconds(50)
+    /// How long a watch waits for a leader: several elections.
+    package var leaderWait = Duration.seconds(10)
+    package var watches = Limits.watches
+
+    package init() {}
+}

@@ -1,0 +1,161 @@
+// Watches of a gateway over regions whose leaders are on different stores.
+import API
+import Base
+import Commands
+import Foundation
+import Node
+import Replication
+import Telemetry
+import Testing
+import Transactions
+
+/// The client of the first request of a gateway.
+private final class Watching {
+    static let client = ExchangeID(slot: 0, generation: 0, stream: 1)
+    let gateway: ClusterGateway
+    private var acknowledged = 0
+
+    init(_ query: String = "", after writes: [String] = []) throws {
+        let writer = try ClusterGateway.divided { $0.historyKept = .seconds(60) }
+        for key in writes { try writer.run(.put, "/v1/kv/\(key)", "0") }
+        writer.restart()
+        gateway = writer
+        try gateway.ask(.get, "/v1/watch" + query)
+        try read()
+    }
+
+    func read() throws {
+        while acknowledged < min(gateway.streamed.count, 1_000) {
+            acknowledged += 1
+            try gateway.step(.writable(Self.client))
+        }
+    }
+
+    func put(_ keys: String...) throws {
+        let puts = keys.map { #"{"op":"put","key":"\#($0)","value":"1"}"# }.joined(separator: ",")
+        #expect(try gateway.run(.post, "/v1/txn", #"{"then":[\#(puts)]}"#).status == 200)
+    }
+
+    /// Each event as its name, and the keys or the code in it.
+    var events: [String] {
+        var bytes = Bytes()
+        for case .part(let part) in gateway.streamed { bytes += part }
+        return bytes.split(separator: 0x0A).filter { $0.starts(with: "data: ".utf8) }.map { line in
+            let event =
+                try? JSONSerialization.jsonObject(with: Data(line.dropFirst(6))) as? [String: Any]
+            let items = (event?["changes"] ?? event?["entries"]) as? [[String: Any]] ?? []
+            let code = (event?["problem"] as? [String: Any])?["code"]
+            let words = [event?["event"], code] + items.map { $0["key"] }
+            return words.compactMap { $0 as? String }.joined(separator: " ")
+        }
+    }
+
+    /// The pages that all leaders have read from their index, and by a scan.
+    var sources: [UInt64] {
+        let counts = gateway.cluster.stores.map(\.shard.counters.changePages)
+        return [counts.reduce(0) { $0 + $1.fromIndex }, counts.reduce(0) { $0 + $1.fromScan }]
+    }
+}
+
+@Suite struct WatchTests {
+    @Test func commitsOfAllRegionsArriveWholeAndInOrderThroughASplitAndAnElection() throws {
+        let watch = try Watching("?initial=true", after: ["b", "y"])
+        try watch.put("z")
+        try watch.put("a", "z")
+        try watch.gateway.split("c", leader: 3)
+        try watch.put("a", "d")
+        try watch.gateway.cluster.move("", to: 2)
+        try watch.put("d")
+        try watch.gateway.pass(seconds: 1)
+        try watch.read()
+        #expect(
+            watch.events == [
+                "snapshot b y", "progress", "commit z", "commit a z", "commit a d", "commit d",
+            ])
+        #expect(watch.sources[0] > 0)
+        try watch.gateway.step(.cancelled(Watching.client))
+        try watch.gateway.pass(seconds: 1)
+        #expect(watch.gateway.isIdle && watch.gateway.streamed.last == .abort)
+    }
+
+    @Test func aReadWaitsForTheGrantThatIsOnItsWay() throws {
+        let watch = try Watching("?prefix=a")
+        var grant: Outcome?
+        // Region 1 has granted the timestamp and woken the poll, but its reply is lost.
+        watch.gateway.replaces = { outcome in
+            guard case .commitStep(.granted) = outcome, grant == nil else { return outcome }
+            grant = outcome
+            return .refused(.noLeader)
+        }
+        try watch.gateway.ask(.put, "/v1/kv/a", "1")
+        let granted = try #require(grant)
+        watch.gateway.replaces = { if case .commitStep(.granted) = $0 { granted } else { $0 } }
+        try watch.gateway.pass { !watch.gateway.responses.isEmpty }
+        try watch.read()
+        #expect(watch.events == ["progress", "commit a"])
+    }
+
+    @Test func anIdleWatchGetsProgressWithoutLogEntriesOrReads() throws {
+        let watch = try Watching()
+        try watch.gateway.pass(seconds: 3)
+        let applied = watch.gateway.cluster[1].statuses.map(\.applied)
+        try watch.gateway.pass(seconds: 3)
+        #expect(watch.events == ["progress", "progress"] && watch.sources == [0, 0])
+        #expect(watch.gateway.cluster[1].statuses[0].applied == applied[0])
+    }
+
+    @Test func aSlowClientPausesAndLosesNothing() throws {
+        let watch = try Watching("?prefix=z")
+        let value = String(repeating: "v", count: FeedLimits().queuedBytes / 2)
+        for number in 0..<7 { try watch.gateway.run(.put, "/v1/kv/z\(number)", value) }
+        #expect(watch.gateway.count(of: .watchCommits) == .whole(4))
+        try watch.read()
+        #expect(watch.events == ["progress"] + (0..<7).map { "commit z\($0)" })
+    }
+
+    @Test func aStoppingNodeEndsItsWatchesAndItsRequestsForChanges() throws {
+        let watch = try Watching()
+        try watch.gateway.ask(.get, "/v1/changes")
+        #expect(watch.gateway.count(of: .watchesOpen) == .whole(2))
+        try watch.gateway.step(.stopping)
+        #expect(watch.events == ["progress", "problem not_ready"])
+        #expect(watch.gateway.streamed.last == .end && watch.gateway.isIdle)
+        #expect(watch.gateway.responses.map(\.problem) == [.notReady])
+    }
+
+    @Test func aRequestForChangesWaitsForACommitOrItsTime() throws {
+        let gateway = try ClusterGateway.divided()
+        #expect(try gateway.run(.get, "/v1/changes?wait_seconds=2").text.contains(#""commits":[]"#))
+        try gateway.ask(.get, "/v1/changes?key=a")
+        try gateway.run(.put, "/v1/kv/a", "1")
+        #expect(gateway.responses.count { $0.text.contains(#""kind":"put","key":"a""#) } == 1)
+        #expect(try gateway.run(.get, "/v1/changes?since=1").problem == .historyLost)
+        let future = "/v1/changes?since=\(UInt64.max)"
+        #expect(try gateway.run(.get, future).problem == .invalidArgument)
+        #expect(gateway.isIdle)
+    }
+
+    @Test func anEarlierProgramTurnsTheIndexOff() throws {
+        let watch = try Watching("?prefix=a")
+        try watch.put("a")
+        #expect(watch.sources == [1, 0])
+        var levels = ClusterLevel()
+        levels[StoreID(3)] = .placement
+        watch.gateway.cluster[1].inbox.append(.levels(levels))
+        try watch.put("a")
+        try watch.read()
+        #expect(watch.sources == [1, 1] && watch.events == ["progress", "commit a", "commit a"])
+    }
+
+    @Test func aNodeHasALimitOfWatches() {
+        var limits = FeedLimits()
+        limits.watches = 2
+        var watches = Watches(limits: limits, cores: 2)
+        let context = ExchangeContext(
+            exchange: Watching.client, method: .get, route: .watch, requestID: [],
+            startedAt: .origin)
+        #expect(!watches.isFull)
+        watches.open(Watch(.init(range: .all, format: .init(.events)), context, timeout: .zero))
+        #expect(watches.isFull)
+    }
+}
