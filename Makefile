@@ -91,6 +91,10 @@ install: $(PROGRAM) ## install program, manual page, completions and systemd uni
 	$(CREATE) $(COMPLETIONS_FISH) && $(PROGRAM) completion fish > $(COMPLETIONS_FISH)
 	$(CREATE) $(UNIT) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
 	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' docker/systemd/martlet.service > $(UNIT)
+	$(CREATE) $(UNIT:.service=-backup.service) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
+	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' docker/systemd/martlet-backup.service \
+	    > $(UNIT:.service=-backup.service)
+	$(INSTALL) docker/systemd/martlet-backup.timer $(UNIT:.service=-backup.timer)
 	test -e $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml || \
 	    $(INSTALL) docker/systemd/martlet.toml $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml
 

@@ -61,6 +61,7 @@ tags:
   - { name: Raw, description: The raw key space. }
   - { name: Cluster, description: 'Stores, regions, health and metrics.' }
   - { name: Access, description: Tokens with roles and rights. }
+  - { name: Backups, description: Saving all keys to a file and restoring them. }
   - { name: Debug, description: Fault injection for tests. }
 paths:
   /v1/raw/kv/{key}:
@@ -1377,6 +1378,107 @@ paths:
         '409': { $ref: '#/components/responses/Problem' }
         '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/backup:
+    get:
+      operationId: takeBackup
+      tags: [Backups]
+      summary: Save keys as lines of JSON, the versioned ones at one version
+      description: |
+        The versioned keys are the state at one version, with every transaction that was acknowledged
+        before the request. Raw keys are no snapshot. docs/backup-format.md describes the lines.
+
+        Only the last line, with `complete`, makes the response a backup. If a node fails or stops, the
+        transfer is aborted: drop what follows the last line with `checkpoint`, and append the response
+        of any node to its `cursor`. The request timeout applies to each page that the node reads.
+      parameters:
+        - { $ref: '#/components/parameters/BackupSpace' }
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/Start' }
+        - { $ref: '#/components/parameters/StartBase64' }
+        - { $ref: '#/components/parameters/End' }
+        - { $ref: '#/components/parameters/EndBase64' }
+        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/BackupSince' }
+        - { $ref: '#/components/parameters/BackupCursor' }
+      responses:
+        '200':
+          description: The file.
+          content:
+            application/x-ndjson:
+              schema: { type: string, format: binary }
+        '400': { $ref: '#/components/responses/Problem' }
+        '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/restore:
+    put:
+      operationId: restoreBackup
+      tags: [Backups]
+      summary: Make the range of a backup equal to it
+      description: |
+        The body is a file of takeBackup, of any size. Restored values get new versions and keep their
+        expiry times. Until the restore is complete, other requests for keys of its range get 503
+        `restoring`. If it is interrupted the range stays closed, and the same request continues it on
+        any node. After `outcome_unknown` or a lost response, repeat it only with the `restore_id` of
+        listRestores.
+
+        A cut or damaged file is `backup_invalid`. The conflicts are `range_not_empty`, `backup_chain`,
+        `clock_behind` and `restore_conflict`. The request timeout applies to each block.
+      parameters:
+        - { $ref: '#/components/parameters/RestoreReplace' }
+        - { $ref: '#/components/parameters/RestoreMore' }
+        - { $ref: '#/components/parameters/RestoreDryRun' }
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/RestoreWithSettings' }
+        - { $ref: '#/components/parameters/RestoreIgnoreClock' }
+        - { $ref: '#/components/parameters/ContinuedRestoreId' }
+      requestBody:
+        required: true
+        content:
+          application/octet-stream:
+            schema: { type: string, format: binary }
+      responses:
+        '200':
+          description: The file is restored, or compared.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RestoreResult' }
+        '400': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/restores:
+    get:
+      operationId: listRestores
+      tags: [Backups]
+      summary: The unfinished restores, whose ranges are closed
+      description: Once there are tokens, only the role `operator` sees `start` and `end`.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: At most 64 restores, oldest first.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RestoreList' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/restores/{restore_id}:
+    delete:
+      operationId: abandonRestore
+      tags: [Backups]
+      summary: Give a restore up, and open its range as it is
+      description: The range may then have some keys of the backup and some of its earlier keys.
+      parameters:
+        - { $ref: '#/components/parameters/RestoreId' }
+      responses:
+        '200':
+          description: The range is open.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/UnfinishedRestore' }
+        '404': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/moves:
     get:
       operationId: listMoves
@@ -1925,6 +2027,58 @@ components:
       in: query
       description: The key space of `key`, either `raw` (the default) or `kv`.
       schema: { type: string, pattern: '^(raw|kv)$' }
+    BackupSpace:
+      name: space
+      in: query
+      description: Only this key space, either `kv` or `raw`; both by default.
+      schema: { type: string, pattern: '^(raw|kv)$' }
+    BackupSince:
+      name: since
+      in: query
+      description: The `version` of an earlier backup, of any age. Versioned values up to it are left out.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
+    BackupCursor:
+      name: cursor
+      in: query
+      description: The `cursor` of the last checkpoint line, without other parameters.
+      schema: { type: string }
+    RestoreReplace:
+      name: replace
+      in: query
+      description: Overwrite and delete the keys that the range has. Otherwise it must be empty.
+      schema: { type: boolean }
+    RestoreMore:
+      name: more
+      in: query
+      description: Keep the range closed, because an incremental backup follows.
+      schema: { type: boolean }
+    RestoreDryRun:
+      name: dry_run
+      in: query
+      description: Only count the differences between a full backup and the cluster.
+      schema: { type: boolean }
+    RestoreWithSettings:
+      name: with_settings
+      in: query
+      description: Also restore `history_seconds`, if the backup has it.
+      schema: { type: boolean }
+    RestoreIgnoreClock:
+      name: ignore_clock
+      in: query
+      description: Accept a backup whose version lies in the future of the cluster.
+      schema: { type: boolean }
+    ContinuedRestoreId:
+      name: restore_id
+      in: query
+      description: Only continue this restore; 404 `restore_not_found` if it has ended.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
+    RestoreId:
+      name: restore_id
+      in: path
+      required: true
+      description: The id from listRestores.
+      schema: { type: string, pattern: '^[0-9]{1,20}$' }
+      example: '464200000000000007'
     RegionLimit:
       name: limit
       in: query
@@ -3172,6 +3326,48 @@ components:
       properties:
         empty: { type: boolean, description: Whether the store gives all its replicas to others. }
       example: { empty: true }
+    RestoreResult:
+      type: object
+      required: [restored, deleted, expired]
+      properties:
+        version: { type: string, description: The first version at which the restored keys can be read. }
+        restore_id: { type: string, description: 'With `more`, the restore that waits for the next file.' }
+        dry_run: { type: boolean }
+        restored: { type: integer, format: int64, description: Keys that this request has written. Equal values are not written. }
+        deleted: { type: integer, format: int64, description: Keys that the backup does not have. }
+        expired: { type: integer, format: int64, description: Keys of the backup that have expired since. }
+      example: { version: '464200000000000007', restored: 9, deleted: 0, expired: 0 }
+    RestoreList:
+      type: object
+      required: [restores]
+      properties:
+        restores: { type: array, items: { $ref: '#/components/schemas/UnfinishedRestore' } }
+      example: { restores: [] }
+    UnfinishedRestore:
+      type: object
+      required: [restore_id, state, spaces, backup_cluster, backup_version, keys, started_at, updated_at]
+      properties:
+        restore_id: { type: string }
+        state: { type: string, description: '`loading`, `waiting` for the next file, or `opening` its range.' }
+        spaces: { type: array, items: { type: string } }
+        start: { type: string }
+        start_base64: { type: string }
+        end: { type: string }
+        end_base64: { type: string }
+        backup_cluster: { type: string }
+        backup_version: { type: string, description: The version of the last file that has begun. }
+        keys: { type: integer, format: int64, description: The keys of that file that have been read. }
+        started_at: { type: string, format: date-time }
+        updated_at: { type: string, format: date-time, description: 'It advances every second, unless the restore is interrupted.' }
+      example:
+        restore_id: '464200000000000007'
+        state: loading
+        spaces: [kv, raw]
+        backup_cluster: 7f3a0c1e
+        backup_version: '464100000000000000'
+        keys: 120000
+        started_at: '2026-02-11T04:47:03.750Z'
+        updated_at: '2026-02-11T04:47:09.120Z'
     MoveList:
       type: object
       required: [moves, blocked, repair_paused]

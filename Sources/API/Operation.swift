@@ -18,6 +18,7 @@ package enum Operation: Hashable, Sendable {
     case readiness(verbose: Bool)
     case metrics(ExpositionFormat)
     case problem(ProblemCode)
+    indirect case backup(BackupOperation)
     case stores(StoreCommand, pretty: Bool)
     case tokens(TokenCommand, pretty: Bool)
     case failpoints(FailpointCommand, pretty: Bool)

@@ -123,6 +123,8 @@ package struct Request: Hashable, Sendable {
     package var headers: RequestHeaders
     /// nil if the request has no body: no length, no chunks and no DATA. `[]` is an empty body.
     package var body: Bytes?
+    /// Whether the body follows in pieces (`BodyPiece`), and is not in `body`.
+    package var isBodyStreamed = false
     package var shown = ShownCertificate.none
     package var sender = Sender()
 

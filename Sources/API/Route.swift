@@ -31,6 +31,10 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case storedVersions
     case watch
     case changes
+    case backup
+    case restore
+    case restores
+    case restoreByID
     case limits
     case status
     case root
@@ -81,6 +85,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .settings: .settings
         case .locks: .locks
         case .storedVersions: .storedVersions
+        case .backup, .restore, .restores, .restoreByID: nil
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
@@ -108,6 +113,10 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawIncrement: "/v1/raw/increment"
         case .watch: "/v1/watch"
         case .changes: "/v1/changes"
+        case .backup: "/v1/backup"
+        case .restore: "/v1/restore"
+        case .restores: "/v1/restores"
+        case .restoreByID: "/v1/restores/{restore_id}"
         case .limits: "/v1/limits"
         case .status: "/v1/status"
         case .root: "/"
@@ -143,6 +152,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
+        case .backup, .restores: [.get, .head]
+        case .restore: [.put]
+        case .restoreByID: [.delete]
         case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement,
             .transferLeader, .split, .move:
             [.post]
@@ -172,6 +184,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             true
+        case .backup, .restore, .restores, .restoreByID: false
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
@@ -187,6 +200,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let valuePrefix = Bytes("/v1/kv/".utf8)
     private static let outcomePrefix = Bytes("/v1/txns/".utf8)
     private static let problemPrefix = Bytes("/problems/".utf8)
+    private static let restorePrefix = Bytes("/v1/restores/".utf8)
     private static let pageName = Bytes("/ui".utf8)
     private static let pagePrefix = Bytes("/ui/".utf8)
     private static let storePrefix = Bytes("/v1/stores/".utf8)
@@ -214,6 +228,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         }
         if path.starts(with: problemPrefix) {
             return (.problem, path.dropFirst(problemPrefix.count))
+        }
+        if path.starts(with: restorePrefix) {
+            return (.restoreByID, path.dropFirst(restorePrefix.count))
         }
         if path.starts(with: outcomePrefix) {
             return (.outcome, path.dropFirst(outcomePrefix.count))

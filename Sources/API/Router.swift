@@ -106,6 +106,8 @@ package struct Router: Sendable {
         case .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves:
             return try stores(route, request, tail: tail, query: query)
         case .tokens, .token, .ownToken: return try tokens(route, request, tail: tail, query: query)
+        case .backup, .restore, .restores, .restoreByID:
+            return .backup(try BackupOperation(route, request, tail: tail, query: query))
         case .failpoints, .failpoint:
             return try failpoints(route, request, tail: tail, query: query)
         case .unknown: throw Problem(.routeNotFound, "Nothing is here.")

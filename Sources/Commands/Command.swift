@@ -16,4 +16,6 @@ package enum Command: Hashable, Sendable {
     indirect case feed(FeedStep)
     /// A step of a raw range delete that spans regions. Only gateways create it.
     indirect case rangeDeletion(DeletionStep)
+    /// A step of a restore. Only gateways create it.
+    indirect case restore(RestoreStep)
 }

@@ -10,6 +10,7 @@ extension Command {
         switch self {
         case .raw(let command): command.range
         case .rangeDeletion(let step): step.keys
+        case .restore(let step): step.firstKey(in: .raw)
         case .transaction, .commitStep, .feed: nil
         }
     }
@@ -22,6 +23,7 @@ extension Command {
         if case .transaction(let transaction) = self { return transaction.extent }
         if case .commitStep(let step) = self { return step.extent }
         if case .feed(let step) = self { return step.extent }
+        if case .restore(let step) = self { return step.firstKey(in: .versioned) }
         return nil
     }
 

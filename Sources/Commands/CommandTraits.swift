@@ -13,6 +13,7 @@ extension Command {
         case get, put, delete, swap, scan, count, deleteRange, touch, increment
         case transaction, commitStep, rangeDeletion
         case feed = 40
+        case restore = 60
     }
 
     package var kind: Kind {
@@ -22,6 +23,7 @@ extension Command {
         case .commitStep: .commitStep
         case .feed: .feed
         case .rangeDeletion: .rangeDeletion
+        case .restore: .restore
         }
     }
 
@@ -33,6 +35,7 @@ extension Command {
         case .commitStep(let step): step.level
         case .feed: .services
         case .rangeDeletion: .regions
+        case .restore: .services
         }
     }
 
@@ -43,6 +46,7 @@ extension Command {
         case .commitStep: true
         case .feed: false
         case .rangeDeletion(let step): step.action != .readMarks
+        case .restore: true
         }
     }
 
@@ -52,6 +56,7 @@ extension Command {
         case .raw(let command): command.needsCurrentValue
         case .transaction, .commitStep: true
         case .rangeDeletion, .feed: false
+        case .restore: false
         }
     }
 
@@ -62,6 +67,7 @@ extension Command {
         case .transaction(let transaction): transaction.freesSpace
         case .commitStep, .feed: false
         case .rangeDeletion: true
+        case .restore: false
         }
     }
 
@@ -109,6 +115,7 @@ extension Transaction {
     /// A program of a lower level would skip the fields that it does not know, and commit without
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
+        if restoringUndo != nil { return .services }
         if identity?.subject != nil { return .comparisons }
         for comparison in comparisons {
             switch comparison.expectation {

@@ -12,6 +12,7 @@ package enum Outcome: Hashable, Sendable {
     indirect case commitStep(StepOutcome)
     indirect case feed(FeedOutcome)
     indirect case rangeDeletion(DeletionOutcome)
+    indirect case restore(RestoreOutcome)
     indirect case refused(Refusal)
     /// A value has expired by the clock but not by the record (`ReadTime`). Only the shard receives
     /// this outcome: it writes the record and reads again.
@@ -29,6 +30,7 @@ extension Outcome {
         case .commitStep: .commits
         case .feed: .services
         case .rangeDeletion: .regions
+        case .restore: .services
         case .refused(let refusal): refusal.level
         }
     }
@@ -40,7 +42,8 @@ extension Outcome {
         if self.level <= level { return self }
         switch self {
         case .refused, .raw(.notIncremented): return .refused(.noLeader)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .expiryUnrecorded, .ruled:
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .expiryUnrecorded,
+            .ruled:
             return .refused(.outcomeUnknown("the answer needs a later version of Martlet"))
         }
     }
@@ -68,7 +71,7 @@ extension Outcome {
         case .transaction(let outcome): outcome.byteCount
         case .commitStep(let outcome): outcome.byteCount
         case .feed(let outcome): outcome.byteCount
-        case .rangeDeletion, .refused, .expiryUnrecorded, .ruled: 0
+        case .rangeDeletion, .restore, .refused, .expiryUnrecorded, .ruled: 0
         }
     }
 
@@ -97,7 +100,7 @@ extension Outcome {
         switch self {
         case .raw(let outcome): outcome.mayHaveWritten
         // Only the gateway knows whether a transaction was a read.
-        case .transaction, .commitStep, .rangeDeletion: true
+        case .transaction, .commitStep, .rangeDeletion, .restore: true
         case .feed, .refused, .expiryUnrecorded, .ruled: false
         }
     }

@@ -64,6 +64,8 @@ package enum Refusal: Error, Hashable, Sendable {
     case staleRoute([RegionDescriptor])
     /// A range delete that spans regions has closed keys of the read. The gateway repeats the read.
     case rangeClosed
+    /// A restore has closed keys of the command. For a block: a later attempt has them.
+    case restoring
 
     /// Whether no region has taken the command, so that it may be sent again: to another leader, or
     /// by a newer map of the regions.
@@ -72,7 +74,7 @@ package enum Refusal: Error, Hashable, Sendable {
         case .noLeader, .staleRoute: true
         case .diskFull, .overloaded, .replicaTooStale, .notFollower, .versionUnknown,
             .versionExpired, .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown,
-            .storageFailed, .notUnderstood, .rangeClosed, .locked:
+            .storageFailed, .notUnderstood, .rangeClosed, .locked, .restoring:
             false
         }
     }
@@ -87,6 +89,7 @@ package enum Refusal: Error, Hashable, Sendable {
         case .notUnderstood: .counters
         case .versionExpired, .staleRoute: .versions
         case .rangeClosed: .regions
+        case .restoring: .services
         }
     }
 }

@@ -48,6 +48,8 @@ package enum Event: Sendable {
     case cancelled(ExchangeID)
     /// The streamed response of that exchange has room for its next part.
     case writable(ExchangeID)
+    /// The next piece of a streamed request body, after `readBody`.
+    indirect case body(ExchangeID, BodyPiece)
     case diskSpace(DiskGuard)
     /// A write has failed permanently; the host stops the node.
     case storeFailed(StorageError)
@@ -107,6 +109,8 @@ package enum Effect: Sendable {
     /// The next step of a streamed response; report `writable` as `StreamStep` describes. The last
     /// step has the record, and releases an exchange that was cancelled.
     indirect case stream(ExchangeID, StreamStep, AccessRecord?)
+    /// Report the next piece of a streamed request body as `body`.
+    case readBody(ExchangeID)
     /// The work for an exchange that was cancelled has ended; there is no answer.
     case released(ExchangeID)
     /// Ask every unit and the host itself for their metrics.

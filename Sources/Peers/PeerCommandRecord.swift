@@ -16,6 +16,7 @@ enum PeerCommandRecord {
             case .commitStep(let step): CommitStepRecord.append(step, 18, to: &bytes)
             case .feed(let step): FeedStepRecord.append(step, 40, to: &bytes)
             case .rangeDeletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
+            case .restore(let step): RestoreStepRecord.append(step, 60, to: &bytes)
             }
         }
     }
@@ -101,6 +102,7 @@ enum PeerCommandRecord {
         var step: CommitStep?
         var feed: FeedStep?
         var deletion: DeletionStep?
+        var restore: RestoreStep?
         var delta: Int64 = 0
     }
 
@@ -130,6 +132,7 @@ enum PeerCommandRecord {
             case 18: fields.step = try CommitStepRecord.read(reader.message(field))
             case 19: fields.deletion = try DeletionStepRecord.read(reader.message(field))
             case 40: fields.feed = try FeedStepRecord.read(reader.message(field))
+            case 60: fields.restore = try RestoreStepRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -194,6 +197,7 @@ enum PeerCommandRecord {
                 throw DecodeError(expected: "a step of a deletion", offset: offset)
             }
             return .rangeDeletion(step)
+        case .restore: return .restore(try RestoreStepRecord.required(fields.restore, at: offset))
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }
     }

@@ -13,6 +13,7 @@ enum PeerOutcomeRecord {
         case measured, rangeDeleted, refused, touched, incremented, notIncremented
         case transaction, commitStep, rangeDeletion
         case feed = 40
+        case restore = 60
     }
 
     static func append(_ outcome: Outcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -32,6 +33,9 @@ enum PeerOutcomeRecord {
             case .rangeDeletion(let outcome):
                 bytes.appendField(1, varint: Kind.rangeDeletion.rawValue)
                 DeletionOutcomeRecord.append(outcome, 24, to: &bytes)
+            case .restore(let outcome):
+                bytes.appendField(1, varint: Kind.restore.rawValue)
+                RestoreOutcomeRecord.append(outcome, 60, to: &bytes)
             case .refused(let refusal): append(refusal, to: &bytes)
             }
         }
@@ -109,6 +113,7 @@ enum PeerOutcomeRecord {
             bytes.appendField(11, varint: 1)
             bytes.appendField(12, bytes: Bytes(resource.label.utf8))
         case .rangeClosed: bytes.appendField(11, varint: 15)
+        case .restoring: bytes.appendField(11, varint: 60)
         case .noLeader: bytes.appendField(11, varint: 2)
         case .deadlineExceeded: bytes.appendField(11, varint: 3)
         case .locked(let lock):
@@ -168,6 +173,7 @@ enum PeerOutcomeRecord {
         var step = StepOutcome.undecided
         var feed = FeedOutcome.page(ChangePage())
         var deletion: DeletionOutcome?
+        var restore: RestoreOutcome?
         var lock: LockID?
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
@@ -205,6 +211,7 @@ enum PeerOutcomeRecord {
             case 22: fields.regions.append(try RegionRecord.read(reader.message(field)))
             case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
             case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
+            case 60: fields.restore = try RestoreOutcomeRecord.read(reader.message(field))
             case 31: fields.lock = try reader.lock(field)
             case 40: fields.feed = try FeedOutcomeRecord.read(reader.message(field))
             default: try reader.skip(field)
@@ -252,6 +259,7 @@ enum PeerOutcomeRecord {
                 throw DecodeError(expected: "the outcome of a deletion", offset: offset)
             }
             return .rangeDeletion(outcome)
+        case .restore: return .restore(try RestoreStepRecord.required(fields.restore, at: offset))
         case nil: throw DecodeError(expected: "an outcome of a known kind", offset: offset)
         }
     }
@@ -281,6 +289,7 @@ enum PeerOutcomeRecord {
         case 13: return .versionExpired(oldest: fields.version)
         case 14: return .staleRoute(fields.regions)
         case 15: return .rangeClosed
+        case 60: return .restoring
         case 11, 12:
             let store = StoreID(UInt32(clamping: fields.elsewhere))
             return .notUnderstood(fields.refusal == 11 ? .outdated(store) : .unreachable(store))

@@ -110,6 +110,7 @@ enum TransactionRecord {
                 bytes.appendField(6, range: undo.range)
                 bytes.appendField(12, bool: undo.dryRun)
                 bytes.appendField(14, optionalVarint: undo.until?.rawValue)
+                if let source = undo.source { RestoreStepRecord.append(source, 60, to: &bytes) }
             case .configure(let change):
                 bytes.appendField(1, varint: Kind.configure.rawValue)
                 bytes.appendField(15, optionalVarint: change.historySeconds)
@@ -231,6 +232,7 @@ enum TransactionRecord {
         var dryRun = false
         var delta: Int64 = 0
         var until: Timestamp?
+        var source: RestoreSource?
         var settings = ClusterSettings()
         var expiresAt = WallTime(milliseconds: 0)
         while let field = try reader.next() {
@@ -251,6 +253,7 @@ enum TransactionRecord {
             case 14: until = Timestamp(rawValue: try reader.varint(field))
             case 15: settings.historySeconds = try reader.varint(field)
             case 16: expiresAt.milliseconds = try reader.varint(field)
+            case 60: source = try RestoreStepRecord.source(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -271,7 +274,9 @@ enum TransactionRecord {
         case .touch: return .touch(Key(key), timeToLive: timeToLive)
         case .increment: return .increment(Key(key), delta: delta, timeToLive: timeToLive)
         case .undo:
-            return .undo(Transaction.Undo(range: scan.range, until: until, dryRun: dryRun))
+            var undo = Transaction.Undo(range: scan.range, until: until, dryRun: dryRun)
+            undo.source = source
+            return .undo(undo)
         case .configure: return .configure(settings)
         case .inspect:
             let key = key.isEmpty ? nil : Key(key)

@@ -181,12 +181,14 @@ struct NodeParts {
     private static func info(
         _ settings: NodeSettings, _ directory: DataDirectory, memoryBound: Int
     ) -> NodeInfo {
-        NodeInfo(
+        var info = NodeInfo(
             version: settings.build.version, revision: settings.build.revision,
             nodeID: "\(directory.identity.cluster)-\(directory.identity.store)",
             store: StoreID(UInt32(clamping: directory.identity.store)),
             engine: "rocksdb", memoryBoundBytes: UInt64(memoryBound),
             startedAt: Clocks.now(), hasFailpoints: settings.servesFailpoints)
+        info.cluster = "\(directory.identity.cluster)"
+        return info
     }
 
     /// The shard limits uncommitted writes and pauses clients earlier. This higher limit of the

@@ -90,6 +90,9 @@ extension Metric {
         "martlet_http_requests_in_flight", .gauge, help: "Requests that have no response yet.")
     package static let httpStreamsOpen = Metric(
         "martlet_http_streams_open", .gauge, help: "Streamed responses that have not ended.")
+    package static let backupLastSuccess = Metric(
+        "martlet_backup_last_success_timestamp_seconds", .gauge, unit: .seconds,
+        help: "When this node sent the last line of a backup; 0 if it has not since its start.")
     package static let httpRequestSize = Metric(
         "martlet_http_request_size_bytes", .histogram(.size), unit: .bytes,
         help: "Bytes of request bodies.")
@@ -110,7 +113,7 @@ extension Metric {
         httpConnectionsPaused, httpPauses, httpConnectionsClosed,
         httpFloods, httpTimeouts, httpMessages, httpRefused, httpResets, httpBytes, httpHeld,
         httpShed, httpRequests, httpRequestDuration, httpRequestsInFlight, httpRequestSize,
-        httpResponseSize, httpStreamsOpen, requestsCancelled, certificateExpiry,
+        httpResponseSize, httpStreamsOpen, requestsCancelled, certificateExpiry, backupLastSuccess,
     ]
 
     // MARK: Operations on keys

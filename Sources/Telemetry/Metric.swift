@@ -41,6 +41,9 @@ package struct Metric: Hashable, Sendable {
         self.help = help
     }
 
+    /// Whether the value is a point in time. Of several units the latest one counts.
+    var isTime: Bool { name.hasSuffix("_timestamp_seconds") }
+
     /// The name of the family in OpenMetrics: the name without the suffix of its kind.
     package var familyName: Substring {
         switch kind {

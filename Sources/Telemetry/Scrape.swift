@@ -51,7 +51,7 @@ package struct Scrape: Hashable, Sendable {
         result.reserveCapacity(samples.count)
         for sample in samples.sorted(by: Scrape.inOrder) {
             if let last = result.last, last.metric == sample.metric, last.labels == sample.labels {
-                result[result.count - 1].value.add(sample.value)
+                result[result.count - 1].value.add(sample.value, isTime: sample.metric.isTime)
             } else {
                 result.append(sample)
             }
@@ -79,9 +79,9 @@ package struct Scrape: Hashable, Sendable {
 }
 
 extension Scrape.Value {
-    fileprivate mutating func add(_ other: Scrape.Value) {
+    fileprivate mutating func add(_ other: Scrape.Value, isTime: Bool) {
         switch (self, other) {
-        case (.whole(let a), .whole(let b)): self = .whole(a &+ b)
+        case (.whole(let a), .whole(let b)): self = .whole(isTime ? max(a, b) : a &+ b)
         case (.histogram(var a), .histogram(let b)):
             a.merge(b)
             self = .histogram(a)

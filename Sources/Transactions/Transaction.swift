@@ -58,6 +58,8 @@ package struct Transaction: Hashable, Sendable {
         /// Only reports the changes. It is ordered like a write, and therefore reports what an undo
         /// at its version would have changed.
         package var dryRun: Bool
+        /// A block of a backup, which then has the state to restore.
+        package var source: RestoreSource?
 
         package init(range: KeyRange, until: Timestamp? = nil, dryRun: Bool = false) {
             self.range = range
@@ -198,6 +200,11 @@ package struct Transaction: Hashable, Sendable {
             if case .undo = operation { true } else { false }
         }
         return then.contains(where: isUndo) || otherwise.contains(where: isUndo)
+    }
+
+    /// The undo that loads a block of a backup.
+    package var restoringUndo: Undo? {
+        if case .undo(let undo)? = then.first, undo.source != nil { undo } else { nil }
     }
 
     /// A read of the newest version of one key: it needs no timestamp, because nothing else that

@@ -11,7 +11,7 @@ enum FamiliarWords {
         "get": ["read", "fetch", "cat"],
         "delete": ["rm", "remove", "del", "unset", "erase", "unlink"],
         "scan": ["ls", "list", "keys", "range", "dir", "find"],
-        "import": ["load", "restore"], "export": ["dump", "backup", "save"],
+        "import": ["load"], "export": ["dump"], "backup": ["save", "snapshot"],
         "serve": ["start", "run", "server", "daemon", "agent"],
         "stores": ["members", "member", "nodes", "peers"], "status": ["info", "stats"],
         "healthcheck": ["ping", "health"], "bench": ["benchmark"],

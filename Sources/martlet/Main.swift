@@ -36,6 +36,7 @@ struct Martlet: AsyncParsableCommand {
             ExportCommand<RawOptions>.self,
             ImportCommand<RawOptions>.self, KvCommand.self,
             TxnCommand.self,
+            BackupCommand.self, VerifyCommand.self, RestoreCommand.self,
             StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
             UndrainCommand.self, MovesCommand.self, SettingsCommand.self, RecoverCommand.self,
             StatusCommand.self, HealthcheckCommand.self, DoctorCommand.self, ConfigCommand.self,

@@ -44,6 +44,7 @@ struct RawNode {
         case .success(.status(let pretty)): return .status(report, pretty: pretty, requestID: id)
         case .success(.openAPI(let form)): return .openAPI(form, requestID: id)
         case .success(.page(let request)): return .page(request, requestID: id)
+        case .success(.backup): return Response(.tooManyBackups, requestID: id)
         case .success(.liveness): return .liveness(requestID: id)
         case .success(.readiness(let verbose)):
             return .readiness(report.checks, verbose: verbose, requestID: id)
@@ -114,7 +115,7 @@ struct RawNode {
             case .increment(let increment): return try write(raw, increment.key)
             }
         case .transaction(let transaction): return try carryOut(transaction)
-        case .commitStep, .feed, .rangeDeletion: fatalError("only gateways create steps")
+        case .commitStep, .feed, .rangeDeletion, .restore: fatalError("only gateways create steps")
         }
     }
 

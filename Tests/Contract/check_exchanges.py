@@ -84,6 +84,7 @@ class Contract:
         for prefix, template in (
                 ("/v1/raw/kv/", "/v1/raw/kv/{key}"), ("/v1/kv/", "/v1/kv/{key}"),
                 ("/v1/txns/", "/v1/txns/{txn_id}"),
+                ("/v1/restores/", "/v1/restores/{restore_id}"),
                 ("/problems/", "/problems/{code}"),
                 ("/v1/stores/", "/v1/stores/{store_id}"),
                 ("/v1/regions/", "/v1/regions/{region_id}"),
@@ -139,6 +140,9 @@ class Contract:
         query = parse_qs(exchange["target"].partition("?")[2])
         is_stream = status == 200 and query.get("stream") == ["true"]
         common = COMMON | STREAMED if is_stream else COMMON
+        is_backup = status == 200 and name[1] == "/v1/backup"
+        if is_backup:
+            common = COMMON | STREAMED
         # An answer without a body is described without its fields.
         if "content" in response and exchange["method"] != "HEAD":
             for header in fields.keys() - common - {header.lower() for header in declared}:
@@ -151,6 +155,11 @@ class Contract:
         if exchange["method"] == "HEAD" or status == 304:
             if body:
                 yield "a body where there must be none"
+            return
+        if is_backup:
+            lines = [json.loads(line) for line in body.splitlines()]
+            if kind not in response["content"] or not lines or not lines[-1].get("complete"):
+                yield "a backup without its last line"
             return
         if is_stream:
             yield from self.stream_mistakes(self.entries[name[1]], kind, body, fields)

@@ -50,6 +50,7 @@ enum MetricTable {
             // A recorded series has a level before its first colon and is no metric of a node.
             !name.contains(":") && ["martlet_", "process_"].contains { name.hasPrefix($0) }
         }
-        return names.filter { !known.contains($0) }
+        // A backup begins with this member.
+        return names.filter { !known.contains($0) && $0 != "martlet_backup" }
     }
 }

@@ -337,6 +337,21 @@ tests:
               runbook: "Coordinators fail or stall. Look for nodes that restart, lack CPU or lose their connections."
       - {eval_time: 2h, alertname: MartletLocksAbandoned, exp_alerts: []}
 
+  # One node sends a backup after an hour and restarts later. The other one never sends any.
+  - interval: 1h
+    input_series:
+      - {series: 'martlet_backup_last_success_timestamp_seconds{job="martlet",instance="a"}', values: "0 3600x5 0x30"}
+      - {series: 'martlet_backup_last_success_timestamp_seconds{job="martlet",instance="b"}', values: "0x37"}
+    alert_rule_test:
+      - {eval_time: 26h, alertname: MartletBackupOld, exp_alerts: []}
+      - eval_time: 28h
+        alertname: MartletBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "the last backup is 1d 3h 0m 0s old"
+              runbook: "Run martlet backup, and look for the cause with journalctl -u martlet-backup."
+
   # A single expired snapshot at first, and later one every minute.
   - interval: 1m
     input_series:

@@ -244,6 +244,15 @@ groups:
           summary: "the cleanup of old versions is {{ $value | humanizeDuration }} behind: the data grows"
           runbook: "Look for a scan or export that runs for hours, for old locks (martlet txn list), for frequent leader changes, and for a slow disk."
 
+      # A node forgets its last backup when it restarts, so the window bridges restarts. A cluster
+      # without a backup in that window does not alert.
+      - alert: MartletBackupOld
+        expr: time() - (max by (job) (max_over_time(martlet_backup_last_success_timestamp_seconds[14d])) > 0) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "the last backup is {{ $value | humanizeDuration }} old"
+          runbook: "Run martlet backup, and look for the cause with journalctl -u martlet-backup."
+
       - alert: MartletFileDescriptorsLow
         expr: process_open_fds{job="martlet"} / process_max_fds{job="martlet"} > 0.8
         for: 10m

@@ -50,6 +50,9 @@ extension Route {
             .keys
         case .watch, .changes: .keys
         case .metrics, .status: .role(.monitor)
+        case .backup: .role(.backup)
+        case .restores: .role(.monitor)
+        case .restore, .restoreByID: .role(.admin)
         case .settings: .role(method.isSafe ? .monitor : .operator)
         // A store that joins receives data and the peer secret.
         case .stores: .role(method.isSafe ? .monitor : .admin)
@@ -71,6 +74,7 @@ extension Operation {
         case .commands(let request): request.forEachDemand(visit)
         case .watch(let watch): visit(.range(.read, .versioned, watch.range))
         case .readiness(let verbose): if verbose { visit(.role(.monitor)) }
+        case .backup: break
         case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,
             .failpoints, .tokens:
             break
@@ -83,6 +87,7 @@ extension Operation {
         switch self {
         case .commands(let request): request.isStreamed
         case .watch: true
+        case .backup: true
         case .limits, .status, .root, .openAPI, .page, .liveness, .readiness, .metrics, .problem,
             .stores, .failpoints, .tokens:
             false
@@ -106,7 +111,7 @@ extension CommandRequest {
             case .raw(let raw): visit(raw.demand)
             case .transaction(let transaction): transaction.forEachDemand(visit)
             // No request is parsed into these.
-            case .commitStep, .feed, .rangeDeletion: visit(.role(.admin))
+            case .commitStep, .feed, .rangeDeletion, .restore: visit(.role(.admin))
             }
         }
     }

@@ -43,6 +43,8 @@ extension Response {
             json.member("moves", Route.moves.template)
             json.member("tokens", Route.tokens.template)
             json.member("own_token", Route.ownToken.template)
+            json.member("backup", Route.backup.template)
+            json.member("restores", Route.restores.template)
             json.member("limits", Route.limits.template)
             json.member("status", Route.status.template)
             json.member("liveness", Route.liveness.template)

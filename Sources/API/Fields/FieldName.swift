@@ -51,6 +51,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case age
     case until
     case historySeconds
+    case replace, more, withSettings, ignoreClock, restoreID
     case readVersion, readKeys, readRanges
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
@@ -126,6 +127,11 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .age: "age_seconds"
         case .until: "until"
         case .historySeconds: "history_seconds"
+        case .replace: "replace"
+        case .more: "more"
+        case .withSettings: "with_settings"
+        case .ignoreClock: "ignore_clock"
+        case .restoreID: "restore_id"
         case .readVersion: "read_version"
         case .readKeys: "read_keys"
         case .readRanges: "read_ranges"

@@ -54,6 +54,7 @@ extension Route {
         case .rawScan, .rawCount, .rawBatch: true
         case .rawValue, .rawEntry: method == .get || method == .head
         case .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .watch, .changes: false
+        case .backup, .restore, .restores, .restoreByID: false
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,

@@ -51,6 +51,14 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case storesJoining = "stores_joining"
     case changeInProgress = "change_in_progress"
     case notLeader = "not_leader"
+    // 400, 404, 409, 503: about backups
+    case backupInvalid = "backup_invalid"
+    case restoreNotFound = "restore_not_found"
+    case rangeNotEmpty = "range_not_empty"
+    case backupChain = "backup_chain"
+    case clockBehind = "clock_behind"
+    case restoreConflict = "restore_conflict"
+    case restoring
     // 409: about a value
     case notANumber = "not_a_number"
     case numberOverflow = "number_overflow"
@@ -97,6 +105,10 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .wrongCluster, .wrongStore, .storeConflict, .storeRemoved, .storeLeftBehind,
             .peerVersion, .clocksDiffer:
             409
+        case .backupInvalid: 400
+        case .restoreNotFound: 404
+        case .rangeNotEmpty, .backupChain, .clockBehind, .restoreConflict: 409
+        case .restoring: 503
         case .hostForbidden: 421
         case .keyNotFound, .routeNotFound, .storeNotFound, .regionNotFound: 404
         case .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .changeInProgress,
@@ -129,6 +141,10 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             "same_request"
         case .rateLimited: "same_request"
         case .unauthenticated, .permissionDenied, .tokenNotFound, .lastAdmin: "no"
+        case .restoring: "same_request"
+        case .backupInvalid, .restoreNotFound, .rangeNotEmpty, .backupChain, .clockBehind,
+            .restoreConflict:
+            "no"
         case .transactionConflict, .transactionAborted: "new_transaction"
         case .invalidArgument, .unknownParameter, .unknownField, .malformedJSON, .malformedRequest,
             .invalidBase64, .keyEmpty, .keyTooLarge, .bodyRequired, .invalidRange, .cursorInvalid,

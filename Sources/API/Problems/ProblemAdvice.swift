@@ -92,6 +92,25 @@ extension ProblemCode {
         case .notLeader:
             "Only the leader changes the stores, and another store leads now; nothing was done. "
                 + "The field leader and GET /v1/stores contain its address."
+        case .backupInvalid:
+            "The file is cut, damaged or no backup; the detail names the line. Check your copies "
+                + "with martlet verify."
+        case .restoreNotFound: "No such restore is unfinished; GET /v1/restores lists them."
+        case .rangeNotEmpty:
+            "The range of a restore has keys; nothing was written. With replace=true the backup "
+                + "replaces them, and dry_run=true counts the differences."
+        case .backupChain:
+            "An incremental backup needs the files before it. Restore the full backup and each "
+                + "later file in order, all but the last with more=true."
+        case .clockBehind:
+            "The backup is newer than the clock of the cluster, so versions would go back. Correct "
+                + "the clocks, or restore with ignore_clock=true."
+        case .restoreConflict:
+            "Another restore has keys of this one, or another request has taken this one over. GET "
+                + "/v1/restores lists them, and DELETE /v1/restores/ID abandons one."
+        case .restoring:
+            "A restore has closed the key until it is complete. Nothing was done; repeat the "
+                + "request later. GET /v1/restores shows the progress."
         case .notANumber:
             "An increment needs a value that is a whole decimal number of 64 bits, such as 42 or "
                 + "-7: no spaces, no line end, no leading zeros. Nothing was written. Put one "

@@ -62,6 +62,7 @@ extension Problem {
                 .deadlineExceeded,
                 "The request timeout passed before the request was executed. Nothing was written.")
         case .locked(let lock): self = .timeout(at: lock)
+        case .restoring: self = .restoring
         case .rangeTooLarge: self = .rangeTooLarge
         case .answerTooLarge:
             self.init(

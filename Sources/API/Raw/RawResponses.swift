@@ -19,7 +19,7 @@ func valueResponse(
             return .unexpected(requestID)
         }
     case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion:
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore:
         return .unexpected(requestID)
     }
     let fingerprint = known ?? Fingerprint(of: found.value)
@@ -182,7 +182,8 @@ private struct BatchWriter {
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .refused, .expiryUnrecorded,
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .refused,
+            .expiryUnrecorded,
             .ruled:
             json.member("ok", true)
             writeResult(
@@ -211,7 +212,8 @@ extension Outcome {
                 .rangeDeleted, .touched, .incremented, .notIncremented:
                 self
             }
-        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .refused:
+        case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+            .refused:
             self
         }
     }
@@ -233,7 +235,7 @@ private func problem(
         }
     case .expiryUnrecorded: .valueMissing
     case .refused(let refusal): Problem(refusal)
-    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion: nil
+    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore: nil
     }
 }
 
@@ -251,7 +253,9 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
             .counted, .measured, .rangeDeleted, .touched, .incremented, .notIncremented:
             128
         }
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .refused: 128
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+        .refused:
+        128
     }
 }
 

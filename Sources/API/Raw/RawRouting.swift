@@ -32,7 +32,7 @@ extension Router {
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
                 .split, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint, .page,
-                .unknown:
+                .backup, .restore, .restores, .restoreByID, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -111,6 +111,7 @@ extension Router {
         // These responses contain neither keys nor values.
         case .rawDeleteRange, .rawTouch, .rawIncrement: return FieldNames(.pretty)
         case .rawBatch, .rawCompareAndSwap: return shown
+        case .backup, .restore, .restores, .restoreByID: return []
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .watch, .changes,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,

@@ -12,6 +12,8 @@ package enum EngineRead: Hashable, Sendable {
     case count(KeyRange)
     /// Also measures the range, and is refused if it has more keys than one request may delete.
     case countForDelete(KeyRange)
+    /// The writes that make a range of raw keys equal to a block of a backup.
+    indirect case compare(RestoreBlock, KeyRange)
     /// The `BorderMarks` of the region.
     case marks
     /// The newest version of a key in the versioned space.
@@ -62,6 +64,9 @@ package enum EngineRead: Hashable, Sendable {
             return try EngineRead.outcome(
                 of: key, EngineRead.find(RawSpace.key(key), engine, view, tier),
                 by: ExpiryRule(time, record))
+        case .compare(let block, let range):
+            return try EngineRead.compare(
+                block, in: range, of: view ?? engine.view(), at: time.wall, isWanted)
         case .newest(let key):
             return try EngineRead.newest(key, engine, view, at: time, tier: tier)
         case .atVersion(let transaction, let version):
@@ -119,7 +124,7 @@ package enum EngineRead: Hashable, Sendable {
         case .countForDelete(let range):
             return try EngineRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
         case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks,
-            .changes:
+            .changes, .compare:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }

@@ -143,6 +143,16 @@ package final class ClientConnection: ChannelInboundHandler {
         if case .http2(let session) = session { session.send(bytes, exchange) }
     }
 
+    /// Sends a chunk of an HTTP/1.1 body whose head is flushed. An empty one ends the body.
+    /// - Returns: succeeds when the socket has taken it; nil if the connection has ended.
+    func sendChunk(_ bytes: Bytes) -> EventLoopFuture<Void>? {
+        var chunk = ByteBuffer(string: String(bytes.count, radix: 16) + "\r\n")
+        chunk.reserveCapacity(minimumWritableBytes: bytes.count + 2)
+        chunk.writeBytes(bytes)
+        chunk.writeStaticString("\r\n")
+        return context?.writeAndFlush(wrapOutboundOut(chunk))
+    }
+
     /// Bytes of a stream's body that wait for flow control.
     package func unsent(_ exchange: Int) -> Int {
         if case .http2(let session) = session { session.unsent(exchange) } else { 0 }

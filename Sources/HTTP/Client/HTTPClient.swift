@@ -34,6 +34,12 @@ package final class HTTPClient: Sendable {
         return try await result { pool.value.stream(request) }
     }
 
+    /// Returns when the head is sent. The request's timeout limits each wait for the server.
+    package func upload(_ request: ClientRequest) async throws(ClientError) -> Upload {
+        let pool = pool
+        return try await result { pool.value.upload(request) }
+    }
+
     private func result<Value: Sendable>(
         of work: @escaping @Sendable () -> EventLoopFuture<Value>
     ) async throws(ClientError) -> Value {
@@ -110,6 +116,14 @@ private final class ClientPool {
     func stream(_ request: ClientRequest) -> EventLoopFuture<StreamedResponse> {
         do { try prepareTLS() } catch { return loop.makeFailedFuture(error) }
         return StreamedResponse.open(request, to: origin, options: options, tls: tls, on: loop)
+    }
+
+    func upload(_ request: ClientRequest) -> EventLoopFuture<Upload> {
+        var options = options
+        options.version = .http1
+        let own = ClientPool(origin: origin, options: options, loop: loop)
+        do { try own.prepareTLS() } catch { return loop.makeFailedFuture(error) }
+        return Upload.open(request, to: origin, options: options, tls: own.tls, on: loop)
     }
 
     private func prepareTLS() throws(ClientError) {

@@ -194,6 +194,7 @@ final class Connection: ChannelDuplexHandler {
                 front.serve(request, exchange(stream))
             case .cancelled(let stream): front.cancel(exchange(stream))
             case .writable(let stream): front.serving?.resume(exchange(stream))
+            case .body(let piece, let stream): front.serving?.take(piece, exchange(stream))
             case .opened(let stream): front.open(exchange(stream), from: source)
             case .received(let bytes, let stream): front.receive(bytes, exchange(stream))
             }

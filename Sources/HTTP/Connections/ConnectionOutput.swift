@@ -28,6 +28,15 @@ extension Connection {
         markDirty()
     }
 
+    func readBody(_ stream: Int32) {
+        switch mode {
+        case .http1(let session): session.readBody(stream)
+        case .http2(let session): session.readBody(stream)
+        case .sniffing, .ending: return
+        }
+        markDirty()
+    }
+
     /// An HTTP/1.1 request is cancelled only with its connection, so there is no place to free.
     func release(_ stream: Int32) {
         guard case .http2(let session) = mode else { return }
@@ -184,7 +193,7 @@ extension Connection {
         case .http1(let session):
             return waiting == nil && (front.state.requestBytesFit || !session.isReceivingBody)
                 && (context?.channel.isWritable ?? false)
-                && (!session.acceptsInput || session.takesMore)
+                && (!session.acceptsInput || session.takesMore && session.upload?.isFull != true)
         case .http2(let session):
             return (front.state.requestBytesFit || !session.isReceivingBody)
                 && (context?.channel.isWritable ?? false)
@@ -285,14 +294,16 @@ extension Connection {
             if front.isDraining, session.outlastsDrain { return cutOffStream() }
             session.advance()
             checkWriteProgress()
-            if session.closing != nil || session.wantsOutput { markDirty() }
+            if session.closing != nil || session.wantsOutput || !session.events.isEmpty {
+                markDirty()
+            }
         case .http2(let session):
             if front.isDraining, session.outlastsDrain { return cutOffStream() }
             session.advance()
             checkWriteProgress()
             if let reason = session.closing, !(context?.channel.isWritable ?? false) {
                 close(reason)  // The client does not read, so GOAWAY cannot reach it.
-            } else if session.closing != nil || session.wantsOutput {
+            } else if session.closing != nil || session.wantsOutput || !session.events.isEmpty {
                 markDirty()
             }
         }

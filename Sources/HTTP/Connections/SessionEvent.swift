@@ -8,6 +8,8 @@ package enum SessionEvent: Sendable {
     case cancelled(stream: Int32)
     /// A streamed response has room for its next part.
     case writable(stream: Int32)
+    /// The piece of a streamed request body for which the core has asked.
+    case body(BodyPiece, stream: Int32)
     /// Another store opened a stream (`PeerStream`). `cancelled` reports its end.
     case opened(stream: Int32)
     case received(Bytes, stream: Int32)

@@ -136,6 +136,11 @@ package final class Front {
         if !paused.isEmpty { resumePaused() }
     }
 
+    /// Asks for the next piece of a streamed request body, which `Serving.take` then receives.
+    package func readBody(_ exchange: ExchangeID) {
+        connection(of: exchange)?.readBody(exchange.stream)
+    }
+
     /// Refuses a stream of another store and ends it.
     /// - Parameter isLogged: false if the caller has already logged it.
     package func refuse(_ exchange: ExchangeID, _ problem: Problem, isLogged: Bool = true) {

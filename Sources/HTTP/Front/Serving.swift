@@ -22,6 +22,9 @@ package protocol Serving: AnyObject {
     /// `cancel`, the last step of such a response replaces `Front.release`.
     func resume(_ exchange: ExchangeID)
 
+    /// The next piece of a streamed request body, once for each `Front.readBody`.
+    func take(_ piece: BodyPiece, _ exchange: ExchangeID)
+
     /// A client opened a peer stream. `Front.answer` accepts it, and `Front.respond` with a problem
     /// refuses it. Its end is reported by `cancel`.
     func open(_ exchange: ExchangeID, from source: StreamSource)

@@ -8,7 +8,9 @@ extension HTTP1Session {
     package func advance() {
         guard closing == nil, acceptsInput else { return }
         if isDraining, exchanges.isEmpty { return endIfQuiet() }
-        if let begun = headSince {
+        if upload != nil {
+            checkUpload()
+        } else if let begun = headSince {
             // While a response is pending, the input may not be read at all: the rest of the head
             // may have been in the socket for a long time.
             guard exchanges.isEmpty else {
@@ -72,6 +74,7 @@ extension HTTP1Session {
         }
         exchanges.removeAll()
         releaseHead()
+        upload = nil
         events = []
         return streams
     }

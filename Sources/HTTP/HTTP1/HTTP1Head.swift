@@ -51,6 +51,7 @@ struct HTTP1Head: Sendable {
     var isChunked: Bool { codingCount > 0 }
     var hasBody: Bool { isChunked || (contentLength ?? 0) > 0 }
     var hasLargeBody: Bool { isChunked || (contentLength ?? 0) > Limits.unauthenticatedBodyBytes }
+    var isBodyStreamed: Bool { hasBody && BodyPiece.isUsed(by: method, target) }
     /// Whether the client expects the connection to stay open (RFC 9112 §9.3).
     var persists: Bool {
         !options.contains(.close) && (!isVersion10 || options.contains(.keepAlive))
@@ -142,7 +143,7 @@ struct HTTP1Head: Sendable {
         }
         if expectation == .unknown, !isVersion10 { return Refusal.expectation() }
         if offersUpgrade, http2Settings == nil { return Refusal.upgradeSettings() }
-        if let contentLength, contentLength > Limits.bodyBytes {
+        if let contentLength, contentLength > Limits.bodyBytes, !isBodyStreamed {
             return Refusal.bodyTooLarge(contentLength)
         }
         return nil

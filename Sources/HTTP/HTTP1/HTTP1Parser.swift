@@ -231,7 +231,7 @@ struct HTTP1Parser: Sendable {
         guard extensionBytes <= Self.extensionBytesMax else {
             throw .malformed("The extensions of the chunks are too long.")
         }
-        guard size <= Limits.bodyBytes else { throw .bodyTooLarge(size) }
+        guard size <= Limits.bodyBytes || head.isBodyStreamed else { throw .bodyTooLarge(size) }
         fieldBytes = 0
         fieldCount = 0
         state = size == 0 ? .trailers : .chunk(size)

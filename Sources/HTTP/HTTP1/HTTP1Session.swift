@@ -16,6 +16,8 @@ package final class HTTP1Session {
         var persists: Bool
         /// `100 Continue` is sent after all earlier responses.
         var owesContinue = false
+        /// The same for a streamed body, until the core asks for it.
+        var defersContinue = false
         /// A complete request that waits for earlier ones before the core receives it.
         var waiting: Request?
         /// The core has the request.
@@ -59,6 +61,8 @@ package final class HTTP1Session {
     var body: Bytes?
     /// The decoder of a gzip body.
     var decoder: GzipDecoder?
+    /// The streamed body of the last exchange.
+    var upload: RequestStream?
     var progress = 0
     /// When the stall timeout of the body, or the idle timeout, started.
     var since: UInt32
@@ -148,6 +152,7 @@ package final class HTTP1Session {
         progress = 0
         since = state.tick
         guard hasBody else { return }
+        if receiving?.isBodyStreamed == true { return beginUpload() }
         body = []
         if isZipped {
             guard state.holdRequestBytes(GzipDecoder.stateBytes) else {
@@ -160,6 +165,7 @@ package final class HTTP1Session {
 
     private func take(_ bytes: UnsafeRawBufferPointer) {
         guard receiving != nil, let last = exchanges.indices.last else { return }
+        if upload != nil { return takeUpload(bytes) }
         let count = bytes.count
         // The client sent the body without waiting for `100 Continue`.
         exchanges[last].owesContinue = false
@@ -184,6 +190,7 @@ package final class HTTP1Session {
 
     private func end() {
         guard let head = receiving.take(), let last = exchanges.indices.last else { return }
+        if upload != nil { return endUpload(with: .end) }
         since = state.tick
         var request = Request(
             method: head.method, target: head.target, headers: head.headers, body: body)
@@ -231,7 +238,7 @@ package final class HTTP1Session {
     /// Passes the next requests to the core. Pipelined requests run in parallel only if all of them
     /// are safe (RFC 9112 §9.3.2). Otherwise a read might not see the write that the same client
     /// sent before it.
-    private func serveNext() {
+    func serveNext() {
         var isBusy = false
         var isChanging = false
         for index in exchanges.indices {
@@ -252,6 +259,7 @@ package final class HTTP1Session {
 
     private func fail(_ failure: HTTP1Parser.Failure) {
         let problem = Refusal.problem(of: failure)
+        if upload != nil { return endUpload(with: .failed(problem)) }
         if receiving == nil { refuseUnbegun(problem) } else { refuse(problem) }
     }
 
@@ -270,6 +278,7 @@ package final class HTTP1Session {
         // It would keep its connection for minutes.
         if exchanges.first?.isLongPoll == true, exchanges[0].isServed { closing = .byClient }
         guard acceptsInput else { return }
+        if upload != nil { return endUpload(with: .failed(RequestStream.cutOff)) }
         acceptsInput = false
         if receiving != nil, let last = exchanges.popLast() { state.releaseRequestBytes(last.held) }
         receiving = nil
@@ -317,7 +326,7 @@ package final class HTTP1Session {
             answer = state.shed(answer)
         }
         place(answer, at: index)
-        if answer.closesConnection {
+        if answer.closesConnection || upload != nil && index == exchanges.count - 1 {
             exchanges[index].persists = false
             acceptsInput = false
         }

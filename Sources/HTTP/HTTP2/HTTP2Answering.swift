@@ -15,6 +15,7 @@ extension HTTP2Session {
             return
         }
         endServing(index)
+        if slab[index].upload != nil { dropUpload(index) }
         submit(index, state.encoded(response, takesGzip: slab[index].takesGzip))
         if response.closesConnection, peerStreams == 0 { drain() }
     }

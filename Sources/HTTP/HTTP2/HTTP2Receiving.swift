@@ -234,6 +234,9 @@ extension HTTP2Session {
             slab[index].held = headBytes
         }
         guard !last else { return }
+        if BodyPiece.isUsed(by: slab[index].method, slab[index].target) {
+            return beginUpload(index)
+        }
         if slab[index].contentLength > Limits.bodyBytes {
             return refuse(index, Refusal.bodyTooLarge(slab[index].contentLength))
         }
@@ -276,6 +279,7 @@ extension HTTP2Session {
             let code = nghttp2_session_consume_connection(session, bytes.count)
             return code == 0 ? 0 : HTTP2Callbacks.failed
         }
+        if slab[index].upload != nil { return takeUpload(index, bytes) }
         let code = nghttp2_session_consume(session, id, bytes.count)
         guard code == 0 else { return HTTP2Callbacks.failed }
         if let problem = take(index, bytes) { refuse(index, problem) }
@@ -319,6 +323,7 @@ extension HTTP2Session {
     private func requestEnds(_ index: Int) {
         slab[index].remoteClosed = true
         if slab[index].phase == .streaming { return endStreaming(index) }
+        if slab[index].upload != nil { return endUpload(index, with: .end) }
         guard !slab[index].isRefused else { return }
         var request = Request(
             method: slab[index].method, target: slab[index].target, headers: slab[index].headers,

@@ -351,6 +351,7 @@ extension HTTP2Session {
 
     private func checkProgress(_ index: Int) {
         if let parts = slab[index].parts { return checkProgress(index, of: parts) }
+        if slab[index].upload != nil { return checkUpload(index) }
         let moved: Int
         switch slab[index].phase {
         case .free, .serving, .streaming: return

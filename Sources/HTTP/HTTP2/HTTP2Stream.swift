@@ -32,6 +32,8 @@ struct HTTP2Stream {
     var body: Bytes?
     /// The decoder of a gzip body.
     var decoder: GzipDecoder?
+    /// A body that the core takes in pieces.
+    var upload: RequestStream?
     /// The announced size of the body.
     var contentLength = 0
     /// nil if it equals the last authority of this connection.

@@ -13,6 +13,7 @@
 ///     Coordinators/   commits, range deletes and runs that span regions, and their steps
 ///     Streams/        responses that are sent in parts, and the scans that feed them
 ///     Watches/        watches, and the rounds that read their changes
+///     Backups/        backups and restores
 ///     Service/        health, status, and the requests that the host answers
 ///
 /// It leaves out bytes on the wire (`HTTP`), what the routes and answers look like (`API`), and
@@ -51,6 +52,7 @@ package struct Gateway {
     var resolvers = LockResolvers()
     var deletions = HostedDeletions()
     var steps: PendingSteps
+    var backups = HostedBackups()
     var oracleCalls: OracleCalls
 
     var streams = ResponseStreams()
@@ -108,7 +110,8 @@ package struct Gateway {
 
     /// Whether every request has its answer.
     package var isIdle: Bool {
-        requests.isEmpty && streams.isEmpty && watches.isEmpty && !isCoordinating
+        requests.isEmpty && streams.isEmpty && watches.isEmpty && backups.isEmpty
+            && !isCoordinating
     }
 
     package mutating func step(
@@ -141,6 +144,7 @@ package struct Gateway {
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
+        case .body(let exchange, let piece): receive(piece, of: exchange, at: now, into: &effects)
         case .writable(let exchange) where watches[exchange] != nil:
             resumeWatch(exchange, at: now, into: &effects)
         case .writable(let exchange): resumeStream(exchange, at: now, into: &effects)
@@ -168,6 +172,7 @@ package struct Gateway {
         case .stopping:
             health.note(.stopping)
             stopWatches(at: now, into: &effects)
+            stopJobs(at: now, into: &effects)
             stopStreams(at: now, into: &effects)
         case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
             .placement:
@@ -217,6 +222,8 @@ package struct Gateway {
                 context: context, request: request, deadline: deadline(routed.timeout, at: now))
         case .success(.watch(let request)):
             openWatch(request, context, timeout: routed.timeout, at: now, into: &effects)
+        case .success(.backup(let operation)):
+            begin(operation, context, timeout: routed.timeout, at: now, into: &effects)
         case .success(.metrics(let format)):
             let token = askHost(.metrics(format), context, within: routed.timeout, at: now)
             effects.append(.scrape(token))
@@ -352,6 +359,7 @@ package struct Gateway {
         _ exchange: consuming CommandExchange, at now: Now, into effects: inout Effects
     ) {
         guard exchange.parent == nil else { return finishPart(exchange, at: now, into: &effects) }
+        guard exchange.job == nil else { return finishCall(exchange, at: now, into: &effects) }
         requests.forget(exchange.context.exchange)
         guard !exchange.isCancelled else {
             effects.append(.released(exchange.context.exchange))
@@ -380,19 +388,5 @@ package struct Gateway {
             requestID: exchange.context.requestID)
         let failure = outcomes.lazy.compactMap(\.failure).first
         answer(exchange.context, response, failure: failure, at: now, into: &effects)
-    }
-
-    mutating func answer(
-        _ context: ExchangeContext, _ response: Response, failure: String? = nil, at now: Now,
-        into effects: inout Effects
-    ) {
-        let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
-        counters.count(context, response, nanoseconds: duration)
-        charge(context, byteCount: response.body.count, at: now.instant)
-        let record = AccessRecord(
-            method: context.method, route: context.route, status: response.status,
-            code: response.problem, failure: failure, requestID: context.requestID,
-            nanoseconds: duration, responseBytes: response.body.count)
-        effects.append(.respond(context.exchange, response, record))
     }
 }

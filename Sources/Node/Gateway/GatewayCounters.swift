@@ -105,6 +105,7 @@ package struct GatewayCounters: Sendable {
 extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
+        scrape.add(.backupLastSuccess, backups.lastSuccess.milliseconds / 1_000)
         scrape.add(.httpRequestsInFlight, UInt64(requests.count))
         scrape.add(.httpStreamsOpen, UInt64(streams.count))
         scrape.add(.watchesOpen, UInt64(watches.count))

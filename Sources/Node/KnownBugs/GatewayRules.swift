@@ -13,6 +13,9 @@ internal import Transactions
 struct GatewayRules: Sendable {
     let mutations: Mutations
 
+    /// Only the last line of a file completes a restore.
+    var restoresNeedLastLine: Bool { !mutations.has(.cutBackupIsRestored) }
+
     /// Only a write can have an unknown outcome.
     func canHaveUnknownOutcome(_ command: Command) -> Bool {
         command.isWrite || mutations.has(.readsHaveUnknownOutcome)

@@ -25,6 +25,16 @@ extension Mutation {
         }
     }
 
+    /// Whether the bug needs a restore to show.
+    package var isOfRestores: Bool {
+        switch self {
+        case .cutBackupIsRestored, .restoreClosesNothing, .childForgetsRestore, .lateBlockIsLoaded,
+            .lostVersionsAreRead, .futureBackupIsRestored, .chainIsNotChecked:
+            true
+        default: false
+        }
+    }
+
     /// Whether it shows only where values expire or versions are removed, which takes a second at
     /// least.
     package var isOfExpiry: Bool {

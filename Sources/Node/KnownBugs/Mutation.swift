@@ -249,6 +249,20 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case inlineWorkIsUnbounded
     /// A read whose reply has found no room is reported with an unknown outcome.
     case readsHaveUnknownOutcome
+    /// A restore succeeds although its file lacks the last line.
+    case cutBackupIsRestored
+    /// Clients read and write keys that a restore has closed.
+    case restoreClosesNothing
+    /// A split opens the child's keys, which a restore has closed.
+    case childForgetsRestore
+    /// A leader loads the blocks of any attempt of a restore.
+    case lateBlockIsLoaded
+    /// Versions of a lost cluster, and from the middle of a restore, can be read after it.
+    case lostVersionsAreRead
+    /// A backup is restored although its version lies in the future of the cluster.
+    case futureBackupIsRestored
+    /// An incremental backup is restored after any other file.
+    case chainIsNotChecked
     /// A delayed message creates a destroyed replica again.
     case destroyedReplicaReturns
     /// A membership from before a replica was added counts as proof of its removal.

@@ -66,6 +66,13 @@ struct RegionRules {
     var resolvesIntents: Bool { !mutations.has(.intentsAreNotResolved) }
     var marksBorders: Bool { !mutations.has(.bordersAreNotMarked) }
 
+    // MARK: Restores
+
+    var restoresCloseKeys: Bool { !mutations.has(.restoreClosesNothing) }
+    var childInheritsRestores: Bool { !mutations.has(.childForgetsRestore) }
+    var fencesBlocks: Bool { !mutations.has(.lateBlockIsLoaded) }
+    var refusesLostVersions: Bool { !mutations.has(.lostVersionsAreRead) }
+
     // MARK: Time
 
     var adoptsLeaderTime: Bool { !mutations.has(.timeIsNotHeard) }

@@ -28,6 +28,7 @@ struct Region {
     var standing: Standing
     var time: RegionTime
     var admission: Admission
+    var restores = RestoreFence()
     var proposals = Proposals()
     var unapplied = UnappliedCommits()
     var reads = WaitingReads()

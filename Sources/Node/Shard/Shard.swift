@@ -163,7 +163,7 @@ package struct Shard {
         case .access(let event): handle(event, at: now)
         case .storeFailed(let error): fail(error, at: now)
         case .stopping, .removed, .outside, .request, .refused, .cancelled, .scraped, .failpoints,
-            .stores, .writable:
+            .stores, .writable, .body:
             invariant(false, "a shard receives no gateway events")
         }
         while let next = state.work.runnable.popFirst() { run(next, at: now) }

@@ -96,6 +96,7 @@ package struct ShardCounters: Sendable {
             if page.isFromIndex { changePages.fromIndex += 1 } else { changePages.fromScan += 1 }
             return
         }
+        if case .restore = command { return }
         // A range delete counts once in each region, and a repeated read counts when it is served.
         if case .rangeDeletion(let step) = command, step.action != .apply { return }
         if outcome.isClosed { return }
@@ -152,7 +153,7 @@ extension Command {
             }
         case .rangeDeletion: .deleteRange
         case .transaction(let transaction): transaction.operation
-        case .commitStep, .feed: .transaction
+        case .commitStep, .feed, .restore: .transaction
         }
     }
 }
@@ -197,7 +198,7 @@ extension Outcome {
             case .conditionFailed, .notSwapped, .notIncremented: .mismatch
             }
         case .transaction(let outcome): outcome.result
-        case .ruled, .commitStep, .feed, .rangeDeletion:
+        case .ruled, .commitStep, .feed, .rangeDeletion, .restore:
             .ok
         case .expiryUnrecorded: .missing
         case .refused: .refused

@@ -31,6 +31,11 @@ struct InheritedRecords {
             }
         }
 
+        let restores = try RestoreRecord(view.get(.raw, RestoreRecord.key(of: parent), tier: .disk))
+        if restores != RestoreRecord() {
+            batch.put(.raw, RestoreRecord.key(of: group), restores.encoded)
+        }
+
         let keys = region.versionedRange
         guard !keys.isEmpty else { return }
         ExpiryIndex.addBacklog(keys, of: group.records, to: &batch)

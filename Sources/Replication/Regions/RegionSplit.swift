@@ -17,6 +17,7 @@
 ///     safe point        a copy of the parent's (`Region.addVersionRecords`)
 ///     expiry index      a backlog, from which its leader builds the index anew
 ///     change index      its items of the parent's newest records, and a mark below them
+///     restores          a copy of the parent's `RestoreRecord`, so closed keys stay closed
 ///
 /// It needs no largest read timestamp: it commits only with timestamps that region 1 issues after
 /// the split (`OracleClient`). It needs no election promise either: the child exists only once the

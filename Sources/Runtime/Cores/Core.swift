@@ -140,6 +140,10 @@ final class Core: Serving, @unchecked Sendable {
 
     func resume(_ exchange: ExchangeID) { handle(.gateway, .writable(exchange)) }
 
+    func take(_ piece: BodyPiece, _ exchange: ExchangeID) {
+        handle(.gateway, .body(exchange, piece))
+    }
+
     // MARK: From other threads
 
     /// Passes events to this core's units in order. Can be called from any thread.
@@ -232,6 +236,7 @@ final class Core: Serving, @unchecked Sendable {
         case .placement(let effect): services.execute(effect, on: loop)
         case .access(let effect): accessHost.execute(effect)
         case .released(let exchange): front.release(exchange)
+        case .readBody(let exchange): front.readBody(exchange)
         case .append(let append):
             if services.failpoints.isSet(.changeLog), append.changesMembers {
                 services.failpoints.reached(.changeLog)

@@ -187,7 +187,7 @@ struct ResponseReader {
                 return .incremented(number)
             case .get: break
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion: break
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore: break
         }
         throw UnreadableResponse(reason: "members are missing")
     }

@@ -224,7 +224,7 @@ extension Command {
             case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment:
                 false
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore:
             false
         }
     }

@@ -151,6 +151,7 @@ final class SimCore {
         case .changed(let id, let result): output.changed.append((id, result))
         case .stopRead(let token): stoppedReads.insert(token)
         case .released: break  // a simulated client holds no stream
+        case .readBody: break  // a simulated request has its whole body
         case .stream: invariant(false, "a simulated client asks for no streamed response")
         case .ledBy: break  // a simulated node has no text log
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again

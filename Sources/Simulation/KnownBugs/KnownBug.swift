@@ -18,7 +18,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         let clusters = HostBug.ofClusters + HostBug.alsoInClusters
         #if MARTLET_MUTATIONS
             let ofNode =
-                Mutation.allCases.map { KnownBug.node($0) }
+                ofNodes.map { KnownBug.node($0) }
                 + RaftMutation.allCases.map { .raft($0) } + ofPlanner.map { .planner($0) }
         #else
             let ofNode: [KnownBug] = []
@@ -29,6 +29,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// `splitsUnreported` needs a lost report beside a request for an id that arrives, and then a
     /// second fault. The planner's own tests find it.
     private static let ofPlanner = PlacementMutation.allCases.filter { $0 != .splitsUnreported }
+
+    /// No simulated client restores a backup. `RestoreTests` finds those bugs.
+    private static let ofNodes = Mutation.allCases.filter { !$0.isOfRestores }
 
     /// The host bugs of a single node.
     package static var ofOneHost: [KnownBug] {

@@ -158,6 +158,7 @@ struct TraceHash {
             mix(request.target)
         case .cancelled(let exchange): mix(5, UInt64(UInt32(bitPattern: exchange.stream)))
         case .writable(let exchange): mix(90, UInt64(UInt32(bitPattern: exchange.stream)))
+        case .body(let exchange, _): mix(161, UInt64(UInt32(bitPattern: exchange.stream)))
         case .diskSpace(let space): mix(6, space.space.freeBytes)
         case .scraped(let token, _): mix(7, token)
         case .failpoints(let token, _): mix(14, token)
@@ -202,6 +203,7 @@ struct TraceHash {
         case .stream(let exchange, let step, _):
             mix(91, UInt64(UInt32(bitPattern: exchange.stream)))
             if case .part(let bytes) = step { mix(bytes) }
+        case .readBody(let exchange): mix(162, UInt64(UInt32(bitPattern: exchange.stream)))
         case .released(let exchange):
             mix(24, UInt64(exchange.slot) << 32 | UInt64(UInt32(bitPattern: exchange.stream)))
         }
@@ -273,6 +275,7 @@ struct TraceHash {
             mix(52, UInt64(outcome.byteCount))
         case .rangeDeletion: mix(66)
         case .feed: mix(140)
+        case .restore: mix(160)
         case .ruled: mix(53)
         case .commitStep: mix(62)
         }

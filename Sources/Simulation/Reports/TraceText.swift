@@ -37,6 +37,7 @@ extension Event {
             "refused \(exchange.shown): \(problem.code.rawValue)"
         case .cancelled(let exchange): "cancelled \(exchange.shown)"
         case .writable(let exchange): "writable \(exchange.shown)"
+        case .body(let exchange, _): "body \(exchange.shown)"
         case .diskSpace(let space): "disk space: \(space.space.freeBytes) free"
         case .scraped: "scraped"
         case .failpoints: "failpoints"
@@ -82,6 +83,7 @@ extension Effect {
         case .commandStores: "command stores"
         case .stream(let exchange, _, _): "stream \(exchange.shown)"
         case .released(let exchange): "released \(exchange.shown)"
+        case .readBody(let exchange): "read body \(exchange.shown)"
         }
     }
 }
@@ -174,6 +176,7 @@ extension EngineRead {
         case .newest(let key): "newest \(key.shown)"
         case .atVersion(_, let version): "snapshot at \(version.rawValue)"
         case .marks: "border marks"
+        case .compare(_, let range): "compare \(range.shown)"
         case .decide: "decide a transaction"
         case .commitStep(let step, _): "decide \(Command.commitStep(step).shown)"
         case .garbage(let safePoint, _, _): "look for versions before \(safePoint.rawValue)"
@@ -238,6 +241,7 @@ extension Command {
         case .feed(.changes(let query)):
             return "changes of \(query.range.shown) up to \(query.through.rawValue)"
         case .rangeDeletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
+        case .restore: return "a step of a restore"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
         }
@@ -271,6 +275,7 @@ extension Outcome {
             "news up to \(news.version.rawValue) in \(news.ranges.count) ranges"
         case .feed(.page(let page)): "\(page.changes.count) changes"
         case .rangeDeletion(let outcome): "\(outcome)"
+        case .restore(let outcome): "\(outcome)"
         case .ruled: "ruled"
         case .commitStep(.prepared): "prepared"
         case .commitStep(.recorded): "already recorded"

@@ -160,7 +160,11 @@ struct Evaluation {
         }
         let finding: UndoRule.Finding
         do throws(StorageError) {
-            finding = try UndoRule(undo, to: version).compare(with: reader)
+            if let block = undo.source?.block {
+                finding = try block.compare(undo, with: reader)
+            } else {
+                finding = try UndoRule(undo, to: version).compare(with: reader)
+            }
         } catch {
             throw .storage(error)
         }

@@ -29,6 +29,7 @@ struct StatusCommand: AsyncParsableCommand {
         } else {
             verdict?.show()
         }
+        await server.reportUnfinishedRestores()
         var table = Table("name", "value")
         add(answer.members, under: "", to: &table)
         emit(Bytes(table.text(aligned: output.isAligned).utf8))

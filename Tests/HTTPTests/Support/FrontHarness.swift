@@ -20,7 +20,7 @@ final class EchoCore: Serving {
 
     func serve(_ request: Request, _ exchange: ExchangeID) {
         requests.append(request)
-        if request.target == Bytes("/hold".utf8) {
+        if request.target == Bytes("/hold".utf8) || request.isBodyStreamed {
             held.append(exchange)
         } else if request.target == Bytes("/big".utf8) {
             willAnswerBig()
@@ -47,6 +47,11 @@ final class EchoCore: Serving {
     var resumed: [ExchangeID] = []
 
     func resume(_ exchange: ExchangeID) { resumed.append(exchange) }
+
+    /// The pieces of streamed request bodies.
+    var pieces: [BodyPiece] = []
+
+    func take(_ piece: BodyPiece, _ exchange: ExchangeID) { pieces.append(piece) }
 
     var opened: [ExchangeID] = []
     var certificates: [TLSPeerCertificate] = []

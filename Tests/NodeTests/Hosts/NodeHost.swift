@@ -179,7 +179,7 @@ struct NodeHost: ~Copyable {
             if let request = requests[exchange] { Exchanges.note(request, response) }
         case .stopRead(let token): stopped.insert(token)
         case .sendFromLog, .sendSnapshot, .stopSnapshots, .discardSnapshot, .changed,
-            .commandStores, .stream, .placement, .access:
+            .commandStores, .readBody, .stream, .placement, .access:
             break
         case .released(let exchange): released.append(exchange)
         case .commandFailpoints(let token, let command):

@@ -137,7 +137,8 @@ struct ShardHost: ~Copyable {
             case .stopRead(let token): stopped.insert(token)
             case .append, .apply, .compact, .damaged, .outdone, .ledBy, .refusedForSpace:
                 _ = store.take(effect)
-            case .respond, .released, .scrape, .sendFromLog, .sendSnapshot, .discardSnapshot,
+            case .respond, .readBody, .released, .scrape, .sendFromLog, .sendSnapshot,
+                .discardSnapshot,
                 .stopSnapshots, .changed, .commandFailpoints, .commandStores, .stream,
                 .placement, .access:
                 break

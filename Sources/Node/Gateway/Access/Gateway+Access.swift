@@ -76,8 +76,9 @@ extension Gateway {
 
     /// Whether a response has not ended.
     private var isOpen: (ExchangeID) -> Bool {
-        { [streams, requests, watches] in
+        { [streams, requests, watches, jobs = backups.exchanges] in
             streams[$0] != nil || watches[$0] != nil || requests.place(of: $0) != nil
+                || jobs.contains($0)
         }
     }
 
@@ -145,7 +146,7 @@ extension Gateway {
         }
         for handle in requests.handles {
             guard let exchange = requests[handle], exchange.parent == nil, !exchange.isExpired,
-                streams[exchange.context.exchange] == nil,
+                exchange.job == nil, streams[exchange.context.exchange] == nil,
                 access.objection(to: exchange.context, .commands(exchange.request), at: now) != nil
             else { continue }
             giveUp(handle, at: now, into: &effects)
@@ -158,6 +159,7 @@ extension Gateway {
         guard watches[exchange] == nil else {
             return endWatch(exchange, with: problem, at: now, into: &effects)
         }
+        failJob(exchange, problem, at: now, into: &effects)
         stopScan(exchange, because: problem, at: now, into: &effects)
     }
 }

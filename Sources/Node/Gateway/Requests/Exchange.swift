@@ -82,6 +82,8 @@ package struct CommandExchange: Sendable {
     var commit: HostedCommit.Handle?
     /// The coordinator of the current run, if that spans regions.
     var coordinator: Coordinator?
+    /// Set if the outcome goes to a backup or a restore, and not to the client.
+    var job: JobCall?
     /// The run of which this exchange is a part; nil if it has a client.
     private(set) var parent: HostedRun.Handle?
     /// The revision of the region map by which the part was cut.

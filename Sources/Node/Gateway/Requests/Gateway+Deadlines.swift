@@ -31,6 +31,7 @@ extension Gateway {
 
     mutating func cancel(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
         if !watches.isEmpty { cancelWatch(exchange, at: now, into: &effects) }
+        cancelJob(exchange, into: &effects)
         if !streams.isEmpty { cancelStream(exchange, into: &effects) }
         // nil: the answer has left already.
         guard let place = requests.place(of: exchange) else { return }

@@ -1,6 +1,7 @@
 /// Requests about the node itself, which a gateway answers without a shard.
 internal import API
 internal import Base
+internal import DequeModule
 internal import Failpoints
 internal import Replication
 internal import Telemetry
@@ -29,7 +30,7 @@ extension Gateway {
             }
             return .readiness(checks, verbose: verbose, requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
-        case .commands, .watch, .metrics, .failpoints, .stores, .tokens:
+        case .backup, .commands, .watch, .metrics, .failpoints, .stores, .tokens:
             invariant(false, "\(context.route) is not answered by the gateway alone")
             return Response(Problem(.internal, "No answer."), requestID: requestID)
         }
@@ -51,6 +52,20 @@ extension Gateway {
     ) {
         let response = Response(problem, requestID: context.requestID)
         answer(context, response, at: now, into: &effects)
+    }
+
+    mutating func answer(
+        _ context: ExchangeContext, _ response: Response, failure: String? = nil, at now: Now,
+        into effects: inout Effects
+    ) {
+        let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
+        counters.count(context, response, nanoseconds: duration)
+        charge(context, byteCount: response.body.count, at: now.instant)
+        let record = AccessRecord(
+            method: context.method, route: context.route, status: response.status,
+            code: response.problem, failure: failure, requestID: context.requestID,
+            nanoseconds: duration, responseBytes: response.body.count)
+        effects.append(.respond(context.exchange, response, record))
     }
 
     // MARK: Requests that the host answers

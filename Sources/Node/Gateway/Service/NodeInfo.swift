@@ -6,6 +6,8 @@ package struct NodeInfo: Sendable {
     package var version: String
     package var revision: String
     package var nodeID: String
+    /// The id of the cluster, which backups contain.
+    package var cluster = ""
     package var store: StoreID
     package var engine: String
     /// Memory that the engine stays below; nil if nothing bounds it.

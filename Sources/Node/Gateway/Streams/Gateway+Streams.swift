@@ -29,6 +29,7 @@ extension Gateway {
         _ exchange: ExchangeID, at now: Now, into effects: inout Effects
     ) {
         if watches[exchange] != nil { return feedWatch(exchange, at: now, into: &effects) }
+        if backups.isBackup(exchange) { return feedBackup(exchange, at: now, into: &effects) }
         feedScan(exchange, at: now, into: &effects)
     }
 

@@ -19,6 +19,7 @@
 package import Base
 package import Commands
 internal import Raw
+internal import Replication
 package import Transactions
 
 package struct Admission: Sendable {
@@ -76,6 +77,10 @@ package struct Admission: Sendable {
         switch command {
         case .raw(.deleteRange(let range, _)): return close(range, for: write)
         case .raw: return enter(write, key: command, on: &work)
+        case .restore(.load(let range, _, _)): return close(range, for: write)
+        case .restore:
+            let slot = work.latches.slot(of: RestoreTable.key)
+            return take(LatchHold(slot: slot, .exclusive), for: write, on: &work)
         case .rangeDeletion(let step):
             return enter(write, step, yieldsToSplit: splitBorder != nil, on: &work)
         case .transaction(let transaction): return enter(write, transaction, at: now, on: &work)
@@ -296,7 +301,7 @@ package struct Admission: Sendable {
         if let epoch = task.pass.epoch { return ranges.leave(epoch: epoch) }
         if let ticket = task.pass.ticket { work.admitAgain(gate.leave(ticket)) }
         switch task.command {
-        case .raw(.deleteRange): work.admitAgain(ranges.open(write))
+        case .raw(.deleteRange), .restore: work.admitAgain(ranges.open(write))
         case .rangeDeletion: endDeletionStep(write, on: &work)
         case .commitStep(let step):
             if let id = step.lock { work.admitAgain(locks.remove(id, claimant: write)) }

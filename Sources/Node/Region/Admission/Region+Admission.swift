@@ -34,7 +34,7 @@ extension Region {
         case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant),
             .commitStep(.heartbeat):
             return nil
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion:
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore:
             return .overloaded(resource: .unsyncedWrites)
         }
     }
@@ -74,7 +74,7 @@ extension Region {
             if let refusal = range.refusal(ofWrite: command) { return .refused(refusal) }
             let known = leadership?.intent.answer(step, at: now.instant)
             return known.map { .answered(.rangeDeletion($0)) }
-        case .raw, .transaction, .commitStep, .feed: return nil
+        case .raw, .transaction, .commitStep, .feed, .restore: return nil
         }
     }
 
@@ -94,6 +94,7 @@ extension Region {
             case .raw(let raw): decideRaw(write, raw, at: now, on: &shard)
             case .transaction, .commitStep, .feed: decideTransaction(write, at: now, on: &shard)
             case .rangeDeletion(let step): decide(step, write, at: now, on: &shard)
+            case .restore(let step): decide(step, write, at: now, on: &shard)
             }
         }
     }

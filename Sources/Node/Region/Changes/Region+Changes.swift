@@ -86,6 +86,9 @@ extension Region {
         on shard: inout ShardState
     ) {
         let command = Command.feed(.changes(query))
+        if let refusal = refusalOfRestore(ofChanges: query) {
+            return complete(place, shard.refuse(command, refusal), on: &shard)
+        }
         let read = EngineRead.changes(
             ChangeRead(query, limits: settings.feed, checks: rules.checksOfChanges))
         var looksLeft =

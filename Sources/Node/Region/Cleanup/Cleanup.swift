@@ -70,6 +70,7 @@ package struct Cleanup: Sendable {
 
     /// The last safe point that was proposed.
     package var safePoint: Timestamp { rounds.safePoint }
+    package var recordedSafePoint: Timestamp { rounds.recordedSafePoint }
     package var lag: Duration { rounds.lag(of: passes) }
     package var isSearchInFlight: Bool { passes.isSearchInFlight }
 

@@ -39,6 +39,7 @@ extension Region {
                 try storedDeletions(in: shard.engine), at: now.instant,
                 mutations: settings.mutations)
             if let keys = intent.keys { admission.setIntent(keys, on: &shard.work) }
+            try loadRestores(on: shard)
             let new = Leadership(
                 time: RecordedTime(record, writtenAt: succession.timeWrittenAt),
                 oracle: OracleClient(
@@ -145,8 +146,9 @@ extension Region {
             shard.tellGateways(.leader(place))
         }
         guard settings.cores > 1, takesRequests else { return }
-        // Other cores do not know the intents of range deletes across regions.
-        let mayRead = standing.allowsDirectReads && changes.isIdle && !isSplit
+        // Other cores know neither the intents of range deletes across regions nor closed keys.
+        let mayRead =
+            standing.allowsDirectReads && changes.isIdle && !isSplit && !restores.hasClosedKeys
         guard let number = standing.tellReaders(mayRead) else { return }
         let wall = max(now.wall, recordedStart)
         shard.tellOtherShards(.serving(mayRead, number: number, time: wall))

@@ -117,11 +117,12 @@ extension Region {
             guard let task = shard.writes[write], let decided = task.outcome else { continue }
             let outcome = refusal.map { .refused($0) } ?? decided
             shard.counters.count(task.command, outcome)
+            if case .restore(let step) = task.command { settle(step, isApplied: refusal == nil) }
             if refusal == nil {
                 switch task.command {
                 case .commitStep(let step): noteApplied(step, task, at: now, on: &shard)
                 case .rangeDeletion: deletionStepApplied(at: now, on: &shard)
-                case .raw, .transaction, .feed: break
+                case .raw, .transaction, .feed, .restore: break
                 }
             }
             // Entries are applied in log order, so the version only rises.

@@ -145,6 +145,10 @@ extension Region {
                 complete(place, outcome, on: &shard)
                 continue
             }
+            if let refusal = refusalOfRestore(ofRead: command, in: view, on: &shard) {
+                complete(place, shard.refuse(command, refusal), on: &shard)
+                continue
+            }
             if view == nil, index + 1 < request.commands.count,
                 rules.ordersReadsOfRequest
             {
@@ -163,11 +167,14 @@ extension Region {
     ) -> Outcome? {
         switch command {
         case .raw(.scan(let scan)) where scan.limit > settings.entriesScannedInline: return nil
-        case .raw(.count), .raw(.deleteRange), .commitStep, .feed: return nil
+        case .raw(.count), .raw(.deleteRange), .commitStep, .feed, .restore: return nil
         case .transaction(let transaction) where !transaction.isPointRead: return nil
         case .raw(.get), .raw(.scan), .raw(.put), .raw(.delete), .raw(.compareAndSwap),
             .raw(.touch), .raw(.increment), .transaction, .rangeDeletion:
             break
+        }
+        if let refusal = refusalOfRestore(ofRead: command, in: view, on: &shard) {
+            return shard.refuse(command, refusal)
         }
         // History: a hundred reads of 4 MiB, all of it in memory, blocked the loop for a second.
         guard shard.readBytes < Limits.answerBytesPerTurn else { return nil }
@@ -240,6 +247,10 @@ extension Region {
         case (.answer(let place, _), .success(.expiryUnrecorded)):
             complete(place, .expiryUnrecorded, on: &shard)
         case (.answer(let place, let command), .success(let outcome)):
+            // The reader thread may have taken its view after a restore had begun.
+            if let refusal = refusalOfRestore(ofRead: command, on: &shard) {
+                return complete(place, shard.refuse(command, refusal), on: &shard)
+            }
             if case .transaction(let read) = outcome, read.hasNextPage {
                 hold(read.version, at: now)
             }
@@ -278,7 +289,7 @@ extension Command {
             }
         case .transaction(let transaction):
             if let key = transaction.pointRead { return .newest(key) }
-        case .commitStep, .feed: break
+        case .commitStep, .feed, .restore: break
         case .rangeDeletion: return .marks
         }
         invariant(false, "\(self) is a write")

@@ -130,9 +130,14 @@ extension Region {
                 readChanges(query, at: place, of: view, at: now, on: &shard)
             }
             guard case .transaction(let transaction) = command else { continue }
+            let version = transaction.namedVersion ?? read.version
+            if let refusal = refusalOfRestore(ofRead: transaction, at: version) {
+                complete(place, shard.refuse(command, refusal), on: &shard)
+                continue
+            }
             readElsewhere(
-                .atVersion(transaction, transaction.namedVersion ?? read.version), of: view,
-                .answer(place, command), at: now, on: &shard)
+                .atVersion(transaction, version), of: view, .answer(place, command), at: now,
+                on: &shard)
         }
     }
 }

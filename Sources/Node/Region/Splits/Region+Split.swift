@@ -60,9 +60,10 @@ extension Region {
         shard.report(request.id, .notLeader(leader?.store))
     }
 
-    /// The child would inherit neither the intent of a range delete nor a part of a lock.
+    /// The child would inherit neither the intent of a range delete, nor a part of a lock, nor a
+    /// record of restores that is not applied yet.
     private func holdsBackSplit(at border: Key) -> Bool {
-        admission.isDeleting && rules.splitsWaitForIntent
+        admission.isDeleting && rules.splitsWaitForIntent || restores.isChanging
             || admission.locks.hasLock(across: border) && rules.splitsWaitForLocks
     }
 
@@ -105,6 +106,7 @@ extension Region {
         if let marks = leadership?.intent.recordOfChild {
             command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
         }
+        inheritRestores(of: split.child, in: &command)
         if !split.child.versionedRange.isEmpty {
             ExpiryIndex.addBacklog(split.child.versionedRange, of: child.records, to: &command)
             if rules.childInheritsSafePoint {

@@ -36,7 +36,8 @@ extension Region {
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
             shard.writes[write]?.attempt.noteDecision(by: wall)
             evaluate(transaction, write, by: wall, at: now, on: &shard)
-        case .raw, .rangeDeletion, .feed: invariant(false, "only a versioned write has a timestamp")
+        case .raw, .rangeDeletion, .restore, .feed:
+            invariant(false, "only a versioned write has a timestamp")
         }
     }
 
@@ -96,7 +97,7 @@ extension Region {
         switch namedVersion(of: transaction, at: now) {
         case .success(let version):
             // Requests for the rest of a large range name the same version.
-            hold(version, at: now)
+            if transaction.restoringUndo == nil { hold(version, at: now) }
             var transaction = transaction
             transaction.asOf = .version(version)
             if case .undo(let undo) = transaction.then[0] {

@@ -18,7 +18,8 @@ extension Region {
                 continue
             }
             shard.writes[write]?.state = .reading
-            readElsewhere(.countForDelete(range), .countRange(write), at: now, on: &shard)
+            let read = comparison(for: shard.writes[write]?.command) ?? .countForDelete(range)
+            readElsewhere(read, .countRange(write), at: now, on: &shard)
         }
     }
 
@@ -26,6 +27,7 @@ extension Region {
         _ write: WriteTask.Handle, _ outcome: Outcome, at now: Now, on shard: inout ShardState
     ) {
         guard let task = shard.writes[write], let keys = task.command.rawRange else { return }
+        if case .restore = task.command { return loadCompared(write, outcome, at: now, on: &shard) }
         guard shard.requests.contains(task.place.request) else {
             return admission.leave(write, on: &shard.work)
         }
@@ -33,7 +35,9 @@ extension Region {
         guard isOfThisTerm(task), leadership?.intent.keys?.overlaps(keys) != true else {
             return abandon(write, .noLeader, at: now, on: &shard)
         }
-        if let refusal = range.refusal(ofWrite: task.command) {
+        if let refusal = range.refusal(ofWrite: task.command)
+            ?? refusalOfRestore(ofWrite: task.command)
+        {
             return abandon(write, refusal, at: now, on: &shard)
         }
         guard case .raw(.measured(let count, let weight)) = outcome else {

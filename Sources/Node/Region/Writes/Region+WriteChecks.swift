@@ -35,7 +35,8 @@ extension Region {
         guard goesOnAlone || shard.requests.contains(task.place.request) else {
             return .deadlineExceeded
         }
-        return isOfThisTerm(task) ? range.refusal(ofWrite: task.command) : .noLeader
+        guard isOfThisTerm(task) else { return .noLeader }
+        return range.refusal(ofWrite: task.command) ?? refusalOfRestore(ofWrite: task.command)
     }
 
     /// Whether this replica has led without interruption since the write read its value. A latch

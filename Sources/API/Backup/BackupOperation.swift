@@ -1,0 +1,133 @@
+/// The requests of `/v1/backup`, `/v1/restore` and `/v1/restores`.
+package import Base
+package import Commands
+internal import Replication
+package import Transactions
+
+package enum BackupOperation: Hashable, Sendable {
+    case backup(BackupRequest)
+    case restore(RestoreRequest)
+    case list(pretty: Bool)
+    case abandon(Timestamp)
+
+    init(
+        _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
+    ) throws(Problem) {
+        guard request.headers[.idempotencyKey] == nil else {
+            throw .mistake(
+                .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
+                "Backups and restores store no idempotency keys. Leave it out.")
+        }
+        switch route {
+        case .backup: self = .backup(try BackupRequest(query: query))
+        case .restore: self = .restore(try RestoreRequest(request, query: query))
+        case .restoreByID:
+            _ = try Fields(query: query, allowed: [])
+            guard let id = UInt64(decimal: tail) else { throw .restoreNotFound }
+            self = .abandon(Timestamp(rawValue: id))
+        default:
+            let fields = try Fields(query: query, allowed: FieldNames(.pretty))
+            self = .list(pretty: try fields.flag(.pretty) ?? false)
+        }
+    }
+}
+
+package struct BackupRequest: Hashable, Sendable {
+    /// The spaces, the range and `since`.
+    package var header = BackupHeader()
+    package var at: Timestamp?
+    package var cursor: BackupCursor?
+
+    package init() {}
+
+    fileprivate init(query: ArraySlice<UInt8>?) throws(Problem) {
+        let allowed = Fields.boundNames.union(FieldNames(.space, .at, .since, .cursor))
+        let fields = try Fields(query: query, allowed: allowed)
+        if let text = try fields.text(.cursor, { Bytes($0) }) {
+            if let other = fields.names.subtracting(FieldNames(.cursor)).names.first {
+                throw fields.mistake(.cursorMismatch, other, "The cursor alone is enough.")
+            }
+            do throws(DecodeError) {
+                cursor = try BackupCursor(text: text)
+            } catch {
+                throw fields.mistake(
+                    .cursorInvalid, .cursor,
+                    "Must be the cursor of the last checkpoint line, unchanged: \(error).")
+            }
+            return
+        }
+        if let name = try fields.text(.space, { String(decoding: $0, as: UTF8.self) }) {
+            guard let space = KeySpace(rawValue: name) else {
+                throw fields.mistake(.invalidArgument, .space, "Must be raw or kv, or left out.")
+            }
+            header.spaces = [space]
+        }
+        header.range = try fields.bounds()?.range ?? .all
+        guard !header.range.isEmpty else {
+            throw fields.mistake(.invalidRange, fields.given(.end), "Must lie behind the start.")
+        }
+        header.since = try fields.timestamp(.since)
+        at = try fields.timestamp(.at)
+    }
+}
+
+package struct RestoreRequest: Hashable, Sendable {
+    /// Only these keys of the file are restored.
+    package var range = KeyRange.all
+    package var replaces = false
+    /// Whether another file follows, so that the range stays closed.
+    package var hasMore = false
+    package var isDryRun = false
+    package var appliesSettings = false
+    package var ignoresClock = false
+    /// The unfinished restore that the request may only continue.
+    package var id: Timestamp?
+    /// The file; nil if it follows in pieces.
+    package var body: Bytes?
+
+    package init() {}
+
+    fileprivate init(_ request: Request, query: ArraySlice<UInt8>?) throws(Problem) {
+        let allowed = FieldNames(
+            .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .ignoreClock,
+            .restoreID)
+        let fields = try Fields(query: query, allowed: allowed)
+        range = try fields.bounds()?.range ?? .all
+        replaces = try fields.flag(.replace) ?? false
+        hasMore = try fields.flag(.more) ?? false
+        isDryRun = try fields.flag(.dryRun) ?? false
+        appliesSettings = try fields.flag(.withSettings) ?? false
+        ignoresClock = try fields.flag(.ignoreClock) ?? false
+        id = try fields.integer(.restoreID, in: 1 ... .max).map { Timestamp(rawValue: $0) }
+        try Router.refuseCodings(request)
+        try request.refuseForm()
+        guard request.isBodyStreamed || request.body != nil else {
+            throw Problem(.bodyRequired, "A restore needs a backup as its body: curl -T FILE.")
+        }
+        body = request.body
+    }
+}
+
+/// The body of a restore has no limit, so it reaches the gateway in pieces. The gateway asks for
+/// each one, and the connection reads only a little ahead.
+package enum BodyPiece: Hashable, Sendable {
+    case bytes(Bytes)
+    case end
+    /// The body is malformed or stalls, and nothing more follows.
+    case failed(Problem)
+
+    private static let path = Bytes(Route.restore.template.utf8)
+
+    /// Whether the body of this request is passed on in pieces.
+    package static func isUsed(by method: Method, _ target: Bytes) -> Bool {
+        method == .put && target.starts(with: path)
+            && (target.count == path.count || target[path.count] == UInt8(ascii: "?"))
+    }
+}
+
+extension CommandRequest {
+    /// A command of a backup or a restore, whose outcome does not become a response.
+    package init(ofJob command: Command) {
+        self.init(commands: [command], answer: AnswerFormat(.versioned(.version)))
+    }
+}

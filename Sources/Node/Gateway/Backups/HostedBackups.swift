@@ -1,0 +1,66 @@
+/// The backups and restores that a gateway serves, by the exchange of their client.
+internal import API
+internal import Base
+internal import Commands
+
+/// A command that a backup or a restore has sent.
+struct JobCall: Sendable {
+    /// Whether it is sent again until its deadline, if it fails for a passing reason.
+    let isRepeated: Bool
+    /// Why it was sent again last.
+    var refusal: Refusal?
+}
+
+struct HostedBackups: Sendable {
+    enum Work: Sendable {
+        /// `isStarved` if the connection has room, and the next page has not arrived.
+        case backup(BackupRun, isStarved: Bool)
+        case restore(RestoreRun, isAbandoning: Bool)
+        case list(pretty: Bool)
+    }
+
+    struct Job: Sendable {
+        let context: ExchangeContext
+        /// The time for each of its commands.
+        let timeout: Duration
+        var work: Work
+        /// Until a region has answered, a failure is reported at once, like that of any request.
+        var hasProgress = false
+    }
+
+    private var jobs: [ExchangeID: Job] = [:]
+    /// The clients of `jobs`, oldest first.
+    private(set) var exchanges: [ExchangeID] = []
+    /// When the last line of a backup was sent.
+    var lastSuccess = WallTime(milliseconds: 0)
+
+    var isEmpty: Bool { exchanges.isEmpty }
+
+    func isBackup(_ exchange: ExchangeID) -> Bool {
+        if !isEmpty, case .backup? = jobs[exchange]?.work { true } else { false }
+    }
+
+    /// - Returns: false if there are too many jobs of its route.
+    mutating func add(_ job: Job) -> Bool {
+        let count = jobs.values.count { $0.context.route == job.context.route }
+        guard count < Limits.backupsPerCore else { return false }
+        put(job)
+        exchanges.append(job.context.exchange)
+        return true
+    }
+
+    /// Takes a job out, so that a step does not copy its buffers. `put` or `end` must follow.
+    mutating func take(_ exchange: ExchangeID) -> Job? { jobs.removeValue(forKey: exchange) }
+
+    mutating func put(_ job: consuming Job) {
+        let exchange = job.context.exchange
+        jobs[exchange] = job
+    }
+
+    /// Forgets a job. The outcomes of its commands are dropped.
+    @discardableResult
+    mutating func end(_ exchange: ExchangeID) -> Job? {
+        exchanges.removeAll { $0 == exchange }
+        return take(exchange)
+    }
+}

@@ -1,0 +1,198 @@
+/// `martlet backup` and `martlet verify`.
+///
+/// A backup writes a block only when its checksum has arrived. After a failure it asks any node for
+/// the rest behind that block, so its output is one valid file, also in a pipe.
+internal import API
+internal import ArgumentParser
+internal import Base
+internal import Glibc
+internal import HTTP
+internal import Replication
+internal import Settings
+internal import Terminal
+
+struct BackupCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Save all keys to a file, the versioned ones at one version.",
+        discussion: """
+            Writes go on meanwhile. If a node fails, the backup continues with the next --url.
+
+              martlet backup monday.ndjson
+              martlet backup tuesday.ndjson --since monday.ndjson
+              set -o pipefail; martlet backup | zstd > monday.ndjson.zst
+            """)
+
+    @Argument(
+        help: "The file, which gets its name when it is complete. [standard output]",
+        completion: .file())
+    var file = "-"
+
+    @Option(
+        help: ArgumentHelp(
+            "Leave out the values that an earlier backup has: give its file, or its version.",
+            valueName: "file"), completion: .file())
+    var since: String?
+
+    @Option(help: ArgumentHelp("Only this key space: kv or raw.", valueName: "space"))
+    var space: String?
+    @Option(help: ArgumentHelp("Only keys that begin with this text.", valueName: "prefix"))
+    var prefix: String?
+    @Option(help: ArgumentHelp("Begin with this key, or the next one.", valueName: "key"))
+    var start: String?
+    @Option(help: ArgumentHelp("End before this key.", valueName: "key")) var end: String?
+    @OptionGroup var moment: AnyMoment
+    @OptionGroup var form: TextForm
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if prefix != nil, start != nil || end != nil {
+            throw ValidationError("Give --prefix, or --start and --end, and not both.")
+        }
+        if let space, space != "kv", space != "raw" {
+            throw ValidationError("--space is kv or raw.")
+        }
+        if file == "-", StandardStream.isInteractive(STDOUT_FILENO) {
+            throw ValidationError("Name a file, or redirect the output.")
+        }
+    }
+
+    func run() async throws {
+        let server = try connection.connect(to: .versioned)
+        var base: (file: BackupFile, header: BackupHeader)?
+        if let since, UInt64(since) == nil || access(since, F_OK) == 0 {
+            let earlier = try BackupFile(since)
+            base = (earlier, try earlier.header())
+            if resolvedPath(since) == resolvedPath(file), file != "-" {
+                throw ValidationError("The backup would replace the file that it needs.")
+            }
+        }
+        let query = try await [
+            form.parameter("prefix", prefix), form.parameter("start", start),
+            form.parameter("end", end), moment.parameter(at: server),
+            space.map { "space=\($0)" } ?? "",
+            (base?.header.versionText ?? since).map { "since=\($0)" } ?? "",
+        ]
+        let output = try BackupOutput(file)
+        defer { output.discard() }
+        var download = Download(server: server, query: query, base: base, output: output)
+        let saved = try await download.run()
+        try output.complete()
+        guard StandardStream.isInteractive(STDERR_FILENO), let header = saved.header else { return }
+        writeAll(Bytes((header.summary(saved) + "\n").utf8), to: STDERR_FILENO)
+    }
+}
+
+private struct Download {
+    let server: Connection
+    /// The parameters for what is not written yet.
+    var query: [String]
+    /// The file that this one has to follow.
+    let base: (file: BackupFile, header: BackupHeader)?
+    let output: BackupOutput
+    var reader = BackupReader(readsEntries: false)
+    var line = ProgressLine()
+
+    mutating func run() async throws(CommandFailure) -> BackupReader.Progress {
+        var failover = Failover(server)
+        while true {
+            do throws(CommandFailure) {
+                defer { line.clear() }
+                try await receiveRest(&failover)
+                return reader.checked
+            } catch {
+                reader.rewind()
+                try await failover.goOn(after: error)
+            }
+        }
+    }
+
+    private mutating func receiveRest(_ failover: inout Failover) async throws(CommandFailure) {
+        let request = ClientRequest("GET", server.target("backup", query))
+        var response = try await ResponseReader(request, at: server)
+        try await response.requireSuccess()
+        var unwritten = Bytes()
+        while !reader.checked.isComplete {
+            let before = reader.checked.byteCount
+            let bytes = try await response.nextBytes()
+            unwritten += bytes ?? []
+            let damage = take(bytes)
+            let count = reader.checked.byteCount - before
+            if count > 0 {
+                if before == 0 { try checkChain() }
+                try output.write(Bytes(unwritten[..<count]))
+                unwritten.removeFirst(count)
+                failover.noteProgress()
+                let size = ByteSize(bytes: reader.checked.byteCount)
+                line.show("\(counted(reader.checked.entryCount)) saved, \(size)")
+            }
+            guard let damage, !reader.checked.isComplete else { continue }
+            let fact = "\(server.origin) has sent an invalid backup: \(damage.detail)"
+            throw CommandFailure(
+                Diagnosis(
+                    .error, damage.code.rawValue, Table.printable(fact),
+                    advice: "ask a node without a proxy in between"), .unreachable)
+        }
+    }
+
+    /// - Parameter bytes: nil at the end of the response.
+    /// - Returns: what is wrong behind the blocks that were checked.
+    private mutating func take(_ bytes: Bytes?) -> Problem? {
+        do throws(Problem) {
+            reader.append(bytes ?? [])
+            while let block = try reader.next() {
+                query = ["cursor=\(percentEncoded(block.cursor ?? ""))"]
+            }
+            if bytes == nil { try reader.finish() }
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    private func checkChain() throws(CommandFailure) {
+        guard let base, let header = reader.checked.header,
+            let cause = header.obstacle(toFollowing: base.header)
+        else { return }
+        throw CommandFailure(
+            Diagnosis(
+                .error, ProblemCode.backupChain.rawValue,
+                "the backup could not be restored after \(base.file.name): \(cause)",
+                advice: "give the options of that backup, or take a full one without --since"),
+            .dataWrong)
+    }
+}
+
+struct VerifyCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "verify",
+        abstract: "Check that backups are complete, undamaged and in order; needs no node.",
+        discussion: """
+              martlet verify monday.ndjson tuesday.ndjson
+              zstd -dc monday.ndjson.zst | martlet verify -
+            """)
+
+    @Argument(
+        help: ArgumentHelp(
+            "A backup, and the incremental ones that follow it. - is standard input.",
+            valueName: "file"), completion: .file())
+    var files: [String]
+
+    func run() throws {
+        var earlier: (file: BackupFile, header: BackupHeader)?
+        for file in try BackupFile.all(files) {
+            let (header, progress) = try file.verify()
+            if let earlier { try file.check(header, follows: earlier) }
+            printLine("\(file.name): \(header.summary(progress))")
+            earlier = (file, header)
+        }
+    }
+}
+
+extension BackupHeader {
+    fileprivate func summary(_ progress: BackupReader.Progress) -> String {
+        let kind = sinceText.map { "incremental backup since \($0)" } ?? "full backup"
+        return "\(kind) at version \(versionText) (\(timeText)), \(counted(progress.entryCount)), "
+            + "\(ByteSize(bytes: progress.byteCount))"
+    }
+}

@@ -1,0 +1,143 @@
+"""Backups of a bank while nodes die, and restores into clusters of other sizes while nodes die."""
+
+import contextlib
+import http.client
+import random
+import subprocess
+import threading
+
+import pytest
+from backups import arguments, contents, header, numbered, put, run, state, unfinished
+from cluster import WAIT_SECONDS, wait_for
+
+ACCOUNTS = [f"{side}/{number:02}" for side in ("a", "z") for number in range(10)]
+BALANCE = 100
+
+
+class Bank:
+    """Clients that move money between accounts at both ends of the key space."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.stopped = threading.Event()
+        # The keys that the acknowledged transfers have written besides the accounts.
+        self.receipts = []
+        self.threads = [threading.Thread(target=self.work, args=(n,)) for n in range(3)]
+        put(cluster.nodes[0], "kv", {name.encode(): b"%d" % BALANCE for name in ACCOUNTS})
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.stopped.set()
+        for thread in self.threads:
+            thread.join()
+
+    def work(self, client):
+        for number in range(1_000_000):
+            if self.stopped.is_set():
+                return
+            receipt, amount = f"receipts/{client}/{number}", random.randrange(1, 10)
+            payer, payee = random.sample(ACCOUNTS, 2)
+            ops = [
+                {"op": "increment", "key": payer, "delta": -amount},
+                {"op": "increment", "key": payee, "delta": amount},
+                {"op": "put", "key": receipt, "value": f"{payer} {payee} {amount}"},
+            ]
+            # A killed node breaks its connections. Such a transfer may or may not be in a backup.
+            with contextlib.suppress(OSError, http.client.HTTPException):
+                node = random.choice(self.cluster.serving())
+                if node.send("POST", "/v1/txn", {"then": ops}).status == 200:
+                    self.receipts.append(("kv", receipt.encode()))
+
+    def wait_for_transfers(self):
+        count = len(self.receipts) + 20
+        wait_for("transfers", lambda: len(self.receipts) >= count)
+        return set(self.receipts)
+
+
+def require_balanced(values):
+    """Each balance is the sum of the receipts."""
+    balances = dict.fromkeys(ACCOUNTS, BALANCE)
+    for (_, key), value in values.items():
+        if key.startswith(b"receipts/"):
+            payer, payee, amount = value.decode().split()
+            balances[payer] -= int(amount)
+            balances[payee] += int(amount)
+    assert balances == {name: int(values["kv", name.encode()]) for name in ACCOUNTS}
+
+
+def back_up_through_a_crash(cluster, *options):
+    """Kills the node that sends the backup, while the pipe holds the command back."""
+    nodes = random.sample(cluster.nodes, len(cluster.nodes))
+    command = arguments(nodes, "backup", *options)
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "bufsize": 0}
+    with subprocess.Popen(command, env={}, **pipes) as backup:
+        first = backup.stdout.read(1000)
+        nodes[0].kill()
+        rest, messages = backup.communicate(timeout=WAIT_SECONDS)
+    assert backup.returncode == 0 and b"continuing after" in messages, messages
+    cluster.start([nodes[0]])
+    return first + rest
+
+
+def restore_through_a_crash(cluster, files):
+    victim = cluster.nodes[0]
+    command = arguments(cluster.nodes, "restore", *files, "--timeout", "20s")
+    with subprocess.Popen(command, env={}, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
+        wait_for("the restore", lambda: run.poll() is not None or unfinished(victim))
+        victim.kill()
+        cluster.start([victim])
+        _, messages = run.communicate(timeout=WAIT_SECONDS * 2)
+    assert run.returncode == 0 and b"continuing after" in messages, messages
+
+
+@pytest.mark.parametrize("size", [1, 4])
+def test_the_bank_is_restored_as_it_was_at_the_version(new_cluster, tmp_path, size):
+    source = new_cluster(3)
+    # More than the buffers between a node and a stopped command can hold.
+    put(source.nodes[0], "raw", numbered(b"ballast/", 6000, size=4000))
+    put(source.nodes[0], "kv", numbered(b"m/", 3000, size=2000))
+    source.split("m/0001500", "kv")
+    files = [tmp_path / "full", tmp_path / "incremental"]
+    with Bank(source) as bank:
+        for file in files:
+            acknowledged = bank.wait_for_transfers()
+            since = ["--since", files[0]] if file != files[0] else []
+            file.write_bytes(back_up_through_a_crash(source, *since))
+            saved = contents(*(each.read_bytes() for each in files if each.exists()))
+            assert acknowledged <= saved.keys()
+            require_balanced(saved)
+    version = header(files[1].read_bytes())["version"]
+    assert saved == state(source.nodes[0], ["kv"], at=version) | state(source.nodes[0], ["raw"])
+    run([], "verify", *files)
+    source.close()
+
+    goal = new_cluster(size)
+    goal.split("m/0002222", "kv")
+    restore_through_a_crash(goal, files)
+    assert state(goal.nodes[-1]) == saved
+    assert not unfinished(goal.nodes[-1])
+
+
+def test_closed_keys_stay_closed_on_followers_and_after_moves(new_cluster):
+    cluster = new_cluster(4)
+    node = cluster.nodes[0]
+    put(node, "raw", {b"k": b"1"})
+    saved = run([node], "backup").stdout
+    run([node], "restore", "-", "--replace", "--more", given=saved)
+    cluster.split("j")
+    holders = {each["store_id"] for each in cluster.region_of("k")["replicas"]}
+    (spare,) = {each.id for each in cluster.nodes} - holders
+    cluster.move("k", cluster.region_of("k")["leader_store_id"], spare)
+
+    def codes(query):
+        return {each.send("GET", f"/v1/raw/kv/k?{query}").code for each in cluster.nodes}
+
+    for query in ("", "replica=follower", "replica=any", "replica=any&consistency=stale"):
+        found = wait_for("leaders", lambda q=query: (c := codes(q)) - {"no_leader"} == c and c)
+        assert found == {"restoring"}
+    run([cluster.nodes[3]], "restore", "-", given=saved)
+    assert codes("replica=follower") == {None}
