@@ -103,17 +103,19 @@ let package = Package(
         // 8: failpoint scripts (pure), the storage interface and small services.
         library("Failpoints", ["Base"]),
         library("Telemetry", ["Base"]),
+        // Queries over JSON values: types, conditions, groups, and rows as JSON or Arrow; pure.
+        library("Rows", ["Base"]),
         library("Storage", ["Base", collections]),
         library("Settings", ["Base", "Failpoints"]),
         library("Terminal", ["Base", "CArguments", log]),
         // 7: rules, pure.
         library("Raft", ["Base"], settings: mutable),
         library("Raw", ["Base", "Storage"]),
-        library("Transactions", ["Base", "Storage"]),
+        library("Transactions", ["Base", "Rows", "Storage"]),
         // 6: replicated machines, pure.
         .target(
             name: "Replication",
-            dependencies: ["Base", "Storage", "Raft", "Raw", "Transactions", collections],
+            dependencies: ["Base", "Rows", "Storage", "Raft", "Raw", "Transactions", collections],
             exclude: ["Records/records.proto"], swiftSettings: strict),
         // What a gateway asks of a region, and the reads that answer it; pure.
         library(
@@ -126,14 +128,15 @@ let package = Package(
                 "Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections,
             ],
             exclude: ["Records/placement.proto"], swiftSettings: mutable),
-        library("Coordination", ["Base", "Transactions", "Raw", "Replication", "Commands"]),
+        library(
+            "Coordination", ["Base", "Rows", "Transactions", "Raw", "Replication", "Commands"]),
         // 4: requests to operations, outcomes to responses.
         library(
             "API",
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
                 "Replication",
-                "Commands", "CSimdjson", "COpenAPI", "CPage",
+                "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage",
             ]),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
@@ -151,7 +154,7 @@ let package = Package(
             name: "Peers",
             dependencies: [
                 "Base", "Placement", "Storage", "Transactions", "Raft", "Raw", "Replication",
-                "Commands", "Node",
+                "Commands", "Node", "Rows",
             ],
             exclude: ["access.proto", "peers.proto"], swiftSettings: strict),
         library(
@@ -196,7 +199,8 @@ let package = Package(
             dependencies: [
                 "Base", "Placement", "Failpoints", "Injection", "Settings", "Terminal", "Storage",
                 "API", "Raft",
-                "Replication", "RocksStorage", "HTTP", "LoadGenerator", "Runtime", "CBuild", log,
+                "Replication", "RocksStorage", "Rows", "HTTP", "LoadGenerator", "Runtime", "CBuild",
+                log,
                 nio("NIOCore"), nio("NIOPosix"),
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
@@ -231,6 +235,7 @@ let package = Package(
                 "Replication", "Commands", "EngineSuite", "LogSuite", "CRocksDB",
             ]),
         tests(of: "Base"),
+        tests(of: "Rows", ["Base"]),
         tests(of: "Failpoints", ["Base"]),
         tests(of: "Injection", ["ProcessSupport", "Base", "Failpoints"]),
         tests(of: "Settings", ["Base", "Failpoints"]),
@@ -274,7 +279,9 @@ let package = Package(
             dependencies: ["Placement", "Base", "Storage", "Raft", "Transactions", "Replication"],
             swiftSettings: mutable + unoptimised),
         tests(of: "Transactions", ["Base", "Storage"]),
-        tests(of: "Coordination", ["Base", "Raw", "Replication", "Commands", "Transactions"]),
+        tests(
+            of: "Coordination",
+            ["Base", "Raw", "Replication", "Rows", "Commands", "Storage", "Transactions"]),
         tests(
             of: "Node",
             [
@@ -294,7 +301,7 @@ let package = Package(
             of: "Peers",
             [
                 "Base", "Placement", "Node", "Raft", "Raw", "Replication", "Commands", "Storage",
-                "Transactions",
+                "Transactions", "Rows",
             ]),
         tests(of: "Telemetry", ["ProcessSupport", "Base"]),
         .testTarget(

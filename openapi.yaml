@@ -774,6 +774,109 @@ paths:
               example: { count: 412, version: '464200000000000007' }
         '410': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/query:
+    get:
+      operationId: streamQuery
+      tags: [KV]
+      summary: Stream the typed rows of a range of JSON values, from one snapshot
+      description: |
+        The query of runQuery in short forms. The response has a line of JSON for each row of the
+        whole range, and nothing else. An error after its first byte aborts the transfer. The
+        timeout applies to each page that the node reads. HEAD reads no rows.
+      parameters:
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/Start' }
+        - { $ref: '#/components/parameters/StartBase64' }
+        - { $ref: '#/components/parameters/End' }
+        - { $ref: '#/components/parameters/EndBase64' }
+        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/QueryColumns' }
+        - { $ref: '#/components/parameters/QuerySelect' }
+        - { $ref: '#/components/parameters/QueryWhere' }
+        - { $ref: '#/components/parameters/QueryGroupBy' }
+        - { $ref: '#/components/parameters/QueryAggregates' }
+        - { $ref: '#/components/parameters/QueryInvalid' }
+        - { $ref: '#/components/parameters/QueryLimit' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The rows.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/StreamVersion' }
+          content:
+            application/x-ndjson:
+              schema: { type: string, format: binary }
+        '410': { $ref: '#/components/responses/Problem' }
+        '422': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+    post:
+      operationId: runQuery
+      tags: [KV]
+      summary: Filter, group and sum JSON values next to the data, at one version
+      description: |
+        Each key of the range is a row, and the members of its JSON object are the columns. A value
+        of another type is 422 `type_mismatch`, which names the key.
+
+        Rows come in pages, in the order of their keys. A page may be empty and still have a
+        `next_cursor`: send the same body with it as `cursor`. With `group_by` or `aggregates` the
+        response has all groups in ascending order, and no cursor. More than 10000 groups are 422
+        `too_many_groups`, and a sum of more than 38 digits is 409 `number_overflow`.
+
+        With `Accept: application/vnd.apache.arrow.stream` the body is an Arrow IPC stream, and the
+        cursor is in Martlet-Next-Cursor.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/TableQuery' }
+      responses:
+        '200':
+          description: One page of rows, or all groups.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/StreamVersion' }
+            Martlet-Next-Cursor: { $ref: '#/components/headers/NextCursor' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/QueryPage' }
+        '410': { $ref: '#/components/responses/Problem' }
+        '422': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/ranges:
+    get:
+      operationId: divideRange
+      tags: [KV]
+      summary: Divide a range into parts of about equal size, to read them in parallel
+      description: |
+        The parts cover the range exactly once, in order. They also end at the borders of regions,
+        and a region has at most 64 of them, so there may be more or fewer than `count`.
+      parameters:
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/Start' }
+        - { $ref: '#/components/parameters/StartBase64' }
+        - { $ref: '#/components/parameters/End' }
+        - { $ref: '#/components/parameters/EndBase64' }
+        - { $ref: '#/components/parameters/RangeCount' }
+        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Encoding' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The parts, and a version at which to read them.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/RangeParts' }
+        '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/version:
     get:
       operationId: getVersion
@@ -1880,6 +1983,48 @@ components:
       description: The maximum number of locks or versions; 100 by default.
       schema: { type: integer, format: int32, minimum: 1, maximum: 500 }
       example: 20
+    QueryColumns:
+      name: columns
+      in: query
+      description: The members with their types, with commas; see QueryColumn.
+      schema: { type: string }
+      example: 'channel:text,amount:decimal(12,2)'
+    QuerySelect:
+      name: select
+      in: query
+      description: The columns of the result, with commas; all of `columns` by default.
+      schema: { type: string }
+    QueryWhere:
+      name: where
+      in: query
+      description: A condition such as `amount.lt.25`, `channel.is_null` or `channel.in.air,rail`. It may be repeated.
+      schema: { type: array, items: { type: string } }
+    QueryGroupBy:
+      name: group_by
+      in: query
+      description: The columns whose values form the groups, with commas.
+      schema: { type: string }
+    QueryAggregates:
+      name: aggregates
+      in: query
+      description: Aggregates with commas, such as `count,sum.amount`.
+      schema: { type: string }
+    QueryInvalid:
+      name: invalid
+      in: query
+      description: With `null` a value of another type is NULL; `error` by default.
+      schema: { type: string, pattern: '^(error|null)$' }
+    QueryLimit:
+      name: limit
+      in: query
+      description: The maximum number of rows; not together with groups.
+      schema: { type: integer, format: int64, minimum: 1, maximum: 140737488355328 }
+    RangeCount:
+      name: count
+      in: query
+      description: The number of parts to aim at; 16 by default.
+      schema: { type: integer, format: int32, minimum: 1, maximum: 10000 }
+      example: 16
     Cursor:
       name: cursor
       in: query
@@ -2212,8 +2357,12 @@ components:
         `replica` or `min_version`.
       schema: { type: string }
       example: '412'
+    NextCursor:
+      description: The `next_cursor` of a page in Arrow. It is absent on the last page.
+      schema: { type: string }
+      example: AVQFc2hvcC8
     StreamVersion:
-      description: The version of the state that a stream shows. A page has it in its body.
+      description: The version of the state that a stream or a query shows. A page of a scan has it in its body.
       schema: { type: string }
       example: '464200000000000007'
     StalenessMs:
@@ -2453,6 +2602,111 @@ components:
         changes: { type: array, description: Of a commit., items: { $ref: '#/components/schemas/KeyChange' } }
         problem: { $ref: '#/components/schemas/Problem' }
       example: { event: progress, version: '9' }
+    TableQuery:
+      type: object
+      additionalProperties: false
+      properties:
+        prefix: { type: string }
+        prefix_base64: { type: string }
+        start: { type: string }
+        start_base64: { type: string }
+        end: { type: string }
+        end_base64: { type: string }
+        at: { type: string, pattern: '^[0-9]{1,20}$', description: The version to read; the newest by default. }
+        cursor: { type: string, description: The `next_cursor` of the previous page. }
+        limit:
+          type: integer
+          format: int64
+          minimum: 1
+          maximum: 140737488355328
+          description: The maximum number of rows on this page; not together with groups.
+        columns: { type: array, maxItems: 2048, items: { $ref: '#/components/schemas/QueryColumn' } }
+        select:
+          type: array
+          maxItems: 2048
+          description: The columns of the result, also `_key` and `_version`; all of `columns` by default.
+          items: { type: string }
+        where:
+          type: array
+          maxItems: 64
+          description: The conditions, which must all be true.
+          items: { $ref: '#/components/schemas/QueryCondition' }
+        group_by: { type: array, maxItems: 16, items: { type: string } }
+        aggregates: { type: array, maxItems: 64, items: { $ref: '#/components/schemas/QueryAggregate' } }
+        invalid:
+          type: string
+          pattern: '^(error|null)$'
+          description: With `null` a value of another type is NULL; `error` by default.
+      example:
+        prefix: shop/orders/
+        columns: [{ name: channel, type: text }, { name: amount, type: 'decimal(12,2)' }]
+        where: [{ column: amount, op: lt, value: '25' }]
+        group_by: [channel]
+        aggregates: [{ op: count }, { op: sum, column: amount }]
+    QueryColumn:
+      type: object
+      additionalProperties: false
+      required: [name, type]
+      properties:
+        name: { type: string, description: 'A member of the JSON objects, or `_key` or `_version`.' }
+        type:
+          type: string
+          description: |
+            `int64`, `decimal(p,s)`, `decimal`, `float64`, `text`, `bool`, `date`, `timestamp`,
+            `bytes` or `json`. Conversions are exact. A missing member and `null` are NULL.
+      example: { name: amount, type: 'decimal(12,2)' }
+    QueryCondition:
+      type: object
+      additionalProperties: false
+      required: [column, op]
+      properties:
+        column: { type: string }
+        op:
+          type: string
+          description: |
+            `eq`, `ne`, `lt`, `le`, `gt`, `ge`, `in`, `prefix`, `is_null` or `not_null`. Only the
+            last two go with `decimal`, `float64` and `json`.
+        value: { type: string, description: 'The constant. It is a string for all types, so that no client rounds it.' }
+        values: { type: array, items: { type: string }, description: The constants of `in`. }
+      example: { column: amount, op: lt, value: '25' }
+    QueryAggregate:
+      type: object
+      additionalProperties: false
+      required: [op]
+      properties:
+        op: { type: string, description: '`count`, `sum`, `min` or `max`. All of them skip NULL.' }
+        column: { type: string, description: 'Without it, `count` counts the rows.' }
+        name: { type: string, description: 'The name in the result; such as `sum_amount` by default.' }
+      example: { op: sum, column: amount }
+    QueryPage:
+      type: object
+      required: [rows, scanned, version]
+      properties:
+        rows:
+          type: array
+          description: The numbers have all their digits, which some JSON libraries round.
+          items: { type: object, additionalProperties: {} }
+        scanned: { type: integer, format: int64, description: The number of keys that were read. }
+        version: { type: string, description: The version of the snapshot that all pages show. }
+        next_cursor: { type: string, description: Absent on the last page. }
+      example: { rows: [{ channel: air, count: 2, sum_amount: 10.3 }], scanned: 3, version: '9' }
+    RangeParts:
+      type: object
+      required: [ranges, version]
+      properties:
+        ranges: { type: array, items: { $ref: '#/components/schemas/RangePart' } }
+        version: { type: string }
+      example: { ranges: [{ start: shop/, end: shop/7, bytes: 4100 }, { start: shop/7, end: shop0, bytes: 4000 }], version: '9' }
+    RangePart:
+      type: object
+      required: [bytes]
+      properties:
+        start: { type: string, description: Absent if the part has no lower bound. }
+        start_base64: { type: string }
+        end: { type: string, description: Absent if the part has no upper bound. }
+        end_base64: { type: string }
+        bytes: { type: integer, format: int64, description: 'An estimate of all stored versions, without compression.' }
+      example: { start: shop/, end: shop/7, bytes: 4100 }
     KvKeyCount:
       type: object
       required: [count, version]
@@ -3699,7 +3953,7 @@ components:
         actual_version: { type: string, description: 'With `precondition_failed`, the version of the current value.' }
         oldest_version: { type: string, description: 'With `snapshot_expired` and `history_lost`, the oldest readable version.' }
         txn_id: { type: string, description: 'With `outcome_unknown` and an Idempotency-Key; see resolveTxn.' }
-        key: { type: string, description: 'With `not_a_number` and `number_overflow`, the versioned key.' }
+        key: { type: string, description: 'With `not_a_number`, `number_overflow` and `type_mismatch`, the versioned key.' }
         key_base64: { type: string }
         conflicts:
           type: array

@@ -9,6 +9,7 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
     case yaml = "application/yaml"
     case ndjson = "application/x-ndjson"
     case events = "text/event-stream"
+    case arrow = "application/vnd.apache.arrow.stream"
     case html = "text/html; charset=utf-8"
     case css = "text/css; charset=utf-8"
     case javaScript = "text/javascript; charset=utf-8"
@@ -21,7 +22,7 @@ package enum ContentType: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .json, .problem, .yaml, .ndjson, .prometheus, .openMetrics, .html, .css, .javaScript:
             true
-        case .bytes, .text, .events: false
+        case .bytes, .text, .events, .arrow: false
         }
     }
 }
@@ -46,6 +47,7 @@ package enum ResponseHeaderName: String, CaseIterable, Hashable, Sendable {
     case entityTag = "etag"
     case expiresAt = "martlet-expires-at"
     case location
+    case nextCursor = "martlet-next-cursor"
     case proxyBuffering = "x-accel-buffering"
     case readVersion = "martlet-read-version"
     case replayed = "martlet-replayed"

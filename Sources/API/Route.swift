@@ -17,6 +17,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case entry
     case scan
     case count
+    case query
+    case ranges
     case version
     case batch
     case transaction
@@ -73,6 +75,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .entry: .entry
         case .scan: .scan
         case .count: .count
+        case .query: .query
+        case .ranges: .ranges
         case .version: .version
         case .batch: .batch
         case .transaction: .transaction
@@ -99,7 +103,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
 
     package var template: String {
         switch self {
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
+        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
+            .commit,
             .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             versioned?.rawValue ?? ""
         case .rawValue: "/v1/raw/kv/{key}"
@@ -147,7 +152,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
 
     package var methods: [Method] {
         switch self {
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit,
+        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
+            .commit,
             .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
@@ -185,7 +191,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             true
         case .backup, .restore, .restores, .restoreByID: false
-        case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
+        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
+            .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,

@@ -50,6 +50,10 @@ extension Command {
         }
     }
 
+    package var isQuery: Bool {
+        if case .transaction(let transaction) = self { transaction.query != nil } else { false }
+    }
+
     /// Whether the rule needs the current value.
     package var needsCurrentValue: Bool {
         switch self {
@@ -116,6 +120,7 @@ extension Transaction {
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
         if restoringUndo != nil { return .services }
+        if query != nil { return .services }
         if identity?.subject != nil { return .comparisons }
         for comparison in comparisons {
             switch comparison.expectation {

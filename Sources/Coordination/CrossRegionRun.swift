@@ -20,7 +20,7 @@ package struct CrossRegionRun: Sendable {
         package var isLinearizable = false
         /// The positions of the commands in the run.
         fileprivate var indices: [Int]
-        /// The keys of the part, if it belongs to a `RangeRead`.
+        /// The keys of the part, if it belongs to a `RangeRead` or a `QueryRun`.
         fileprivate var piece: KeyRange?
         /// The work of the part, if it belongs to a `CrossRegionVersionRead`.
         fileprivate var items: [CrossRegionVersionRead.Item] = []
@@ -34,6 +34,8 @@ package struct CrossRegionRun: Sendable {
     private var read: (index: Int, progress: RangeRead)?
     /// Takes over a run of versioned reads.
     private var versionRead: CrossRegionVersionRead?
+    /// Takes over a query, which is the only command of its run.
+    private var query: QueryRun?
     private var partsInFlight = 0
     private var answerBytes = 0
     private var isAbandoned = false
@@ -42,7 +44,8 @@ package struct CrossRegionRun: Sendable {
         self.commands = commands
         known = Array(repeating: nil, count: commands.count)
         waiting = [Array(commands.indices)]
-        versionRead = CrossRegionVersionRead(commands)
+        query = QueryRun(commands[0])
+        if query == nil { versionRead = CrossRegionVersionRead(commands) }
     }
 
     /// The outcomes in the order of the commands; nil until the run has ended.
@@ -63,6 +66,12 @@ package struct CrossRegionRun: Sendable {
     ///   has taken are sent again.
     package mutating func receive(_ outcomes: [Outcome], of part: Part, isReturned: Bool) {
         partsInFlight -= 1
+        if query != nil, let piece = part.piece {
+            query?.receive(isReturned ? nil : outcomes[0], of: piece)
+            known[0] = query?.outcome
+            if known[0] != nil { waiting = [] }
+            return
+        }
         if versionRead != nil {
             versionRead?.receive(isReturned ? nil : outcomes[0], of: part.items)
             for (index, outcome) in (versionRead?.outcomes ?? []).enumerated() {
@@ -113,6 +122,10 @@ package struct CrossRegionRun: Sendable {
     }
 
     private mutating func nextReads(_ map: RegionMap) -> Part? {
+        if query != nil {
+            guard let next = query?.nextStep(by: map) else { return nil }
+            return Part(commands: [next.command], indices: [], piece: next.piece)
+        }
         if versionRead != nil {
             guard let next = versionRead?.nextPart(by: map) else { return nil }
             return Part(commands: [next.command], indices: [], items: next.items)

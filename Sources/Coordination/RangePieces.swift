@@ -1,20 +1,27 @@
-/// Hands out a range of raw keys in pieces, each of which lies in one region.
+/// Hands out a range of keys in pieces, each of which lies in one region.
 internal import Base
 internal import Replication
 
 struct RangePieces: Sendable {
     /// The ranges that are not handed out. The last one is next.
-    private var waiting: [KeyRange]
+    private var waiting: [KeyRange] = []
     private(set) var inFlight = 0
+    private let space: KeySpace
 
-    init(_ ranges: [KeyRange]) { waiting = ranges.filter { !$0.isEmpty }.reversed() }
+    init(_ ranges: [KeyRange], in space: KeySpace = .raw) {
+        self.space = space
+        add(ranges)
+    }
+
+    /// Adds ranges, which are handed out next.
+    mutating func add(_ ranges: [KeyRange]) { waiting += ranges.filter { !$0.isEmpty }.reversed() }
 
     var isDone: Bool { waiting.isEmpty && inFlight == 0 }
 
     /// Returns the next piece, unless `limit` pieces are in flight.
     mutating func next(by map: RegionMap, limit: Int, reverse: Bool = false) -> KeyRange? {
         guard inFlight < limit, let range = waiting.popLast() else { return nil }
-        let piece = map.firstPiece(of: range, reverse: reverse)
+        let piece = map.firstPiece(of: range, in: space, reverse: reverse)
         let rest = range.rest(after: piece, reverse: reverse)
         if !rest.isEmpty { waiting.append(rest) }
         inFlight += 1
@@ -23,7 +30,7 @@ struct RangePieces: Sendable {
 
     /// The piece that `next` would return if no limit applied.
     func peek(by map: RegionMap, reverse: Bool) -> KeyRange? {
-        waiting.last.map { map.firstPiece(of: $0, reverse: reverse) }
+        waiting.last.map { map.firstPiece(of: $0, in: space, reverse: reverse) }
     }
 
     mutating func finishPiece() { inFlight -= 1 }

@@ -1,6 +1,7 @@
 /// The format in which a transaction is sent to the leader's store; see `peers.proto`.
 internal import Base
 internal import Replication
+internal import Rows
 internal import Transactions
 
 enum TransactionRecord {
@@ -63,6 +64,7 @@ enum TransactionRecord {
     private enum Kind: UInt64 {
         case get, put, delete, scan, count, deleteRange, touch, increment, undo
         case configure, expire, inspect
+        case query = 70
     }
 
     private static func append(
@@ -119,6 +121,10 @@ enum TransactionRecord {
                 bytes.appendField(2, bytes: entry.key.bytes)
                 bytes.appendField(14, optionalVarint: entry.version.rawValue)
                 bytes.appendField(16, varint: entry.expiresAt.milliseconds)
+            case .query(let step):
+                bytes.appendField(1, varint: Kind.query.rawValue)
+                bytes.appendField(6, range: step.range)
+                QueryRecord.append(step.work, 70, to: &bytes)
             case .inspect(let inspection):
                 bytes.appendField(1, varint: Kind.inspect.rawValue)
                 bytes.appendField(2, bytes: inspection.key?.bytes ?? [])
@@ -223,18 +229,17 @@ enum TransactionRecord {
         var reader = reader
         let start = reader.offset
         var kind: UInt64 = 0
-        var key: Bytes = []
-        var value: Bytes = []
+        var (key, value) = (Bytes(), Bytes())
         var timeToLive: UInt64?
-        var returnPrevious = false
+        var (returnPrevious, dryRun) = (false, false)
         var scan = Transaction.Scan(range: .all)
         var range: KeyRange?
-        var dryRun = false
         var delta: Int64 = 0
         var until: Timestamp?
         var source: RestoreSource?
         var settings = ClusterSettings()
         var expiresAt = WallTime(milliseconds: 0)
+        var work: QueryStep.Work?
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -254,6 +259,7 @@ enum TransactionRecord {
             case 15: settings.historySeconds = try reader.varint(field)
             case 16: expiresAt.milliseconds = try reader.varint(field)
             case 60: source = try RestoreStepRecord.source(reader.message(field))
+            case 70: work = try QueryRecord.work(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -261,8 +267,7 @@ enum TransactionRecord {
         switch Kind(rawValue: kind) {
         case .get: return .get(Key(key))
         case .put:
-            return .put(
-                Key(key), value, timeToLive: timeToLive, returnPrevious: returnPrevious)
+            return .put(Key(key), value, timeToLive: timeToLive, returnPrevious: returnPrevious)
         case .delete: return .delete(Key(key), returnPrevious: returnPrevious)
         case .scan:
             guard (1...Limits.entriesPerPage).contains(scan.limit),
@@ -284,6 +289,9 @@ enum TransactionRecord {
         case .expire:
             return .expire(
                 ExpiryIndex.Entry(key: Key(key), version: until ?? .zero, expiresAt: expiresAt))
+        case .query:
+            guard let work else { throw DecodeError(expected: "a query", offset: start) }
+            return .query(QueryStep(work, over: scan.range))
         case nil: throw DecodeError(expected: "an operation of a known kind", offset: start)
         }
     }

@@ -94,6 +94,27 @@ package protocol EngineView: AnyObject, Sendable {
     /// The newest version in a group (`VersionGroup`): its record, then the eight bytes of its key
     /// that order the versions.
     func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup
+
+    /// Estimates the bytes that a range of the raw family occupies in tables. May block.
+    func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64
+
+    /// Visits the entries of the raw family that are in no table yet, in key order.
+    func scanUnflushed(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError)
+}
+
+/// An engine without tables has all its entries in memory.
+extension EngineView {
+    package func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64 { 0 }
+
+    package func scanUnflushed(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        _ = try scan(.raw, range, reverse: false, tier: .disk, visit)
+    }
 }
 
 package protocol KeyValueEngine: AnyObject, Sendable {

@@ -19,6 +19,8 @@ package struct Table: Hashable, Sendable {
     /// Cells that were already converted by `printable`.
     package mutating func addPrintable(_ cells: String...) { rows.append(cells) }
 
+    package mutating func addPrintable(_ cells: [String]) { rows.append(cells) }
+
     package func text(aligned: Bool) -> String {
         guard aligned else {
             return rows.map { $0.joined(separator: "\t") + "\n" }.joined()

@@ -4,6 +4,7 @@
 /// seek, and after every `visitsPerLook` records or `bytesPerLook` bytes. In memory a look stands
 /// for about four microseconds.
 package import Base
+internal import Rows
 
 extension Limits {
     package static let visitsPerLook = 16
@@ -42,6 +43,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var keyBytesPerRangeDelete = Limits.keyBytesPerRangeDelete
     package var bytesPerPage = Limits.bytesPerPage
     package var answerBytes = Limits.batchAnswerBytes
+    package var versionsPerQueryStep = Limits.versionsPerQueryStep
 
     package init() {}
 

@@ -1,5 +1,6 @@
 /// Which keys a transaction needs, for finding its regions and for cutting it at their borders.
 package import Base
+internal import Rows
 
 extension Transaction.Operation {
     /// The keys that the operation's region must have; nil for records of the cluster.
@@ -9,6 +10,7 @@ extension Transaction.Operation {
             .touch(let key, _):
             KeyRange(only: key)
         case .scan(let scan): scan.range
+        case .query(let step): step.range
         case .count(let range), .deleteRange(let range, _): range
         // An undo ends at the end of its region, and its result names the rest.
         case .undo(let undo): KeyRange(only: undo.range.start)
@@ -29,6 +31,7 @@ extension Transaction.Operation {
             scan.range = piece
             return .scan(scan)
         case .count: return .count(piece)
+        case .query(let step): return .query(QueryStep(step.work, over: piece))
         case .deleteRange(_, let dryRun): return .deleteRange(piece, dryRun: dryRun)
         case .undo(var undo):
             undo.range = piece

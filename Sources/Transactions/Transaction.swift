@@ -3,6 +3,7 @@
 /// Every request of the versioned space is one: a conditional PUT compares one version and puts one
 /// key. It becomes one log entry, unless it is so large that it needs two phases (`CommitPlan`).
 package import Base
+package import Rows
 
 package struct Transaction: Hashable, Sendable {
     /// What a key must be like for `then` to be carried out.
@@ -87,13 +88,15 @@ package struct Transaction: Hashable, Sendable {
         /// leaders send it, to themselves.
         case expire(ExpiryIndex.Entry)
         case inspect(Inspection)
+        /// It is the only operation of its transaction.
+        indirect case query(QueryStep)
 
         package var isWrite: Bool {
             switch self {
             case .put, .delete, .deleteRange(_, dryRun: false), .increment, .touch, .undo, .expire:
                 true
             case .configure(let change): change != ClusterSettings()
-            case .get, .scan, .count, .deleteRange(_, dryRun: true), .inspect: false
+            case .get, .scan, .count, .deleteRange(_, dryRun: true), .inspect, .query: false
             }
         }
     }
@@ -171,7 +174,8 @@ package struct Transaction: Hashable, Sendable {
         func freesSpace(_ operation: Operation) -> Bool {
             switch operation {
             case .put, .increment, .touch, .undo: false
-            case .get, .scan, .count, .delete, .deleteRange, .configure, .expire, .inspect: true
+            case .get, .scan, .count, .delete, .deleteRange, .configure, .expire, .inspect, .query:
+                true
             }
         }
         return then.allSatisfy(freesSpace) && otherwise.allSatisfy(freesSpace)
@@ -185,7 +189,7 @@ package struct Transaction: Hashable, Sendable {
                 case .put(_, _, _, let returnPrevious), .delete(_, let returnPrevious):
                     !returnPrevious
                 case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
-                    .expire, .inspect:
+                    .expire, .inspect, .query:
                     false
                 }
             }
@@ -193,6 +197,8 @@ package struct Transaction: Hashable, Sendable {
 
     /// Whether the leader sent it to itself, so that it does not count as a client's.
     package var isExpiry: Bool { if case .expire? = then.first { true } else { false } }
+
+    package var query: QueryStep? { if case .query(let step)? = then.first { step } else { nil } }
 
     /// Whether it restores an earlier state, for which it reads more than the newest versions.
     package var isUndo: Bool {
@@ -250,6 +256,7 @@ package struct Transaction: Hashable, Sendable {
             case .scan(let scan): footprint.ranges.append(scan.range)
             case .count(let range), .deleteRange(let range, _): footprint.ranges.append(range)
             case .undo(let undo): footprint.ranges.append(undo.range)
+            case .query(let step): footprint.ranges.append(step.range)
             // Changes wait for each other, so that none is lost.
             case .configure: footprint.keys.append(ClusterSettings.key)
             case .expire(let entry): footprint.keys.append(entry.key)

@@ -1,5 +1,6 @@
 /// What became of a transaction.
 package import Base
+package import Rows
 
 /// One page of a scan: all bytes in one arena, so that a thousand entries cost two growing arrays.
 package struct VersionedPage: Hashable, Sendable {
@@ -100,11 +101,13 @@ package enum OperationResult: Hashable, Sendable {
     case settings(SettingsReport)
     case expired
     indirect case inspected(InspectionReport)
+    indirect case queried(QueryResult)
 
     package var byteCount: Int {
         switch self {
         case .found(let value): value.value.count
         case .page(let page): page.byteCount
+        case .queried(let result): result.byteCount
         case .written(let previous), .deleted(let previous): previous?.value.count ?? 0
         case .undone(let result): result.changes.reduce(0) { $0 + $1.key.bytes.count }
         case .inspected(let report):
@@ -127,7 +130,7 @@ package enum OperationResult: Hashable, Sendable {
             page.settleOwn(at: version)
             self = .page(page)
         case .missing, .counted, .rangeDeleted, .incremented, .touched, .undone, .settings,
-            .expired, .inspected:
+            .expired, .inspected, .queried:
             break
         }
     }

@@ -141,7 +141,7 @@ import Testing
         let paths = try #require(document["paths"] as? [String: [String: [String: Any]]])
         for route in Route.allCases where route.versioned != nil {
             for method in route.methods where method != .head {
-                let isExpected = method != .get && route != .batch && route != .outcome
+                let isExpected = method != .get && ![.batch, .outcome, .query].contains(route)
                 let operation = paths[route.template]?[method.name.lowercased()]
                 let parameters = try #require(operation?["parameters"] as? [[String: String]])
                 let reference = ["$ref": "#/components/parameters/IdempotencyKey"]

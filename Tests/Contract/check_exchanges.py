@@ -119,7 +119,9 @@ class Contract:
                 body = gzip.decompress(body)
         if "martlet-request-id" not in fields:
             yield "there is no Martlet-Request-Id"
-        if kind.endswith("json") and exchange["method"] != "HEAD" and not body.endswith(b"\n"):
+        are_rows = name == ("GET", "/v1/query") and status == 200
+        is_empty = exchange["method"] == "HEAD" or are_rows and not body
+        if kind.endswith("json") and not is_empty and not body.endswith(b"\n"):
             yield "the JSON does not end in a newline"
         if status >= 400:
             yield from self.problem_mistakes(exchange, fields, kind, body)
@@ -139,7 +141,7 @@ class Contract:
         declared = response.get("headers", {})
         query = parse_qs(exchange["target"].partition("?")[2])
         is_stream = status == 200 and query.get("stream") == ["true"]
-        common = COMMON | STREAMED if is_stream else COMMON
+        common = COMMON | STREAMED if is_stream or are_rows else COMMON
         is_backup = status == 200 and name[1] == "/v1/backup"
         if is_backup:
             common = COMMON | STREAMED
@@ -160,6 +162,11 @@ class Contract:
             lines = [json.loads(line) for line in body.splitlines()]
             if kind not in response["content"] or not lines or not lines[-1].get("complete"):
                 yield "a backup without its last line"
+            return
+        if are_rows:
+            if kind not in response["content"] or any(
+                    type(json.loads(line)) is not dict for line in body.splitlines()):
+                yield "the stream has something else than rows"
             return
         if is_stream:
             yield from self.stream_mistakes(self.entries[name[1]], kind, body, fields)

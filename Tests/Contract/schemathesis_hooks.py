@@ -16,6 +16,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE,
     TAGS, TWINS, VALUES, VALUE_BYTES, is_version)
+from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
 from repairs import repaired, repaired_undo, repaired_lists  # noqa: E402
 
 
@@ -247,6 +248,11 @@ def broken_rule(case):
             judge(*QUERIES[where], query, conditions)
         if where in BODIES and isinstance(case.body, dict):
             judge(*BODIES[where], case.body, conditions)
+        if case.path in QUERY_PATHS:
+            fields = without_nulls(case.body) if isinstance(case.body, dict) else query
+            if not is_sample(case, fields):
+                raise Wrong("the names, types and constants of a query go together")
+            judge(RAW, "scan", {name: fields[name] for name in fields if name.startswith(BOUNDS)})
         if case.path == "/v1/undo" and isinstance(case.body, dict):
             judge_undo(case.body)
         if isinstance(case.body, dict):
@@ -288,6 +294,8 @@ def map_case(context, case):
         case.body = repaired(*BODIES[where], case.body, conditions)
     if case.path == "/v1/undo" and isinstance(case.body, dict):
         case.body = repaired_undo(case.body)
+    if case.path in QUERY_PATHS:
+        repaired_query(case)
     if case.path == "/v1/version" and "time" in (case.query or {}):
         case.query = case.query | {"time": "2000-01-01T00:00:00Z"}
         case.query.pop("age_seconds", None)
@@ -355,6 +363,9 @@ def filter_failure(context, failure, case, response):
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
         # It is described as the bytes it is, which clients get; schemathesis reads the YAML.
         return not isinstance(failure.instance, dict)
+    if name in ("MalformedJson", "JsonSchemaError") and case.operation.label == "GET /v1/query":
+        # Lines of JSON are described as bytes. check_exchanges.py checks them.
+        return response.status_code != 200
     if name == "UndefinedContentType" and case.path == "/v1/scan":
         # Generators take one media type, so a stream is prose. check_exchanges.py checks its lines.
         return (case.query or {}).get("stream") not in (True, "true")

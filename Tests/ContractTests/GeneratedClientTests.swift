@@ -30,6 +30,9 @@ import Testing
             let backups = try Tool.succeed(
                 Tool.python("client_backups.py", client, node.url), within: .seconds(60))
             #expect(backups == "backups\n")
+            let queries = try Tool.succeed(
+                Tool.python("client_queries.py", client, node.url), within: .seconds(60))
+            #expect(queries == "queries\n")
             let address = "127.0.0.1:\(try freePort())"
             let serve = ["serve", "--data-dir", "second", "--listen", address]
             let second = try Program(arguments: serve + ["--join", node.url])

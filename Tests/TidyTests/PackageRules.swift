@@ -20,7 +20,7 @@ struct Manifest {
         ["Commands", "Placement"],
         ["Replication"],
         ["Raw", "Transactions", "Raft"],
-        ["Storage", "Telemetry", "Settings", "Terminal"],
+        ["Storage", "Telemetry", "Rows", "Settings", "Terminal"],
         ["Failpoints"],
         ["Base"],
         [

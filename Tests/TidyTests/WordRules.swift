@@ -11,7 +11,7 @@ enum Words {
     /// Targets in which everything is a value and a function of its arguments.
     static let pure: Set<String> = [
         "Base", "Telemetry", "Storage", "Failpoints", "Raft", "Raw", "Transactions", "Replication",
-        "Placement", "Commands", "Coordination", "API", "Node", "Peers", "Simulation",
+        "Placement", "Commands", "Coordination", "API", "Node", "Peers", "Simulation", "Rows",
     ]
     /// Where a float could decide something that two nodes must decide alike.
     static let deciding: Set<String> = [

@@ -31,6 +31,8 @@ extension Response {
             json.member("versioned_count", VersionedRoute.count.rawValue + "?prefix=")
             json.member("watch", Route.watch.template + "?prefix=")
             json.member("changes", Route.changes.template + "?prefix=&since=")
+            json.member("query", VersionedRoute.query.rawValue + "?select=_key&prefix=")
+            json.member("ranges", VersionedRoute.ranges.rawValue + "?prefix=")
             json.member("current_version", VersionedRoute.version.rawValue)
             json.member("transaction", VersionedRoute.transaction.rawValue)
             json.member("undo", VersionedRoute.undo.rawValue)

@@ -18,6 +18,8 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case cursor
     case reverse
     case keysOnly
+    case columns, select, conditions, groupBy, aggregates, invalid
+    case name, type, column, values, count
     case timeToLive
     case ifEntityTag
     case ifAbsent
@@ -85,6 +87,17 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .cursor: "cursor"
         case .reverse: "reverse"
         case .keysOnly: "keys_only"
+        case .columns: "columns"
+        case .select: "select"
+        case .conditions: "where"
+        case .groupBy: "group_by"
+        case .aggregates: "aggregates"
+        case .invalid: "invalid"
+        case .name: "name"
+        case .type: "type"
+        case .column: "column"
+        case .values: "values"
+        case .count: "count"
         case .timeToLive: "ttl_seconds"
         case .ifEntityTag: "if_etag"
         case .ifAbsent: "if_absent"

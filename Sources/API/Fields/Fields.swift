@@ -60,8 +60,10 @@ struct Fields {
     /// to bytes.
     /// - Parameter unnamed: allowed names that a later check refuses with a better reason. Error
     ///   messages do not suggest them.
+    /// - Parameter repeatable: names that may occur several times (`parameters`).
     init(
-        query: ArraySlice<UInt8>?, allowed: FieldNames, unnamed: FieldNames = []
+        query: ArraySlice<UInt8>?, allowed: FieldNames, unnamed: FieldNames = [],
+        repeatable: FieldNames = []
     ) throws(Problem) {
         self.init(.query)
         guard let query, !query.isEmpty else { return }
@@ -73,6 +75,7 @@ struct Fields {
                 throw Self.unknown(name, at: .query, allowed: allowed.subtracting(unnamed))
             }
             let value = try Self.decoded(pair[min(equals + 1, pair.endIndex)...], of: known.text)
+            if repeatable.contains(known) { names.subtract(FieldNames(known)) }
             try add(known, .parameter(value))
         }
     }
@@ -270,6 +273,13 @@ struct Fields {
                 throw mistake(.invalidArgument, name, "Must be a string.")
             }
             return body(text)
+        }
+    }
+
+    /// Returns all values of a repeatable parameter.
+    func parameters(_ name: FieldName) -> [Bytes] {
+        values.compactMap {
+            if $0.name == name, case .parameter(let text) = $0.value { text } else { nil }
         }
     }
 

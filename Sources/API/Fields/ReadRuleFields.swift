@@ -56,7 +56,8 @@ extension Route {
         case .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .watch, .changes: false
         case .backup, .restore, .restores, .restoreByID: false
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
+            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .query,
+            .ranges, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
             .tokens, .token, .ownToken, .failpoints,

@@ -158,6 +158,11 @@ extension Fields {
     ///   a version.
     func scan(ofVersions: Bool = false) throws(Problem) -> (RawScan, ScanCursor) {
         let limit = try integer(.limit, in: 1...UInt64(Limits.entriesPerPage))
+        let cursor = try scanCursor(ofVersions: ofVersions)
+        return (cursor.scan(limit: limit.map { Int($0) } ?? Limits.entriesPerPageDefault), cursor)
+    }
+
+    func scanCursor(ofVersions: Bool) throws(Problem) -> ScanCursor {
         let bounds = try bounds()
         let reverse = try flag(.reverse)
         let keysOnly = try flag(.keysOnly)
@@ -167,12 +172,10 @@ extension Fields {
                 .invalidArgument, given(.delimiter),
                 "A delimiter has 1 to \(Limits.keyBytes) bytes, such as /.")
         }
-        let pageLimit = limit.map { Int($0) } ?? Limits.entriesPerPageDefault
         guard let text = try text(.cursor, { Bytes($0) }) else {
-            let cursor = ScanCursor(
+            return ScanCursor(
                 origin: bounds?.range ?? .all, prefixCount: bounds?.prefixCount ?? 0,
                 isReverse: reverse ?? false, isKeysOnly: keysOnly ?? false, delimiter: delimiter)
-            return (cursor.scan(limit: pageLimit), cursor)
         }
         let cursor: ScanCursor
         do {
@@ -206,6 +209,6 @@ extension Fields {
                 .cursorMismatch, stray,
                 "Differs from the scan that the cursor continues; the cursor alone is enough.")
         }
-        return (cursor.scan(limit: pageLimit), cursor)
+        return cursor
     }
 }

@@ -10,7 +10,8 @@ package enum CrossOrigin {
     /// Response fields that a script may read. Without this list a browser hides all of them, and a
     /// page could not send back the etag that it was given.
     private static let exposed: [ResponseHeaderName] = [
-        .entityTag, .expiresAt, .readVersion, .staleness, .servedBy, .requestID, .retryAfter,
+        .entityTag, .expiresAt, .nextCursor, .readVersion, .staleness, .servedBy, .requestID,
+        .retryAfter,
         .allow, .acceptEncoding, .replayed,
     ]
     fileprivate static let exposedText = Bytes(

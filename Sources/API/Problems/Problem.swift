@@ -69,6 +69,8 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case outcomeExpired = "outcome_expired"
     // 412, 413, 414, 417, 422, 431
     case idempotencyKeyReused = "idempotency_key_reused"
+    case typeMismatch = "type_mismatch"
+    case tooManyGroups = "too_many_groups"
     case preconditionFailed = "precondition_failed"
     case valueTooLarge = "value_too_large"
     case requestTooLarge = "request_too_large"
@@ -122,7 +124,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .valueTooLarge, .requestTooLarge, .answerTooLarge: 413
         case .targetTooLong: 414
         case .expectationFailed: 417
-        case .idempotencyKeyReused: 422
+        case .idempotencyKeyReused, .typeMismatch, .tooManyGroups: 422
         case .headersTooLarge: 431
         case .overloaded: 429
         case .noLeader, .notReady, .replicaTooStale, .noFollower, .storeOutdated: 503
@@ -154,6 +156,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .storeLeftBehind, .peerVersion, .clocksDiffer, .storeNotFound, .regionNotFound,
             .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .notLeader, .notANumber,
             .numberOverflow, .versionExpired, .preconditionFailed, .valueTooLarge, .requestTooLarge,
+            .typeMismatch, .tooManyGroups,
             .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
@@ -198,7 +201,7 @@ package struct Problem: Error, Hashable, Sendable {
     package var oldestVersion: String?
     /// For `txn_conflict`: some of the keys that other clients have changed.
     package var conflicts: [ConflictingKey] = []
-    /// For a failed increment of a versioned key: that key.
+    /// For a failed increment of a versioned key, and for `type_mismatch`: that key.
     var key: Bytes?
     /// `encoding=base64`: keys that are text are encoded too.
     var forcesBase64 = false

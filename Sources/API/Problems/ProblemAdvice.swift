@@ -117,7 +117,14 @@ extension ProblemCode {
                 + "there first, or delete the key: an absent key counts as 0."
         case .numberOverflow:
             "The sum exceeds the range of a 64-bit integer. Nothing was written. Use a smaller "
-                + "delta, or put another number there."
+                + "delta, or put another number there. In a query, a sum has more than 38 digits: "
+                + "declare fewer digits after the point, or sum smaller ranges."
+        case .typeMismatch:
+            "A query has found a value that is no JSON object, or a member of another type than "
+                + "its column; key names it. Correct the value or the type, or set invalid to null."
+        case .tooManyGroups:
+            "The groups of a query exceed the limit. Group by fewer values, query the parts of "
+                + "GET /v1/ranges one by one, or select rows and group them in the client."
         case .transactionAborted:
             "A question about this request came before the request itself, and was answered with "
                 + "not_committed. Nothing was written. Send it with a new Idempotency-Key."

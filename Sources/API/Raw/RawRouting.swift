@@ -27,7 +27,7 @@ extension Router {
             case .rawTouch: try alone(.touch, request)
             case .rawIncrement: try alone(.increment, request)
             case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-                .watch, .changes,
+                .watch, .changes, .query, .ranges,
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
@@ -113,7 +113,7 @@ extension Router {
         case .rawBatch, .rawCompareAndSwap: return shown
         case .backup, .restore, .restores, .restoreByID: return []
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-            .watch, .changes,
+            .watch, .changes, .query, .ranges,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
@@ -240,23 +240,23 @@ extension Router {
 
     private func scan(_ request: Request, _ fields: Fields) throws(Problem) -> CommandRequest {
         let (scan, cursor) = try fields.scan()
-        let isLines = Self.prefersLines(request.headers)
+        let isLines = Self.prefers(.ndjson, request.headers)
         return CommandRequest(
             commands: [.raw(.scan(scan))],
             answer: AnswerFormat(isLines ? .ndjson(.page(cursor)) : .json(.page(cursor))))
     }
 
-    /// Whether the client prefers NDJSON. It has to name the type, because a wildcard selects the
+    /// Whether the client prefers a type to JSON. It has to name it, because a wildcard selects the
     /// default type of the path. The server never responds with 406, because generated clients send
     /// Accept fields that do not match.
-    static func prefersLines(_ headers: RequestHeaders) -> Bool {
+    static func prefers(_ type: ContentType, _ headers: RequestHeaders) -> Bool {
         let accepted = headers.fields.filter { $0.name == .accept }.map(\.value)
         let ranges = MediaRange.all(in: accepted)
-        let lines = ranges.lastIndex { $0.type.elementsEqual(ContentType.ndjson.rawValue.utf8) }
-        guard let lines, ranges[lines].quality > 0 else { return false }
+        let own = ranges.lastIndex { $0.type.elementsEqual(type.rawValue.utf8) }
+        guard let own, ranges[own].quality > 0 else { return false }
         return !ranges.indices.contains { index in
             ranges[index].type.elementsEqual(ContentType.json.rawValue.utf8)
-                && (ranges[index].quality, lines) > (ranges[lines].quality, index)
+                && (ranges[index].quality, own) > (ranges[own].quality, index)
         }
     }
 

@@ -72,7 +72,7 @@ extension VersionedRoute {
     /// Every write of keys or settings except a batch accepts the key.
     func refuseIdempotencyKey(_ request: Request) throws(Problem) {
         guard request.headers[.idempotencyKey] != nil,
-            request.method.isSafe || self == .batch || self == .outcome
+            request.method.isSafe || self == .batch || self == .outcome || self == .query
         else { return }
         throw .mistake(
             .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,

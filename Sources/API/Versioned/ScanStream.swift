@@ -9,7 +9,7 @@ package import Commands
 internal import Raw
 internal import Transactions
 
-package struct ScanStream: Sendable {
+package struct ScanStream: PagedStream {
     package enum Step: Hashable, Sendable {
         /// Lines to send. The last one may continue in the next part.
         case part(Bytes)
@@ -211,10 +211,13 @@ package struct ScanStream: Sendable {
 }
 
 extension CommandRequest {
-    /// Whether this is a page of a streamed scan.
+    /// Whether this is a page of a streamed scan or query.
     // Hot path: twice for every request for keys.
     package var isStreamed: Bool {
-        if case .versioned(.stream) = answer.lane { true } else { false }
+        switch answer.lane {
+        case .versioned(.stream), .versioned(.queryStream): true
+        default: false
+        }
     }
 }
 
@@ -222,7 +225,8 @@ extension Problem {
     package static let tooManyScanStreams = Problem(
         .overloaded,
         "This core of the node already streams \(Limits.scanStreamsPerCore) scans. Repeat the "
-            + "request when one has ended, ask another node, or read pages without stream=true.",
+            + "request when one has ended, ask another node, or read pages: a scan without "
+            + "stream=true, or a query with POST.",
         limit: Limits.scanStreamsPerCore)
 
     package static let streamOfStoppingNode = Problem(

@@ -126,7 +126,7 @@ extension Transaction.Operation {
         case .get(let key), .put(let key, _, _, _), .delete(let key, _), .increment(let key, _, _),
             .touch(let key, _):
             key
-        case .scan, .count, .deleteRange, .undo, .configure, .expire, .inspect: nil
+        case .scan, .count, .deleteRange, .undo, .configure, .expire, .inspect, .query: nil
         }
     }
 }
@@ -181,7 +181,7 @@ extension Fields {
                 .invalidArgument, .returnPrevious,
                 "A commit returns its version only. Read the value before, with at.")
         case .get, .scan, .count, .deleteRange, .increment, .touch, .undo, .configure,
-            .expire, .inspect:
+            .expire, .inspect, .query:
             throw mistake(
                 .invalidArgument, .operation,
                 "A commit takes put, delete and delete_range. Read before it, with at, and put "

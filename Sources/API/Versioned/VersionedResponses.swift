@@ -17,6 +17,11 @@ package enum VersionedAnswer: Hashable, Sendable {
     indirect case stream(ScanCursor)
     case count
     case rangeDeleted
+    /// A page of a query, or its groups. The cursor has the range of the first page.
+    indirect case query(ScanCursor)
+    /// The head of a stream, whose body `QueryStream` writes.
+    case queryStream
+    case ranges
     case undone
     case settings
     /// The settings with those of placement, which the request may have changed already.
@@ -78,6 +83,8 @@ private func respond(
     case .lines(let cursor):
         return linesResponse(outcome, cursor, request.answer, requestID: requestID)
     case .stream: return headOfStream(outcome, requestID: requestID)
+    case .query, .queryStream, .ranges:
+        return queryResponse(outcome, answer, to: request, requestID: requestID)
     case .entry where outcome.results == [.missing], .written where outcome.results == [.missing]:
         return .valueMissing(requestID: requestID)
     default: break
@@ -219,7 +226,9 @@ extension Transaction.Operation {
     fileprivate var leavesValue: Bool {
         switch self {
         case .put, .increment, .touch: true
-        case .get, .scan, .count, .delete, .deleteRange, .undo, .configure, .expire, .inspect: false
+        case .get, .scan, .count, .delete, .deleteRange, .undo, .configure, .expire, .inspect,
+            .query:
+            false
         }
     }
 }

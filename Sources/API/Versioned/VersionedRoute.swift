@@ -6,6 +6,8 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     case entry = "/v1/entry"
     case scan = "/v1/scan"
     case count = "/v1/count"
+    case query = "/v1/query"
+    case ranges = "/v1/ranges"
     case version = "/v1/version"
     case batch = "/v1/batch"
     case transaction = "/v1/txn"
@@ -22,7 +24,8 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     var methods: [Method] {
         switch self {
         case .value, .entry: [.get, .head, .put, .delete]
-        case .scan, .count, .version, .locks, .storedVersions: [.get, .head]
+        case .scan, .count, .ranges, .version, .locks, .storedVersions: [.get, .head]
+        case .query: [.get, .head, .post]
         // The question may cancel the request, so it needs an unsafe method (RFC 9110 §9.2.1).
         case .outcome: [.get, .head, .post]
         case .batch, .transaction, .commit, .deleteRange, .touch, .increment, .undo: [.post]
@@ -44,6 +47,9 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
         case (.scan, _): shown.union(Fields.scanNames).union(FieldNames(.at, .stream))
         case (.count, _):
             Fields.boundNames.union(FieldNames(.pretty, .timeout, .at))
+        case (.query, .post): FieldNames(.pretty, .timeout)
+        case (.query, _): Fields.queryNames.union(FieldNames(.timeout))
+        case (.ranges, _): shown.union(Fields.boundNames).union(FieldNames(.at, .count))
         case (.version, _): FieldNames(.pretty, .timeout, .time, .age)
         case (.outcome, _), (.deleteRange, _), (.touch, _), (.increment, _), (.settings, _):
             FieldNames(.pretty, .timeout)

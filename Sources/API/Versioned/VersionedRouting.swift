@@ -16,7 +16,9 @@ extension Router {
                 "Conditions in header fields go with one key; put them into compare of /v1/txn.")
         }
         try Self.refuseCodings(request)
-        let fields = try Fields(query: query, allowed: route.parameters(request.method))
+        let fields = try Fields(
+            query: query, allowed: route.parameters(request.method),
+            repeatable: FieldNames(.conditions))
         var made =
             switch route {
             case .value: try value(request, fields, tail, preconditions)
@@ -25,6 +27,8 @@ extension Router {
             case .count:
                 Self.alone(
                     .count(try fields.bounds()?.range ?? .all), .count, at: try fields.asOf())
+            case .query: try self.query(request, fields)
+            case .ranges: try ranges(fields)
             case .version: try version(fields)
             case .batch: try batch(request)
             case .transaction: try transaction(request)
@@ -159,7 +163,7 @@ extension Router {
             let page = Transaction.Scan(cursor.scan(limit: Limits.entriesPerPage))
             return Self.alone(.scan(page), .stream(cursor), at: asOf)
         }
-        let isLines = Self.prefersLines(request.headers)
+        let isLines = Self.prefers(.ndjson, request.headers)
         return Self.alone(
             .scan(Transaction.Scan(scan)), isLines ? .lines(cursor) : .page(cursor), at: asOf)
     }
@@ -284,7 +288,7 @@ extension Router {
         }
     }
 
-    private static func forEachElement(
+    static func forEachElement(
         of body: JSONValue, _ name: FieldName, _ fields: Fields,
         _ take: (JSONValue, Int) throws(Problem) -> Void
     ) throws(Problem) {
@@ -318,7 +322,7 @@ extension Router {
 
 extension Fields {
     /// The state that a read is to see.
-    fileprivate func asOf() throws(Problem) -> Transaction.AsOf {
+    func asOf() throws(Problem) -> Transaction.AsOf {
         try timestamp(.at).map { .version($0) } ?? .latest
     }
 

@@ -103,7 +103,7 @@ struct VersionedWriter {
             json.member("value", Bytes("\(number)".utf8))
             write(expiry, to: &json)
         case .touched(let expiry): write(expiry, to: &json)
-        case .written(nil), .deleted(nil), .missing, .page, .expired: break
+        case .written(nil), .deleted(nil), .missing, .page, .expired, .queried: break
         }
     }
 

@@ -31,6 +31,12 @@ package enum EngineRead: Hashable, Sendable {
     /// The stored locks with anchors in this range.
     case locks(KeyRange)
 
+    /// Whether the read needs a place of `LongReads` before it begins. The steps of a query are
+    /// short, but there are so many that they would keep all threads busy.
+    package var isKnownToBeLong: Bool {
+        if case .atVersion(let transaction, _) = self { transaction.query != nil } else { false }
+    }
+
     /// Reads as of `time`. The result is nil only with `.cached`, if the data is not completely in
     /// memory.
     ///

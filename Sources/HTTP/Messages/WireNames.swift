@@ -25,6 +25,7 @@ extension ResponseHeaderName {
         case .expiresAt: "martlet-expires-at"
         case .location: "location"
         case .proxyBuffering: "x-accel-buffering"
+        case .nextCursor: "martlet-next-cursor"
         case .readVersion: "martlet-read-version"
         case .replayed: "martlet-replayed"
         case .requestID: "martlet-request-id"
@@ -39,7 +40,7 @@ extension ResponseHeaderName {
     /// table, where they would displace other entries.
     var isUnique: Bool {
         switch self {
-        case .entityTag, .expiresAt, .readVersion, .requestID, .staleness: true
+        case .entityTag, .expiresAt, .nextCursor, .readVersion, .requestID, .staleness: true
         default: false
         }
     }
@@ -55,6 +56,7 @@ extension ContentType {
         case .yaml: "application/yaml"
         case .ndjson: "application/x-ndjson"
         case .events: "text/event-stream"
+        case .arrow: "application/vnd.apache.arrow.stream"
         case .html: "text/html; charset=utf-8"
         case .css: "text/css; charset=utf-8"
         case .javaScript: "text/javascript; charset=utf-8"

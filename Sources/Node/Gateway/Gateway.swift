@@ -56,7 +56,7 @@ package struct Gateway {
     var oracleCalls: OracleCalls
 
     var streams = ResponseStreams()
-    var scans: [ExchangeID: ScanStream] = [:]
+    var scans: [ExchangeID: any PagedStream] = [:]
     var watches: Watches
     var feed: ChangeFeed
 
@@ -212,7 +212,7 @@ package struct Gateway {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }
-            if request.isStreamed, let scan = ScanStream(request, timeout: routed.timeout),
+            if request.isStreamed, let scan = request.stream(timeout: routed.timeout),
                 let problem = openScan(scan, context)
             {
                 refuse(context, problem, at: now, into: &effects)
@@ -275,7 +275,9 @@ package struct Gateway {
         into effects: inout Effects
     ) {
         guard let deadline = requests[handle]?.deadline else { return }
-        guard let route = routing.regions.route(ofAll: run) else {
+        // A query takes several steps, even within one region.
+        let isWholeQuery = run[0].isQuery && requests[handle]?.parent == nil
+        guard !isWholeQuery, let route = routing.regions.route(ofAll: run) else {
             return sendAcrossRegions(run, of: handle, at: now, into: &effects)
         }
         let isWrite = run[0].isWrite

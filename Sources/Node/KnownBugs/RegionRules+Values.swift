@@ -254,7 +254,7 @@ extension Transaction {
                 .touch(let key, _):
                 key
             case .expire(let entry): entry.key
-            case .get, .scan, .count, .deleteRange, .undo, .configure, .inspect: nil
+            case .get, .scan, .count, .deleteRange, .undo, .configure, .inspect, .query: nil
             }
         }
     }

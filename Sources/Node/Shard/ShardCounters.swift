@@ -166,7 +166,7 @@ extension Transaction {
         case .get: .get
         case .put: .put
         case .delete: .delete
-        case .scan: .scan
+        case .scan, .query: .scan
         case .count: .count
         case .deleteRange: .deleteRange
         case .touch: .touch

@@ -1,12 +1,14 @@
 /// The outcome of a transaction, as stores send it to each other and as it is recorded for requests
 /// with an `Idempotency-Key`; see `records.proto`.
 package import Base
+internal import Rows
 package import Transactions
 
 package enum TransactionOutcomeRecord {
     private enum Kind: UInt64 {
         case missing, found, page, counted, written, deleted, rangeDeleted, incremented, touched
         case undone, settings, expired, inspected
+        case queried = 70
     }
 
     package static func append(
@@ -77,6 +79,9 @@ package enum TransactionOutcomeRecord {
         case .inspected(let report):
             append(.inspected)
             InspectionRecord.append(report, 15, to: &bytes)
+        case .queried(let result):
+            append(.queried)
+            QueryRecord.append(result, 70, to: &bytes)
         case .settings(let report):
             append(.settings)
             bytes.appendField(11, varint: report.oldest.rawValue)
@@ -196,6 +201,7 @@ package enum TransactionOutcomeRecord {
         var settings = ClusterSettings()
         var lifetime = PendingWrites.Expiry.never
         var report = InspectionReport()
+        var queried = QueryResult()
         while let field = try reader.next() {
             switch field.number {
             case 1: kind = try reader.varint(field)
@@ -217,6 +223,7 @@ package enum TransactionOutcomeRecord {
             case 13: settings.historySeconds = try reader.varint(field)
             case 14: lifetime = .after(try reader.varint(field))
             case 15: report = try InspectionRecord.read(reader.message(field))
+            case 70: queried = try QueryRecord.result(reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -237,6 +244,7 @@ package enum TransactionOutcomeRecord {
         case .touched: return .touched(expiry)
         case .expired: return .expired
         case .inspected: return .inspected(report)
+        case .queried: return .queried(queried)
         case .settings: return .settings(SettingsReport(settings: settings, oldest: undone.target))
         case .undone:
             undone.restored = count

@@ -23,16 +23,26 @@ extension RocksEngine {
     /// The bytes of the keys and values that the memtables have in a range of the raw family. It
     /// visits them all, because the error of RocksDB's estimate is a share of the whole memtable.
     private func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
-        guard !range.isEmpty else { return 0 }
-        let options = makeReadOptions(.disk)
-        defer { rocksdb_readoptions_destroy(options) }
-        rocksdb_readoptions_set_read_tier(options, Int32(3))  // kMemtableTier
         var byteCount = 0
-        _ = try database.scan(.raw, range, false, options, .unlimited) { key, value in
+        try database.scanUnflushed(range) { key, value in
             byteCount += key.count + value.count
             return .more
         }
         return UInt64(byteCount)
+    }
+}
+
+extension RocksDatabase {
+    /// Visits the entries of the raw family in the memtables.
+    func scanUnflushed(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        guard !range.isEmpty else { return }
+        let options = makeReadOptions(.disk)
+        defer { rocksdb_readoptions_destroy(options) }
+        rocksdb_readoptions_set_read_tier(options, Int32(3))  // kMemtableTier
+        _ = try scan(.raw, range, false, options, .unlimited, visit)
     }
 }
 

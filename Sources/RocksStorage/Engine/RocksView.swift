@@ -42,6 +42,17 @@ final class RocksView: EngineView, @unchecked Sendable {
         try database.get(family, key.bytes, tier, tier == .cached ? cachedRead : diskRead)
     }
 
+    func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
+        try approximateSize(database.pointer, database.handle(of: .raw), range)
+    }
+
+    func scanUnflushed(
+        _ range: KeyRange,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) {
+        try database.scanUnflushed(range, visit)
+    }
+
     func scan(
         _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep

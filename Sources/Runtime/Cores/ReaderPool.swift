@@ -51,7 +51,9 @@ final class ReaderPool: Sendable {
         _ read: EngineRead, _ view: (any EngineView)?, at time: ReadTime, until stop: StopFlag,
         _ done: @escaping @Sendable (Result<Outcome, StorageError>) -> Void
     ) {
-        submit(Job(read: read, view: view, time: time, stop: stop, done: done), isLong: false)
+        let job = Job(read: read, view: view, time: time, stop: stop, done: done)
+        guard read.isKnownToBeLong else { return submit(job, isLong: false) }
+        if let job = long.withLock({ $0.wait(job) }) { submit(job, isLong: true) }
     }
 
     /// Cancels a read. One that waits for a place ends at once.

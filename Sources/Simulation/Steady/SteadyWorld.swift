@@ -241,7 +241,9 @@ final class SteadyWorld {
                 if case .commitStep(let step, _) = job.read.read { step } else { nil }
             // A finish never asks whether it may continue.
             let isFinish = if case .finish? = step { true } else { false }
-            let isShort = work.seeks + work.visits <= SimReaders.workOfShortRead
+            let isShort =
+                work.seeks + work.visits <= SimReaders.workOfShortRead
+                && !job.read.read.isKnownToBeLong
             guard isShort || isFinish || readers[node.id].mayContinue(&job) else {
                 schedule(.readEnds(job, nil), after: shape.visitTime * SimReaders.workOfShortRead)
                 continue

@@ -1,5 +1,6 @@
 /// Carries out the comparisons and operations of one transaction, within the limits of its reader.
 internal import Base
+internal import Rows
 internal import Storage
 
 /// Why a decision ends before its last operation.
@@ -90,6 +91,7 @@ struct Evaluation {
             return .deleted(previous: previous)
         case .scan(let scan): return .page(try page(scan))
         case .count(let range): return .counted(try count(range))
+        case .query(let step): return .queried(try reader.result(of: step))
         case .deleteRange(let range, dryRun: true):
             return .rangeDeleted(count: try count(range), dryRun: true)
         case .deleteRange(let range, dryRun: false):

@@ -195,7 +195,7 @@ package struct CommitPlan: Sendable {
                     add(list, index, key)
                 case .scan(let scan): add(list, index, scan.range)
                 case .count(let range), .deleteRange(let range, _): add(list, index, range)
-                case .undo, .configure, .expire, .inspect: return nil
+                case .undo, .configure, .expire, .inspect, .query: return nil
                 }
             }
         }

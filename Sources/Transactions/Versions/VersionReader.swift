@@ -128,6 +128,23 @@ package struct VersionReader {
         _ range: KeyRange, reverse: Bool = false,
         _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
     ) throws(StorageError) -> Ending {
+        var unlimited = Budget(versionCount: .max)
+        return try scan(range, reverse: reverse, within: &unlimited, visit)
+    }
+
+    /// Ends a forward scan, also within a long run of deleted keys that its visitor never sees.
+    struct Budget {
+        /// The stored versions that the scan may still pass. It must begin above twice
+        /// `versionsSteppedOver`, or a scan may end before its first key.
+        var versionCount: Int
+        /// The first key that was not visited, once the budget is spent.
+        var next: Key?
+    }
+
+    func scan(
+        _ range: KeyRange, reverse: Bool, within budget: inout Budget,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
+    ) throws(StorageError) -> Ending {
         guard !range.isEmpty else { return .complete }
         var stored = VersionedSpace.range(range)
         var seeks = 0
@@ -144,6 +161,11 @@ package struct VersionReader {
                 visits += 1
                 if visits.isMultiple(of: Limits.visitsPerLook), !isWanted() {
                     isUnwanted = true
+                    return .stop
+                }
+                budget.versionCount -= 1
+                if budget.versionCount < 0, let next = walk.undecidedKey(of: key) {
+                    budget.next = next
                     return .stop
                 }
                 return walk.step(key, record, visit)
@@ -249,6 +271,12 @@ private struct VersionWalk {
             self.error = error
             return .stop
         }
+    }
+
+    /// The user's key of a stored one; nil if its visible version has passed, or if it is corrupt.
+    func undecidedKey(of stored: UnsafeRawBufferPointer) -> Key? {
+        let shared = VersionGroup.shared(by: stored)
+        return isDecided && isSameKey(shared) ? nil : VersionedSpace.user(of: Key(Bytes(shared)))
     }
 
     /// Backwards the last key has no successor that could show its end.

@@ -1,4 +1,4 @@
-/// Feeds a stream with the pages of a scan (`ScanStream`).
+/// Feeds a stream with the pages of a scan or a query (`PagedStream`).
 ///
 /// Each page is a request of its own with a new deadline, so it crosses regions and waits for a
 /// leader like any other. The next page is requested only after the previous one is nearly sent.
@@ -9,7 +9,7 @@ internal import Coordination
 
 extension Gateway {
     /// - Returns: the reason if the scan is refused.
-    mutating func openScan(_ scan: ScanStream, _ context: ExchangeContext) -> Problem? {
+    mutating func openScan(_ scan: any PagedStream, _ context: ExchangeContext) -> Problem? {
         guard !health.isStopping else { return .streamOfStoppingNode }
         guard scans.count < Limits.scanStreamsPerCore else { return .tooManyScanStreams }
         scans[context.exchange] = scan
@@ -72,11 +72,11 @@ extension Gateway {
             ask(question, at: now, into: &effects)
         case .complete(let line):
             scans[exchange] = nil
-            streams.send(line, on: exchange, into: &effects)
+            if !line.isEmpty { streams.send(line, on: exchange, into: &effects) }
             endStream(exchange, with: .end, into: &effects)
         case .interrupted(let line):
             scans[exchange] = nil
-            streams.send(line, on: exchange, into: &effects)
+            if !line.isEmpty { streams.send(line, on: exchange, into: &effects) }
             endStream(exchange, with: .abort, problem: problem, failure: failure, into: &effects)
         }
     }

@@ -11,6 +11,7 @@ package struct AnyRequests: SteadyWorkload {
     private static let expected: [ProblemCode] = [
         .keyNotFound, .preconditionFailed, .notANumber, .numberOverflow, .versionExpired,
         .transactionConflict, .transactionAborted, .idempotencyUnsupported, .wrongRegion,
+        .typeMismatch,
     ]
 
     private let name: String
@@ -23,7 +24,9 @@ package struct AnyRequests: SteadyWorkload {
         _ step: Int, after reply: SteadyReply?, in context: inout SteadyContext
     ) -> SteadyRequest? {
         guard step < Self.requestsPerRound else { return nil }
-        if let cursor = reply?.members?.text("next_cursor"), let path = last?.path {
+        if let cursor = reply?.members?.text("next_cursor"), let path = last?.path,
+            path != "/v1/query"
+        {
             return SteadyRequest(.get, path, query: ["cursor": .text(cursor), "limit": 2])
                 .with(\.expected, Self.expected)
         }
@@ -78,7 +81,7 @@ private struct RequestDraw {
     mutating func request(named name: String) -> SteadyRequest {
         isRaw = generator.chance(1, in: 4)
         var request =
-            switch generator.pick(isRaw ? 0...7 : 0...13) {
+            switch generator.pick(isRaw ? 0...7 : 0...14) {
             case 0, 1: read()
             case 2: value()
             case 3, 4: alone()
@@ -87,6 +90,7 @@ private struct RequestDraw {
             case 8...10: transaction()
             case 11: commit()
             case 12: undo()
+            case 13: query()
             default: service()
             }
         // Reads, batches and raw requests refuse the key.
@@ -112,6 +116,23 @@ private struct RequestDraw {
             return SteadyRequest(.get, space + "/scan", query: scan() + options + format())
                 .with(\.headers, generator.chance(1, in: 4) ? lines : [])
         }
+    }
+
+    private mutating func query() -> SteadyRequest {
+        let keys = maybe(bounds()) + maybe(version.map { ["at": "\($0)"] } ?? [:])
+        guard generator.chance(3, in: 4) else {
+            return SteadyRequest(.get, "/v1/ranges", query: keys + maybe(["count": 3]))
+        }
+        let condition: SimFields = [
+            "column": "_key", "op": "in", "values": .array(["n/1", "n/4"]),
+        ]
+        let rows: SimFields = ["select": .array(["_key", "_version"])] + maybe(["limit": 2])
+        let aggregates: [SimFields] = [["op": "count"], ["op": "sum", "column": "n"]]
+        let groups: SimFields = ["group_by": .array(["_key"]), "aggregates": .objects(aggregates)]
+        var body: SimFields = keys + ["columns": .objects([["name": "n", "type": "int64"]])]
+        body = body + generator.pick([rows, groups]) + maybe(["where": .objects([condition])])
+        return SteadyRequest(.post, "/v1/query", body: body + maybe(["invalid": "null"]))
+            .with(\.isRead, true)
     }
 
     private mutating func value() -> SteadyRequest {

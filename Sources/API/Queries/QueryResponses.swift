@@ -1,0 +1,120 @@
+/// The responses of `/v1/query` and `/v1/ranges`. The rows arrive in their final format.
+internal import Base
+internal import Rows
+internal import Transactions
+
+func queryResponse(
+    _ outcome: TransactionOutcome, _ answer: VersionedAnswer, to request: CommandRequest,
+    requestID: Bytes
+) -> Response {
+    guard case .queried(let result)? = outcome.results.first, let step = request.transaction?.query
+    else { return .unexpected(requestID) }
+    let version = String(outcome.version.rawValue)
+    guard case .evaluate(let query, let format, _) = step.work else {
+        return rangesResponse(result.ranges, version: version, request.answer, requestID: requestID)
+    }
+    if let failure = result.failure {
+        return Response(Problem(failure, of: query), requestID: requestID)
+    }
+    var response = Response(status: 200, contentType: .ndjson)
+    response.requestID = requestID
+    response.isStorable = false
+    response.set(.readVersion, version)
+    guard case .query(let cursor) = answer else { return response }
+    let next = result.next.map {
+        cursor.continued(at: KeyRange(start: $0, end: cursor.rest.end), version: outcome.version)
+            .text
+    }
+    response.set(.vary, Response.CommonValues.accept)
+    if format == .arrow {
+        response.contentType = .arrow
+        response.body = ArrowStream.stream(of: result.page, query.outputs)
+        if let next { response.set(.nextCursor, next) }
+        return response
+    }
+    var rest = JSONWriter(pretty: request.answer.isPretty)
+    rest.beginObject()
+    rest.member("scanned", result.scannedCount)
+    rest.member("version", version)
+    if let next { rest.member("next_cursor", next) }
+    rest.endObject()
+    rest.endLine()
+    response.contentType = .json
+    response.body = object(withRows: result.page.bytes, format, before: rest.bytes)
+    return response
+}
+
+/// Puts `rows` before the members of an object. With `pretty`, each row has a line.
+private func object(withRows rows: Bytes, _ format: RowFormat, before rest: Bytes) -> Bytes {
+    var body = Bytes()
+    body.reserveCapacity(rows.count + rest.count + 32)
+    if format == .lines {
+        body += "{\n  \"rows\": [".utf8
+        for (index, line) in rows.split(separator: UInt8(ascii: "\n")).enumerated() {
+            body += (index == 0 ? "\n    " : ",\n    ").utf8
+            body += line
+        }
+        body += (rows.isEmpty ? "]," : "\n  ],").utf8
+    } else {
+        body += "{\"rows\":[".utf8
+        body += rows
+        body += "],".utf8
+    }
+    body += rest.dropFirst()
+    return body
+}
+
+private func rangesResponse(
+    _ ranges: [SizedRange], version: String, _ answer: AnswerFormat, requestID: Bytes
+) -> Response {
+    .json(pretty: answer.isPretty, requestID: requestID, capacity: 128 * (ranges.count + 1)) {
+        json in
+        json.beginObject()
+        json.name("ranges")
+        json.beginArray()
+        for range in ranges {
+            json.beginObject()
+            if range.keys.start != .least {
+                json.twin(
+                    "start", "start_base64", range.keys.start.bytes,
+                    alwaysBase64: answer.forcesBase64)
+            }
+            if let end = range.keys.end {
+                json.twin("end", "end_base64", end.bytes, alwaysBase64: answer.forcesBase64)
+            }
+            json.member("bytes", range.byteCount)
+            json.endObject()
+        }
+        json.endArray()
+        json.member("version", version)
+        json.endObject()
+    }
+}
+
+extension Problem {
+    /// The first bytes of a key that the text shows. The member `key` has all of them.
+    private static let mismatchKeyBytes = 200
+
+    fileprivate init(_ failure: QueryFailure, of query: Query) {
+        let fact = failure.fact(in: query)
+        switch failure {
+        case .mismatch(let key, _, _):
+            let shown = String(decoding: key.bytes.prefix(Self.mismatchKeyBytes), as: UTF8.self)
+            self.init(
+                .typeMismatch,
+                "The key \"\(shown)\" \(fact), or set invalid to null, which reads such values as "
+                    + "NULL.")
+            self.key = key.bytes
+        case .tooManyGroups:
+            self.init(
+                .tooManyGroups,
+                "\(fact). Group by fewer values, query the parts of GET /v1/ranges one by one, or "
+                    + "select rows and group them in the client.",
+                limit: Limits.groupsPerQuery)
+        case .overflow:
+            self.init(
+                .numberOverflow,
+                "\(fact). Declare fewer digits after the point, or sum smaller ranges.")
+        }
+    }
+}

@@ -1,0 +1,182 @@
+/// The routes `/v1/query` and `/v1/ranges`. A query is a JSON body, or has short forms in a URL.
+internal import Base
+internal import Commands
+internal import Rows
+internal import Transactions
+
+extension Router {
+    /// A limit that every count between stores can carry.
+    private static let rowLimitMax: UInt64 = 1 << 47
+
+    func query(_ request: Request, _ parameters: Fields) throws(Problem) -> CommandRequest {
+        guard request.method == .post else {
+            let query = try parameters.checked(try parameters.queryText())
+            // HEAD reads nothing, and only names the version.
+            let range = try parameters.bounds()?.range ?? .all
+            let step = QueryStep(
+                .evaluate(query, .lines, limit: try Self.limit(of: query, parameters)),
+                over: request.method == .head ? KeyRange(end: .least) : range)
+            return Self.request(step, at: try parameters.asOf(), .queryStream)
+        }
+        let allowed = Fields.queryNames.union(FieldNames(.cursor))
+        return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
+            let query = try fields.checked(try fields.queryText(of: body))
+            let cursor = try fields.queryCursor(isGrouped: query.isGrouped)
+            let format: RowFormat =
+                Self.prefers(.arrow, request.headers)
+                ? .arrow : try parameters.flag(.pretty) == true ? .lines : .elements
+            let step = QueryStep(
+                .evaluate(query, format, limit: try Self.limit(of: query, fields)),
+                over: cursor.rest
+            )
+            return Self.request(
+                step, at: cursor.version.map { .version($0) } ?? .latest, .query(cursor))
+        }
+    }
+
+    func ranges(_ fields: Fields) throws(Problem) -> CommandRequest {
+        let count = try fields.integer(.count, in: 1...UInt64(Limits.rangesPerRequest))
+        let step = QueryStep(
+            .divide(count: count.map { Int($0) } ?? Limits.rangesPerRequestDefault),
+            over: try fields.bounds()?.range ?? .all)
+        return Self.request(step, at: try fields.asOf(), .ranges)
+    }
+
+    private static func request(
+        _ step: QueryStep, at asOf: Transaction.AsOf, _ answer: VersionedAnswer
+    ) -> CommandRequest {
+        CommandRequest(
+            commands: [.transaction(Transaction(then: [.query(step)], asOf: asOf))],
+            answer: AnswerFormat(.versioned(answer)))
+    }
+
+    private static func limit(of query: Query, _ fields: Fields) throws(Problem) -> Int? {
+        guard let limit = try fields.integer(.limit, in: 1...rowLimitMax) else { return nil }
+        guard !query.isGrouped else {
+            throw fields.mistake(
+                .invalidArgument, .limit, "The result has all groups. Leave it out.")
+        }
+        return Int(limit)
+    }
+}
+
+extension Fields {
+    static let queryNames = boundNames.union(
+        FieldNames(.at, .limit, .columns, .select, .conditions, .groupBy, .aggregates, .invalid))
+
+    fileprivate func checked(_ text: QueryText) throws(Problem) -> Query {
+        var text = text
+        let invalid = try self.text(.invalid) { String(decoding: $0, as: UTF8.self) } ?? "error"
+        guard invalid == "error" || invalid == "null" else {
+            throw mistake(.invalidArgument, .invalid, "Must be the text error or null.")
+        }
+        text.isInvalidNull = invalid == "null"
+        do throws(QueryMistake) {
+            return try Query(text)
+        } catch {
+            throw problem(error)
+        }
+    }
+
+    private func problem(_ mistake: QueryMistake) -> Problem {
+        let element = place == .body ? mistake.index.map { "/\($0)" } : nil
+        return .mistake(
+            .invalidArgument, at: place.pointer(to: mistake.part.rawValue) + (element ?? ""),
+            mistake.detail)
+    }
+
+    /// Reads the short forms of a URL.
+    fileprivate func queryText() throws(Problem) -> QueryText {
+        var text = QueryText()
+        text.selection = try bytes(.select).map(QueryText.names)
+        text.groupColumns = QueryText.names(in: try bytes(.groupBy) ?? [])
+        text.add(aggregates: try bytes(.aggregates) ?? [])
+        let columns = try bytes(.columns) ?? []
+        do throws(QueryMistake) {
+            try text.add(columns: columns)
+            for condition in parameters(.conditions) { try text.add(condition: condition) }
+        } catch {
+            throw problem(error)
+        }
+        return text
+    }
+
+    fileprivate func queryText(of body: JSONValue) throws(Problem) -> QueryText {
+        var text = QueryText()
+        text.selection = try texts(.select)?.map { Bytes($0.utf8) }
+        text.groupColumns = try texts(.groupBy)?.map { Bytes($0.utf8) } ?? []
+        text.columns = try objects(.columns, of: body, FieldNames(.name, .type)) {
+            (each) throws(Problem) in
+            .init(name: try each.required(.name), type: try each.word(.type))
+        }
+        let conditionNames = FieldNames(.column, .operation, .value, .values)
+        text.conditions = try objects(.conditions, of: body, conditionNames) {
+            (each) throws(Problem) in try each.condition()
+        }
+        text.aggregates = try objects(.aggregates, of: body, FieldNames(.operation, .column, .name))
+        {
+            (each) throws(Problem) in
+            .init(
+                operation: try each.word(.operation), column: try each.bytes(.column),
+                name: try each.bytes(.name))
+        }
+        return text
+    }
+
+    private func objects<Element>(
+        _ name: FieldName, of body: JSONValue, _ allowed: FieldNames,
+        _ read: (Fields) throws(Problem) -> Element
+    ) throws(Problem) -> [Element] {
+        var elements: [Element] = []
+        var each = Fields(.body)
+        try Router.forEachElement(of: body, name, self) { (value, index) throws(Problem) in
+            try each.read(value, at: .element(name, index), allowed: allowed)
+            elements.append(try read(each))
+        }
+        return elements
+    }
+
+    private func condition() throws(Problem) -> QueryText.Condition {
+        let operation = try word(.operation)
+        let (own, other): (FieldName, FieldName) =
+            operation == "in" ? (.values, .value) : (.value, .values)
+        guard !names.contains(other), own == .value || names.contains(own) else {
+            throw mistake(
+                .invalidArgument, names.contains(other) ? other : own,
+                "in takes values, an array of strings. The other comparisons take value, a string.")
+        }
+        var constants = try texts(.values)?.map { Bytes($0.utf8) } ?? []
+        if let constant = try bytes(.value) { constants = [constant] }
+        return .init(column: try required(.column), operation: operation, constants: constants)
+    }
+
+    private func required(_ name: FieldName) throws(Problem) -> Bytes {
+        guard let bytes = try bytes(name) else {
+            throw mistake(.invalidArgument, name, "Required: a string.")
+        }
+        return bytes
+    }
+
+    private func word(_ name: FieldName) throws(Problem) -> String {
+        String(decoding: try required(name), as: UTF8.self)
+    }
+
+    /// The keys and the version of the first page, or of the next one. The cursor is that of a
+    /// plain scan, so a scan can continue a query and the reverse.
+    fileprivate func queryCursor(isGrouped: Bool) throws(Problem) -> ScanCursor {
+        var cursor = try scanCursor(ofVersions: true)
+        if names.contains(.cursor), isGrouped || cursor.isReverse || cursor.delimiter != nil {
+            throw mistake(
+                .cursorMismatch, .cursor,
+                "Only a query of rows has pages. Send its next_cursor with the same query.")
+        }
+        let at = try timestamp(.at)
+        if let at, let pinned = cursor.version, at != pinned {
+            throw mistake(
+                .cursorMismatch, .at,
+                "Differs from the query that the cursor continues. Leave it out.")
+        }
+        cursor.version = at ?? cursor.version
+        return cursor
+    }
+}

@@ -1,0 +1,126 @@
+/// The three ways in which the results of steps become that of a query (`QueryRun`).
+internal import Base
+internal import Rows
+
+protocol StepJoiner: Sendable {
+    var stepsAtOnce: Int { get }
+    /// Whether the result is known, although not all keys may have been read.
+    var isComplete: Bool { get }
+    var result: QueryResult { get }
+
+    func work(for piece: KeyRange) -> QueryStep.Work
+    /// Returns the keys of the piece that need another step.
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange]
+    /// Returns the keys that need steps after all earlier ones have ended.
+    mutating func nextRound() -> [KeyRange]
+}
+
+extension StepJoiner {
+    var stepsAtOnce: Int { Limits.regionsCountedAtOnce }
+    mutating func nextRound() -> [KeyRange] { [] }
+}
+
+/// A page of rows. It passes over a few regions without keys.
+struct FirstPage: StepJoiner {
+    private let whole: QueryStep
+    private(set) var result = QueryResult()
+    private(set) var isComplete = false
+    private var stepCount = 0
+    let stepsAtOnce = 1
+
+    init(_ whole: QueryStep) { self.whole = whole }
+
+    func work(for piece: KeyRange) -> QueryStep.Work { whole.work }
+
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        result = step
+        stepCount += 1
+        isComplete = step.scannedCount > 0 || step.next != nil || stepCount == Limits.stepsPerPage
+        if step.next == nil, piece.end != whole.range.end { result.next = piece.end }
+        return []
+    }
+}
+
+struct JoinedGroups: StepJoiner {
+    private let query: Query
+    private let format: RowFormat
+    private var groups: Groups
+    private var total = QueryResult()
+
+    init(_ query: Query, as format: RowFormat) {
+        self.query = query
+        self.format = format
+        groups = Groups(query)
+    }
+
+    var isComplete: Bool { total.failure != nil }
+
+    var result: QueryResult {
+        var result = total
+        do throws(QueryFailure) {
+            if !isComplete { result.page = try groups.rows(as: format) }
+        } catch {
+            result.failure = error
+        }
+        return result
+    }
+
+    func work(for piece: KeyRange) -> QueryStep.Work { .evaluate(query, format, limit: nil) }
+
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        total.scannedCount += step.scannedCount
+        total.failure = step.failure
+        do throws(QueryFailure) {
+            try groups.merge(step.groups)
+        } catch {
+            total.failure = error
+        }
+        return step.next.map { [KeyRange(start: $0, end: piece.end)] } ?? []
+    }
+}
+
+/// Ranges of equal size. The first round measures the piece of each region, and the second one
+/// divides the pieces that are larger than a range should be.
+struct JoinedRanges: StepJoiner {
+    private let count: Int
+    private var ranges: [SizedRange] = []
+    /// The pieces of the second round in their order, with their numbers of parts.
+    private var divided: [(start: Key, count: Int)]?
+    let isComplete = false
+
+    init(count: Int) { self.count = count }
+
+    var result: QueryResult {
+        var result = QueryResult()
+        result.ranges = ranges.sorted { $0.keys.start < $1.keys.start }
+        return result
+    }
+
+    /// Both halves of a piece that has split meanwhile get its number of parts.
+    func work(for piece: KeyRange) -> QueryStep.Work {
+        .divide(count: divided?.last { $0.start <= piece.start }?.count ?? 1)
+    }
+
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        ranges += step.ranges
+        return []
+    }
+
+    mutating func nextRound() -> [KeyRange] {
+        guard divided == nil, !ranges.isEmpty else { return [] }
+        let pieces = result.ranges
+        let total = UInt128(max(1, pieces.reduce(0) { $0 + $1.byteCount }))
+        var again: [KeyRange] = []
+        (ranges, divided) = ([], [])
+        for piece in pieces {
+            let parts = Int((UInt128(piece.byteCount) * UInt128(count) + total / 2) / total)
+            if parts > 1 {
+                divided?.append((piece.keys.start, min(parts, Limits.rangesPerRegion)))
+                again.append(piece.keys)
+            } else {
+                ranges.append(piece)
+            }
+        }
+        return again
+    }
+}

@@ -1,0 +1,209 @@
+/// The step of a query and its result, as stores send them to each other; see `records.proto`.
+package import Base
+package import Rows
+
+package enum QueryRecord {
+    package static func append(_ work: QueryStep.Work, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            switch work {
+            case .divide(let count): bytes.appendField(1, varint: UInt64(count))
+            case .evaluate(let query, let format, let limit):
+                bytes.appendField(2, varint: format.rawValue)
+                bytes.appendField(3, optionalVarint: limit.map { UInt64($0) })
+                append(query.text, to: &bytes)
+            }
+        }
+    }
+
+    private static func append(_ text: QueryText, to bytes: inout Bytes) {
+        for column in text.columns { Term(column.type, column.name).append(4, to: &bytes) }
+        if let selection = text.selection { Term("", nil, selection).append(5, to: &bytes) }
+        for each in text.conditions {
+            Term(each.operation, each.column, each.constants).append(6, to: &bytes)
+        }
+        for name in text.groupColumns { bytes.appendField(7, optionalBytes: name) }
+        for each in text.aggregates {
+            Term(each.operation, each.column, each.name.map { [$0] } ?? []).append(8, to: &bytes)
+        }
+        bytes.appendField(9, bool: text.isInvalidNull)
+    }
+
+    package static func work(_ reader: WireReader) throws(DecodeError) -> QueryStep.Work {
+        var reader = reader
+        let start = reader.offset
+        var text = QueryText()
+        var (count, limit) = (0, Int?.none)
+        var format: RowFormat? = .elements
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: count = try reader.count(field)
+            case 2: format = RowFormat(rawValue: try reader.varint(field))
+            case 3: limit = try reader.count(field)
+            case 4:
+                let term = try Term(reader.message(field))
+                text.columns.append(.init(name: term.column ?? [], type: term.word))
+            case 5: text.selection = try Term(reader.message(field)).texts
+            case 6:
+                let term = try Term(reader.message(field))
+                text.conditions.append(
+                    .init(column: term.column ?? [], operation: term.word, constants: term.texts))
+            case 7: text.groupColumns.append(try reader.copied(field))
+            case 8:
+                let term = try Term(reader.message(field))
+                text.aggregates.append(
+                    .init(operation: term.word, column: term.column, name: term.texts.first))
+            case 9: text.isInvalidNull = try reader.bool(field)
+            default: try reader.skip(field)
+            }
+        }
+        guard count <= Limits.rangesPerRegion, let format else {
+            throw DecodeError(expected: "a query within its limits", offset: start)
+        }
+        guard count == 0 else { return .divide(count: count) }
+        do throws(QueryMistake) {
+            return .evaluate(try Query(text), format, limit: limit)
+        } catch {
+            throw DecodeError(expected: "a query with valid \(error.part.rawValue)", offset: start)
+        }
+    }
+
+    /// A column, a selection, a condition or an aggregate.
+    private struct Term {
+        var word = ""
+        var column: Bytes?
+        var texts: [Bytes] = []
+
+        init(_ word: String, _ column: Bytes?, _ texts: [Bytes] = []) {
+            (self.word, self.column, self.texts) = (word, column, texts)
+        }
+
+        init(_ reader: WireReader) throws(DecodeError) {
+            var reader = reader
+            while let field = try reader.next() {
+                switch field.number {
+                case 1: word = try reader.text(field)
+                case 2: column = try reader.copied(field)
+                case 3: texts.append(try reader.copied(field))
+                default: try reader.skip(field)
+                }
+            }
+        }
+
+        func append(_ number: UInt32, to bytes: inout Bytes) {
+            bytes.appendMessage(number) { bytes in
+                bytes.appendField(1, bytes: Bytes(word.utf8))
+                bytes.appendField(2, optionalBytes: column)
+                for text in texts { bytes.appendField(3, optionalBytes: text) }
+            }
+        }
+    }
+}
+
+// MARK: Results
+
+extension QueryRecord {
+    static func append(_ result: QueryResult, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, varint: UInt64(result.scannedCount))
+            bytes.appendField(2, varint: UInt64(result.page.rowCount))
+            bytes.appendField(3, bytes: result.page.bytes)
+            for group in result.groups { bytes.appendMessage(4) { append(group, to: &$0) } }
+            for range in result.ranges {
+                bytes.appendMessage(5) { bytes in
+                    bytes.appendField(1, range: range.keys)
+                    bytes.appendField(2, varint: range.byteCount)
+                }
+            }
+            bytes.appendField(6, optionalBytes: result.next?.bytes)
+            switch result.failure {
+            case nil: break
+            case .mismatch(let key, let column, let shown):
+                bytes.appendField(7, optionalBytes: key.bytes)
+                bytes.appendField(8, optionalVarint: column.map { UInt64($0) })
+                bytes.appendField(9, bytes: shown)
+            case .tooManyGroups: bytes.appendField(10, bool: true)
+            case .overflow: invariant(false, "only the gateway knows the final sums")
+            }
+        }
+    }
+
+    private static func append(_ group: Group, to bytes: inout Bytes) {
+        bytes.appendField(1, bytes: group.key)
+        for state in group.accumulators {
+            bytes.appendMessage(2) { bytes in
+                bytes.appendField(1, varint: UInt64(state.count))
+                bytes.appendField(2, zigzag: Int64(state.number >> 64))
+                bytes.appendField(3, varint: UInt64(truncatingIfNeeded: state.number))
+                bytes.appendField(4, zigzag: Int64(state.carry))
+                bytes.appendField(5, bytes: state.bytes)
+            }
+        }
+    }
+
+    static func result(_ reader: WireReader) throws(DecodeError) -> QueryResult {
+        var reader = reader
+        var result = QueryResult()
+        var (key, column, shown) = (Key?.none, Int?.none, Bytes())
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: result.scannedCount = try reader.count(field)
+            case 2: result.page.rowCount = try reader.count(field)
+            case 3: result.page.bytes = try reader.copied(field)
+            case 4: result.groups.append(try group(reader.message(field)))
+            case 5: result.ranges.append(try range(reader.message(field)))
+            case 6: result.next = Key(try reader.copied(field))
+            case 7: key = Key(try reader.copied(field))
+            case 8: column = try reader.count(field)
+            case 9: shown = try reader.copied(field)
+            case 10: result.failure = try reader.bool(field) ? .tooManyGroups : nil
+            default: try reader.skip(field)
+            }
+        }
+        if let key { result.failure = .mismatch(key, column: column, shown: shown) }
+        return result
+    }
+
+    private static func group(_ reader: WireReader) throws(DecodeError) -> Group {
+        var reader = reader
+        var group = Group(key: [], accumulators: [])
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: group.key = try reader.copied(field)
+            case 2: group.accumulators.append(try accumulator(reader.message(field)))
+            default: try reader.skip(field)
+            }
+        }
+        return group
+    }
+
+    private static func accumulator(_ reader: WireReader) throws(DecodeError) -> Accumulator {
+        var reader = reader
+        var state = Accumulator()
+        var (high, low) = (Int64(0), UInt64(0))
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: state.count = try reader.count(field)
+            case 2: high = try reader.zigzag(field)
+            case 3: low = try reader.varint(field)
+            case 4: state.carry = Int(try reader.zigzag(field))
+            case 5: state.bytes = try reader.copied(field)
+            default: try reader.skip(field)
+            }
+        }
+        state.number = Int128(high) << 64 | Int128(low)
+        return state
+    }
+
+    private static func range(_ reader: WireReader) throws(DecodeError) -> SizedRange {
+        var reader = reader
+        var range = SizedRange(.all, byteCount: 0)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: range.keys = try reader.range(field)
+            case 2: range.byteCount = try reader.varint(field)
+            default: try reader.skip(field)
+            }
+        }
+        return range
+    }
+}

@@ -1,0 +1,230 @@
+/// A checked query: every name is resolved, and every constant is converted.
+package import Base
+
+package struct Query: Hashable, Sendable {
+    struct Column: Hashable, Sendable {
+        enum Source: Hashable, Sendable {
+            case member, key, version
+        }
+
+        let name: Bytes
+        let type: ColumnType
+        let source: Source
+    }
+
+    struct Aggregate: Hashable, Sendable {
+        enum Operation: String, CaseIterable, Hashable, Sendable {
+            case count, sum, min, max
+        }
+
+        let operation: Operation
+        /// nil counts the rows.
+        let column: Int?
+    }
+
+    /// A column of the result.
+    package struct Output: Hashable, Sendable {
+        package let name: Bytes
+        package let type: ColumnType
+    }
+
+    package let text: QueryText
+    /// The declared columns, then `_key` and `_version` unless they are declared. The other
+    /// properties name columns by their places here.
+    private(set) var columns: [Column] = []
+    private(set) var selection: [Int] = []
+    private(set) var conditions: [Condition] = []
+    private(set) var groupColumns: [Int] = []
+    private(set) var aggregates: [Aggregate] = []
+    package private(set) var outputs: [Output] = []
+    private var places: [Bytes: Int] = [:]
+
+    private static let keyName = Bytes("_key".utf8)
+    private static let versionName = Bytes("_version".utf8)
+
+    package init(_ text: QueryText) throws(QueryMistake) {
+        self.text = text
+        try checkSizes()
+        try declareColumns()
+        for (index, condition) in text.conditions.enumerated() {
+            let place = try place(of: condition.column, .conditions, index)
+            conditions.append(try Condition(condition, index, on: columns[place], at: place))
+        }
+        if isGrouped { try group() } else { try select() }
+        var names = Set<Bytes>()
+        for output in outputs where !names.insert(output.name).inserted {
+            let part: QueryMistake.Part =
+                !isGrouped ? .select : aggregates.isEmpty ? .groupColumns : .aggregates
+            throw QueryMistake(
+                part, nil, "The result would have two columns \(output.name.shown). Name it once.")
+        }
+    }
+
+    /// Whether the result has a row for each group, and not for each key.
+    package var isGrouped: Bool { !text.aggregates.isEmpty || !text.groupColumns.isEmpty }
+
+    /// The columns whose values the query needs.
+    var usedColumns: [Int] {
+        let named = selection + conditions.map(\.column) + groupColumns
+        return Set(named + aggregates.compactMap(\.column)).sorted()
+    }
+
+    private func checkSizes() throws(QueryMistake) {
+        let constants = text.conditions.lazy.flatMap(\.constants)
+        let sizes: [(part: QueryMistake.Part, count: Int, limit: Int, unit: String)] = [
+            (.columns, text.columns.count, Limits.columnsPerQuery, "columns"),
+            (.select, text.selection?.count ?? 0, Limits.columnsPerQuery, "columns"),
+            (.conditions, text.conditions.count, Limits.conditionsPerQuery, "conditions"),
+            (.conditions, constants.count, Limits.constantsPerQuery, "constants"),
+            (
+                .conditions, constants.reduce(0) { $0 + $1.count }, Limits.constantBytesPerQuery,
+                "bytes of constants"
+            ),
+            (.groupColumns, text.groupColumns.count, Limits.groupColumnsPerQuery, "columns"),
+            (.aggregates, text.aggregates.count, Limits.aggregatesPerQuery, "aggregates"),
+        ]
+        for size in sizes where size.count > size.limit {
+            throw QueryMistake(
+                size.part, nil,
+                "Has at most \(size.limit) \(size.unit); this one has \(size.count). Divide the "
+                    + "query, and give all parts the same version in at.")
+        }
+    }
+
+    private static func check(
+        name: Bytes, _ part: QueryMistake.Part, _ index: Int
+    ) throws(QueryMistake) {
+        guard name.count > Limits.columnNameBytes || !TextScan.isUTF8(name) else { return }
+        throw QueryMistake(
+            part, index, "A name must be text of at most \(Limits.columnNameBytes) bytes.")
+    }
+
+    private mutating func declareColumns() throws(QueryMistake) {
+        for (index, declared) in text.columns.enumerated() {
+            try Self.check(name: declared.name, .columns, index)
+            guard let type = ColumnType(name: declared.type) else {
+                throw QueryMistake(
+                    .columns, index,
+                    "\(Bytes(declared.type.utf8).shown) is no type. Use one of \(ColumnType.names)."
+                        + " A decimal has s <= p <= \(ColumnType.precisionMax).")
+            }
+            guard places[declared.name] == nil else {
+                throw QueryMistake(
+                    .columns, index, "\(declared.name.shown) occurs twice. Declare it once.")
+            }
+            let source: Column.Source =
+                declared.name == Self.keyName
+                ? .key : declared.name == Self.versionName ? .version : .member
+            guard source != .key || type == .text || type == .bytes,
+                source != .version || type == .int64
+            else {
+                throw QueryMistake(
+                    .columns, index, "_key must be text or bytes, and _version must be int64.")
+            }
+            add(Column(name: declared.name, type: type, source: source))
+        }
+        add(Column(name: Self.keyName, type: .text, source: .key))
+        add(Column(name: Self.versionName, type: .int64, source: .version))
+    }
+
+    private mutating func add(_ column: Column) {
+        guard places[column.name] == nil else { return }
+        places[column.name] = columns.count
+        columns.append(column)
+    }
+
+    private func place(
+        of name: Bytes, _ part: QueryMistake.Part, _ index: Int
+    ) throws(QueryMistake) -> Int {
+        if let place = places[name] { return place }
+        let nearest = NearestName.find(
+            String(decoding: name.prefix(Bytes.shownCountMax), as: UTF8.self),
+            among: columns.map { String(decoding: $0.name, as: UTF8.self) })
+        throw QueryMistake(
+            part, index,
+            "There is no column \(name.shown). "
+                + (nearest.map { "Did you mean \($0)?" } ?? "Declare it in columns, with its type.")
+        )
+    }
+
+    private mutating func select() throws(QueryMistake) {
+        guard text.selection != nil || !text.columns.isEmpty else {
+            throw QueryMistake(
+                .columns, nil,
+                "Required: the names and types of members, unless select or aggregates is given.")
+        }
+        for (index, name) in (text.selection ?? text.columns.map(\.name)).enumerated() {
+            let place = try place(of: name, .select, index)
+            selection.append(place)
+            outputs.append(Output(name: name, type: columns[place].type))
+        }
+    }
+
+    private mutating func group() throws(QueryMistake) {
+        guard text.selection == nil else {
+            throw QueryMistake(
+                .select, nil, "The result has the columns of group_by and aggregates. Leave it out."
+            )
+        }
+        for (index, name) in text.groupColumns.enumerated() {
+            let place = try place(of: name, .groupColumns, index)
+            try columns[place].requireOrder(.groupColumns, index)
+            groupColumns.append(place)
+            outputs.append(Output(name: name, type: columns[place].type))
+        }
+        for (index, aggregate) in text.aggregates.enumerated() { try add(aggregate, index) }
+    }
+
+    private mutating func add(_ given: QueryText.Aggregate, _ index: Int) throws(QueryMistake) {
+        guard let operation = Aggregate.Operation(rawValue: given.operation) else {
+            throw QueryMistake(
+                .aggregates, index,
+                "\(Bytes(given.operation.utf8).shown) is no aggregate. Use count, sum, min or max. "
+                    + "An average is a sum divided by a count.")
+        }
+        var name = Bytes(operation.rawValue.utf8)
+        var type = ColumnType.int64
+        var column: Int?
+        if let named = given.column {
+            let place = try place(of: named, .aggregates, index)
+            column = place
+            name += [UInt8(ascii: "_")] + named
+            type = try columns[place].type(of: operation, index)
+        } else if operation != .count {
+            throw QueryMistake(.aggregates, index, "\(operation.rawValue) needs a column.")
+        }
+        if let own = given.name { try Self.check(name: own, .aggregates, index) }
+        aggregates.append(Aggregate(operation: operation, column: column))
+        outputs.append(Output(name: given.name ?? name, type: type))
+    }
+}
+
+extension Query.Column {
+    func requireOrder(_ part: QueryMistake.Part, _ index: Int) throws(QueryMistake) {
+        guard !type.isOrdered else { return }
+        throw QueryMistake(
+            part, index,
+            "\(name.shown) is \(type.name), which has no order. Declare it as int64, decimal(p,s) "
+                + "or text, or select it and compare it in the client.")
+    }
+
+    /// The type of an aggregate of this column.
+    fileprivate func type(
+        of operation: Query.Aggregate.Operation, _ index: Int
+    ) throws(QueryMistake) -> ColumnType {
+        switch operation {
+        case .count: return .int64
+        case .min, .max:
+            try requireOrder(.aggregates, index)
+            return type
+        case .sum:
+            guard let scale = type.scale else {
+                throw QueryMistake(
+                    .aggregates, index,
+                    "Sums are exact, and \(name.shown) is \(type.name). Declare it as int64, or "
+                        + "with a precision and a scale, such as decimal(38,6).")
+            }
+            return .decimal(precision: ColumnType.precisionMax, scale: scale)
+        }
+    }
+}

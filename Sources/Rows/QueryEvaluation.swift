@@ -1,0 +1,71 @@
+/// Evaluates a query over the keys and values of one step, which arrive in the order of the keys.
+internal import Base
+
+package struct QueryEvaluation {
+    private let conditions: [Condition]
+    private let selection: [Int]
+    private let isGrouped: Bool
+    private let rowLimit: Int
+    private let outputLimit: Int
+    private var row: RowReader
+    private var writer: RowWriter
+    private var groups: Groups
+    private var inputBytes = 0
+    private var progress = QueryResult()
+
+    /// - Parameter outputLimit: the bytes of rows after which the step ends. One row may exceed it.
+    package init(
+        _ query: Query, as format: RowFormat, limit: Int?, outputLimit: Int
+    ) {
+        conditions = query.conditions
+        selection = query.selection
+        isGrouped = query.isGrouped
+        rowLimit = limit ?? .max
+        self.outputLimit = outputLimit
+        row = RowReader(query)
+        writer = RowWriter(query.outputs, as: format)
+        groups = Groups(query)
+    }
+
+    /// - Returns: false if the step has ended before this key, or has failed at it.
+    // Hot path: every row of a query.
+    package mutating func add(
+        key: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, version: UInt64
+    ) -> Bool {
+        guard writer.rowCount < rowLimit, writer.byteCount < outputLimit,
+            inputBytes < Limits.inputBytesPerQueryStep
+        else {
+            progress.next = Key(Bytes(key))
+            return false
+        }
+        progress.scannedCount += 1
+        inputBytes += key.count + value.count
+        do throws(QueryFailure) {
+            try row.begin(key: key, value: value, version: version)
+            for index in conditions.indices {
+                let cell = try row.cell(conditions[index].column)
+                guard conditions[index].holds(for: cell) else { return true }
+            }
+            if isGrouped {
+                try groups.add(row)
+            } else {
+                for index in selection.indices {
+                    writer.append(try row.cell(selection[index]), at: index)
+                }
+                writer.endRow()
+            }
+            return true
+        } catch {
+            progress.failure = error
+            return false
+        }
+    }
+
+    package var result: QueryResult {
+        guard progress.failure == nil else { return progress }
+        var result = progress
+        result.page = writer.page
+        result.groups = groups.all
+        return result
+    }
+}

@@ -1,0 +1,81 @@
+/// What a query asks of a range of keys, and what comes back.
+///
+/// A client's request and the bounded step of one region have the same form. No iterator survives a
+/// step, so a split or an election only repeats it.
+package import Base
+
+package struct QueryStep: Hashable, Sendable {
+    package enum Work: Hashable, Sendable {
+        /// At most `limit` rows, or the groups.
+        case evaluate(Query, RowFormat, limit: Int?)
+        /// About `count` ranges of equal size.
+        case divide(count: Int)
+    }
+
+    package var range: KeyRange
+    package var work: Work
+
+    package init(_ work: Work, over range: KeyRange) {
+        self.range = range
+        self.work = work
+    }
+}
+
+/// Why a query has no result, although its keys could be read.
+package enum QueryFailure: Error, Hashable, Sendable {
+    /// A value has another type. `column` is nil if the whole value is no JSON object.
+    case mismatch(Key, column: Int?, shown: Bytes)
+    case tooManyGroups
+    /// A sum has more than 38 digits.
+    case overflow(output: Int)
+
+    /// The fact in words. For a mismatch, the sentence lacks the key as its subject.
+    package func fact(in query: Query) -> String {
+        switch self {
+        case .mismatch(_, let place?, let shown) where query.columns.indices.contains(place):
+            let column = query.columns[place]
+            return column.source == .key
+                ? "is no text. Declare _key as bytes"
+                : "has \(String(decoding: shown, as: UTF8.self)) in \(column.name.shown), which is "
+                    + "no \(column.type.name). Correct the value or the type"
+        case .mismatch: return "has a value that is no JSON object. Correct it"
+        case .tooManyGroups:
+            return "The result has more than \(Limits.groupsPerQuery) groups, or more than "
+                + "\(Limits.groupBytesPerQuery) bytes"
+        case .overflow(let output):
+            return "The sum \(query.outputs[output].name.shown) has more than "
+                + "\(ColumnType.precisionMax) digits"
+        }
+    }
+}
+
+package struct SizedRange: Hashable, Sendable {
+    package var keys: KeyRange
+    /// An estimate of all stored versions, without compression.
+    package var byteCount: UInt64
+
+    package init(_ keys: KeyRange, byteCount: UInt64) {
+        self.keys = keys
+        self.byteCount = byteCount
+    }
+}
+
+package struct QueryResult: Hashable, Sendable {
+    /// The number of keys whose values were looked at.
+    package var scannedCount = 0
+    /// The rows. A gateway also writes the merged groups here.
+    package var page = RowPage()
+    /// The groups of one step.
+    package var groups: [Group] = []
+    package var ranges: [SizedRange] = []
+    /// The first key that was not read; nil if the range was read to its end.
+    package var next: Key?
+    package var failure: QueryFailure?
+
+    package init() {}
+
+    package var byteCount: Int {
+        page.bytes.count + groups.reduce(0) { $0 + $1.byteCount }
+            + ranges.reduce(0) { $0 + $1.keys.byteCount }
+    }
+}

@@ -1,0 +1,148 @@
+/// A query as its client wrote it. Stores exchange this form, and each checks it (`Query`).
+///
+/// Names are bytes, because two different names can be equal as Swift strings. Constants are text,
+/// so that no client rounds them.
+package import Base
+
+package struct QueryText: Hashable, Sendable {
+    package struct Column: Hashable, Sendable {
+        package var name: Bytes
+        package var type: String
+
+        package init(name: Bytes, type: String) {
+            self.name = name
+            self.type = type
+        }
+    }
+
+    package struct Condition: Hashable, Sendable {
+        package var column: Bytes
+        package var operation: String
+        package var constants: [Bytes]
+
+        package init(column: Bytes, operation: String, constants: [Bytes]) {
+            self.column = column
+            self.operation = operation
+            self.constants = constants
+        }
+    }
+
+    package struct Aggregate: Hashable, Sendable {
+        package var operation: String
+        package var column: Bytes?
+        /// The name in the result; nil for the default.
+        package var name: Bytes?
+
+        package init(operation: String, column: Bytes? = nil, name: Bytes? = nil) {
+            self.operation = operation
+            self.column = column
+            self.name = name
+        }
+    }
+
+    package var columns: [Column] = []
+    /// nil selects all of `columns`.
+    package var selection: [Bytes]?
+    package var conditions: [Condition] = []
+    package var groupColumns: [Bytes] = []
+    package var aggregates: [Aggregate] = []
+    /// Whether a value of another type is NULL, instead of an error.
+    package var isInvalidNull = false
+
+    package init() {}
+}
+
+/// What is wrong with a query, and what to write instead.
+package struct QueryMistake: Error, Hashable, Sendable {
+    /// The raw value is the name in a request.
+    package enum Part: String, Hashable, Sendable {
+        case columns, select, aggregates
+        case conditions = "where"
+        case groupColumns = "group_by"
+    }
+
+    package var part: Part
+    /// The element of the part; nil if the mistake is about all of them.
+    package var index: Int?
+    package var detail: String
+
+    init(_ part: Part, _ index: Int? = nil, _ detail: String) {
+        self.part = part
+        self.index = index
+        self.detail = detail
+    }
+}
+
+// MARK: The short forms of URLs and command lines
+
+extension QueryText {
+    private static let comma = UInt8(ascii: ",")
+    private static let dot = UInt8(ascii: ".")
+
+    /// Reads `a,b`. A comma in parentheses, as in `decimal(12,2)`, separates nothing.
+    package static func names(in list: Bytes) -> [Bytes] {
+        guard !list.isEmpty else { return [] }
+        var names: [Bytes] = [[]]
+        var isInside = false
+        for byte in list {
+            if byte == UInt8(ascii: "(") { isInside = true }
+            if byte == UInt8(ascii: ")") { isInside = false }
+            if byte == comma, !isInside {
+                names.append([])
+            } else {
+                names[names.count - 1].append(byte)
+            }
+        }
+        return names
+    }
+
+    /// Reads `id:int64,amount:decimal(12,2)`.
+    package mutating func add(columns list: Bytes) throws(QueryMistake) {
+        for item in Self.names(in: list) {
+            guard let colon = item.lastIndex(of: UInt8(ascii: ":")) else {
+                throw QueryMistake(
+                    .columns, columns.count,
+                    "\(item.shown) has no type. Write NAME:TYPE, as in id:int64,city:text.")
+            }
+            let type = String(decoding: item[(colon + 1)...], as: UTF8.self)
+            columns.append(Column(name: Bytes(item[..<colon]), type: type))
+        }
+    }
+
+    /// Reads `amount.lt.25`, `city.is_null` or `city.in.Rome,Paris`.
+    package mutating func add(condition text: Bytes) throws(QueryMistake) {
+        let parts = text.split(separator: Self.dot, maxSplits: 2, omittingEmptySubsequences: false)
+        guard parts.count >= 2 else {
+            throw QueryMistake(
+                .conditions, conditions.count,
+                "\(text.shown) is no condition. Write COLUMN.OP.CONSTANT, as in amount.lt.25.")
+        }
+        let operation = String(decoding: parts[1], as: UTF8.self)
+        let constants = parts.dropFirst(2).flatMap { rest in
+            operation == "in"
+                ? rest.split(separator: Self.comma, omittingEmptySubsequences: false) : [rest]
+        }
+        conditions.append(
+            Condition(
+                column: Bytes(parts[0]), operation: operation,
+                constants: constants.map { Bytes($0) }))
+    }
+
+    /// Reads `count,sum.amount`.
+    package mutating func add(aggregates list: Bytes) {
+        for item in Self.names(in: list) {
+            let dot = item.firstIndex(of: Self.dot)
+            let operation = String(decoding: item[..<(dot ?? item.count)], as: UTF8.self)
+            aggregates.append(
+                Aggregate(operation: operation, column: dot.map { Bytes(item[($0 + 1)...]) }))
+        }
+    }
+}
+
+extension Bytes {
+    /// The bytes of a name or a value that a message shows.
+    static let shownCountMax = 64
+
+    /// The beginning of a user's text in quotes, for a message.
+    var shown: String { "\"\(String(decoding: prefix(Self.shownCountMax), as: UTF8.self))\"" }
+}

@@ -1,0 +1,65 @@
+/// One bounded step of a query, over the keys of one region.
+internal import Base
+internal import Rows
+internal import Storage
+
+extension VersionReader {
+    func result(of step: QueryStep) throws(Interruption) -> QueryResult {
+        // A step takes far longer than an event loop may.
+        guard tier == .disk else { throw .ruling(.notCached) }
+        let result: QueryResult?
+        do throws(StorageError) {
+            switch step.work {
+            case .evaluate(let query, let format, let limit):
+                result = try evaluate(query, as: format, limit: limit, over: step.range)
+            case .divide(let count): result = try divide(step.range, into: count)
+            }
+        } catch {
+            throw .storage(error)
+        }
+        guard let result else { throw .ruling(.unwanted) }
+        return result
+    }
+
+    /// Returns nil if the result is no longer wanted.
+    private func evaluate(
+        _ query: Query, as format: RowFormat, limit: Int?, over range: KeyRange
+    ) throws(StorageError) -> QueryResult? {
+        var evaluation = QueryEvaluation(
+            query, as: format, limit: limit, outputLimit: limits.bytesPerPage)
+        var budget = Budget(versionCount: limits.versionsPerQueryStep)
+        let ending = try scan(range, reverse: false, within: &budget) { key, entry in
+            evaluation.add(key: key, value: entry.value, version: entry.version.rawValue)
+                ? .more : .stop
+        }
+        guard ending != .unwanted else { return nil }
+        var result = evaluation.result
+        result.next = result.next ?? budget.next
+        return result
+    }
+
+    private func divide(_ range: KeyRange, into count: Int) throws(StorageError) -> QueryResult? {
+        var stored = VersionedSpace.range(range)
+        let sizes = try SizeEstimate(of: stored, in: view, isWanted: isWanted)
+        let total = try sizes.bytes(below: stored.end)
+        var result = QueryResult()
+        var rest = range
+        var below: UInt64 = 0
+        for part in 1..<max(count, 1) {
+            guard isWanted() else { return nil }
+            let share = total / UInt64(count) * UInt64(part)
+            // One large key may have exceeded this share already.
+            guard share > below else { continue }
+            let border = try Bisection.border(in: stored, of: view) { (key) throws(StorageError) in
+                try sizes.bytes(below: key) < share
+            }
+            guard let border, let key = VersionedSpace.user(of: border) else { break }
+            let reached = max(below, try sizes.bytes(below: border))
+            result.ranges.append(
+                SizedRange(KeyRange(start: rest.start, end: key), byteCount: reached - below))
+            (stored.start, rest.start, below) = (border, key, reached)
+        }
+        result.ranges.append(SizedRange(rest, byteCount: max(total, below) - below))
+        return isWanted() ? result : nil
+    }
+}

@@ -1,0 +1,72 @@
+// The steps of a query and their results arrive as they were sent.
+import Base
+import Commands
+import Node
+import Peers
+import Replication
+import Rows
+import Testing
+import Transactions
+
+@Suite struct QueryRecordTests {
+    private static func transmit(_ body: PeerEnvelope.Body) throws -> PeerEnvelope.Body {
+        var bytes = Bytes()
+        PeerEnvelope(core: 0, body: body).encode(into: &bytes, at: .origin)
+        return try PeerEnvelope(decoding: WireReader(bytes), at: .origin).body
+    }
+
+    @Test func steps() throws {
+        var rows = QueryText()
+        try rows.add(columns: Bytes(":text,n:decimal(9,2)".utf8))
+        for condition in [".in.,a", ".eq.", "n.is_null"] {
+            try rows.add(condition: Bytes(condition.utf8))
+        }
+        var (none, groups) = (rows, rows)
+        (none.selection, none.isInvalidNull) = ([], true)
+        groups.groupColumns = [[]]
+        groups.aggregates = [
+            .init(operation: "count"), .init(operation: "min", column: [], name: [97]),
+        ]
+        let works: [QueryStep.Work] = [
+            .divide(count: 1), .evaluate(try Query(rows), .elements, limit: nil),
+            .evaluate(try Query(none), .arrow, limit: 3),
+            .evaluate(try Query(groups), .lines, limit: nil),
+        ]
+        let commands = works.map { work in
+            Command.transaction(
+                Transaction(then: [.query(.init(work, over: KeyRange(only: Key([1]))))]))
+        }
+        #expect(commands.allSatisfy { $0.level == .services })
+        var received: [Command] = []
+        let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
+        if case .request(let request) = try Self.transmit(.request(sent)) {
+            received = request.commands
+        }
+        #expect(received == commands)
+    }
+
+    @Test func results() throws {
+        var state = Accumulator()
+        (state.count, state.number, state.carry, state.bytes) = (2, .min + 5, -1, [0])
+        var full = QueryResult()
+        (full.scannedCount, full.page, full.next) = (7, RowPage(rowCount: 1, bytes: [2]), Key([3]))
+        full.groups = [Group(key: [], accumulators: [Accumulator(), state])]
+        full.ranges = [
+            SizedRange(.all, byteCount: 0), SizedRange(.init(only: Key([1])), byteCount: 9),
+        ]
+        let failures: [QueryFailure?] = [
+            nil, .tooManyGroups, .mismatch(Key([1]), column: 0, shown: [49]),
+            .mismatch(Key([1]), column: nil, shown: []),
+        ]
+        let outcomes = failures.map { failure in
+            var failed = QueryResult()
+            failed.failure = failure
+            return Outcome.transaction(
+                TransactionOutcome(version: .zero, results: [.queried(full), .queried(failed)]))
+        }
+        var received: [Outcome] = []
+        let sent = RegionReply(number: 1, outcomes: outcomes)
+        if case .reply(let reply) = try Self.transmit(.reply(sent)) { received = reply.outcomes }
+        #expect(received == outcomes)
+    }
+}
