@@ -1,7 +1,7 @@
 # The tests of the Python package, of the recipes, and of Spark, DuckDB and Polars. They have their
 # own virtual environments.
 
-.PHONY: test-python test-python-engines
+.PHONY: test-python test-python-engines bench-queries
 
 PYTHON_VENV := .build/python
 TPCH_VENV := .build/tpch
@@ -29,3 +29,6 @@ test-python: $(PYTHON_VENV)/installed build ## test the Python package, the reci
 
 test-python-engines: $(PYTHON_VENV)/installed $(TPCH_VENV)/data/queries.json build
 	TPCH_DATA=$(TPCH_VENV)/data $(PYTEST) -m long
+
+bench-queries: $(PYTHON_VENV)/installed build ## measure queries, DuckDB and Spark; OPTIONS=--quick
+	MARTLET_PROGRAM=$(PROGRAM) $(PYTHON_VENV)/bin/python Tests/Python/bench_queries.py $(OPTIONS)

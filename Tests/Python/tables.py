@@ -114,7 +114,7 @@ def comparable(table):
 
 
 @contextlib.contextmanager
-def spark_session(master, folder):
+def spark_session(master, folder, is_short=True):
     import pyspark
 
     variables = {
@@ -131,10 +131,11 @@ def spark_session(master, folder):
         "spark.sql.shuffle.partitions": "2",
         "spark.sql.session.timeZone": "UTC",
         "spark.sql.warehouse.dir": str(folder / "warehouse"),
-        # A short run spends more time in the optimizing compiler than it gains.
-        "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1",
-        "spark.executor.extraJavaOptions": "-XX:TieredStopAtLevel=1",
     }
+    if is_short:
+        # A short run spends more time in the optimizing compiler than it gains.
+        for role in ("driver", "executor"):
+            settings[f"spark.{role}.extraJavaOptions"] = "-XX:TieredStopAtLevel=1"
     with mock.patch.dict(os.environ, variables):
         session = pyspark.sql.SparkSession.builder.master(master).config(map=settings).getOrCreate()
         try:
