@@ -7,7 +7,7 @@ import duckdb
 import martlet
 import polars as pl
 import pytest
-from martlet._analytics import scan_source
+from martlet._analytics import node_source
 from tables import SCHEMA, VALUES, as_sql, comparable, random_condition, store, store_random_rows
 
 ROUNDS = [60, pytest.param(600, marks=pytest.mark.long)]
@@ -16,14 +16,18 @@ ORDERED = tuple(name for name in VALUES if name != "ratio")
 
 @pytest.fixture
 def queries(monkeypatch):
-    """The queries that reach the source. A table of 150 rows has three pages."""
-    seen, batches = [], scan_source.ScanSource.batches
-    monkeypatch.setattr(scan_source, "PAGE_ENTRIES_MAX", 60)
-    monkeypatch.setattr(
-        scan_source.ScanSource,
-        "batches",
-        lambda source, query: seen.append(query) or batches(source, query),
-    )
+    """The queries that reach the source. A table of 150 rows has three pages, each validated."""
+    seen, batches = [], node_source.NodeSource.batches
+    monkeypatch.setattr(node_source, "PAGE_ROWS_MAX", 60)
+
+    def validated(source, query):
+        seen.append(query)
+        for batch in batches(source, query):
+            batch.validate(full=True)
+            assert batch.schema == query.schema
+            yield batch
+
+    monkeypatch.setattr(node_source.NodeSource, "batches", validated)
     return seen
 
 
@@ -138,9 +142,9 @@ def test_an_error_on_a_later_page_fails_the_query(db, queries):
     store(db, ((f"s/t/{number:03}", '{"v":1}') for number in range(150)))
     db.put("s/t/149", '{"v":1.5}')
     table = martlet.snapshot(db).table("s/t", {"v": "int64"})
-    with pytest.raises(duckdb.Error, match="'s/t/149' has 1.5 in 'v'"):
+    with pytest.raises(duckdb.Error, match='"s/t/149" has 1.5 in "v"'):
         duckdb.from_arrow(table).sum("v").fetchall()
-    with pytest.raises(Exception, match="'s/t/149' has 1.5 in 'v'"):
+    with pytest.raises(Exception, match='"s/t/149" has 1.5 in "v"'):
         table.polars().select(pl.sum("v")).collect()
 
 

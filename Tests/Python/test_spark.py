@@ -46,7 +46,7 @@ def test_mistakes_fail_the_job(db, spark):
     db.put("s/t/wrong", '{"x":1.5}')
     with martlet.snapshot(db) as shot:
         frame = shot.table("s/t", {"x": "int64"}).spark(spark)
-        with pytest.raises(Exception, match="'s/t/wrong' has 1.5 in 'x'"):
+        with pytest.raises(Exception, match='"s/t/wrong" has 1.5 in "x"'):
             frame.collect()
     with pytest.raises(Exception, match="'were' is no option"):
         spark.read.format("martlet").options(url=db.url, table="s/t", were="x.eq.1").load()

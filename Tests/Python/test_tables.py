@@ -1,8 +1,10 @@
-"""Snapshots and tables without an engine: types, conditions, ranges, and written rows."""
+"""Snapshots and tables without an engine: types, conditions and written rows."""
 
+import functools
 import gc
 import itertools
 import json
+import operator
 import random
 import threading
 from datetime import date, datetime, timezone
@@ -12,10 +14,9 @@ import martlet
 import pyarrow as pa
 import pyarrow.dataset as ds
 import pytest
-from martlet._analytics import scan_source, snapshot
-from martlet._analytics.ranges import divide
+from martlet._analytics import node_source, snapshot
 from martlet._analytics.row_writer import RowWriter
-from martlet._values import KeyRange
+from martlet._analytics.values import arrays_of
 from nodes import leader, split, until
 from tables import SCHEMA, comparable, describe, store, store_random_rows
 
@@ -69,7 +70,7 @@ def test_a_wrong_type_names_its_key(db, kind):
     db.put("s/t/a", "{}")
     for value in [f'{{"v":{text}}}' for text in WRONG[kind]] + not_objects:
         db.put("s/t/wrong", value)
-        with pytest.raises(martlet.TypeMismatch, match="'s/t/wrong'") as caught:
+        with pytest.raises(martlet.TypeMismatch, match='"s/t/wrong"') as caught:
             read(db, {"v": kind})
         assert caught.value.key == b"s/t/wrong"
         assert read(db, {"v": kind}, invalid="null")["v"].to_pylist() == [None, None]
@@ -85,6 +86,11 @@ def test_damaged_json_is_null_or_agrees_with_another_parser(db):
         values.append(bytes(value))
     store(db, ((f"s/t/{number:04}", value) for number, value in enumerate(values)))
     columns = {kind: read(db, {"v": kind}, invalid="null")["v"] for kind in EXACT}
+    entries = list(db.scan("s/t/"))
+    for kind, column in columns.items():
+        # The package converts the values of changes itself.
+        query = martlet.snapshot(db).table("s/t", {"v": kind}, invalid="null")._plan.query
+        assert repr(arrays_of(query, entries)[0].to_pylist()) == repr(column.to_pylist()), kind
     for kind in ("int64", "decimal(20,2)", "text"):
         found = [pair for pair in zip(values, columns[kind].to_pylist(), strict=True) if pair[1]]
         assert len(found) > 50
@@ -117,6 +123,18 @@ def test_functions_of_pyarrow_that_bypass_the_reader_fail(db):
         ds.Scanner.from_dataset(table).to_table()
     with pytest.raises(TypeError, match="where="):
         table.filter(ds.field("v") == 1)
+
+
+def test_a_filter_beyond_the_limits_of_a_node_stays_in_the_engine(db):
+    store(db, ((f"s/t/{number}", f'{{"v":{number}}}') for number in range(100)))
+    terms = [ds.field("v") != number for number in range(99)]
+    deep = functools.reduce(operator.and_, terms)
+    while len(terms) > 1:
+        terms = [*terms[2:], terms[0] & terms[1]]
+    table = martlet.snapshot(db).table("s/t", {"v": "int64"})
+    for expression, pushed_count in (terms[0], 64), (deep, 0):
+        assert len(table.scanner(filter=expression).query.where) == pushed_count
+        assert table.to_table(filter=expression).to_pylist() == [{"v": 99}]
 
 
 def test_conditions_on_the_key_select_what_a_comparison_does(db):
@@ -159,27 +177,8 @@ def test_a_mistake_in_a_query_is_an_error_at_once(db, options):
         martlet.snapshot(db).table("s/t", SCHEMA, **options)
 
 
-SHAPES = {
-    "padded": lambda number: f"{number:019}",
-    "decimal": str,
-    "random": lambda number: random.Random(number).randbytes(8).hex(),
-    "skewed": lambda number: f"{'a' * 200}/{number}" if number % 50 else f"z{number}",
-}
-
-
-@pytest.mark.parametrize("shape", SHAPES)
-def test_ranges_cover_the_table_in_similar_parts(db, shape):
-    store(db, ((f"s/t/{SHAPES[shape](number)}", "") for number in range(6000)))
-    whole = KeyRange.of("s/t/")
-    parts = divide(db, whole, db.version(), 5)
-    assert [whole.start, *(part.end for part in parts)] == [*(p.start for p in parts), whole.end]
-    sizes = [db.count(start=part.start, end=part.end) for part in parts]
-    assert len(sizes) == 5 and all(900 <= size <= 1500 for size in sizes), sizes
-    assert divide(db, KeyRange.of("s/empty/"), db.version(), 5) == [KeyRange.of("s/empty/")]
-
-
 def test_a_read_survives_splits_writes_and_the_loss_of_its_node(cluster, monkeypatch):
-    monkeypatch.setattr(scan_source, "PAGE_ENTRIES_MAX", 10)
+    monkeypatch.setattr(node_source, "PAGE_ROWS_MAX", 10)
     first = leader(cluster)
     db = martlet.Client([first.url, *(node.url for node in cluster if node is not first)])
     store(db, ((f"s/t/{number:02}", f'{{"v":{number}}}') for number in range(100)))
@@ -188,7 +187,6 @@ def test_a_read_survives_splits_writes_and_the_loss_of_its_node(cluster, monkeyp
     found = [next(batches)]
     split(cluster, "s/t/55")
     db.delete_range("s/t/")
-    assert divide(db, KeyRange.of("s/t/"), shot.version, 4)[0].end == b"s/t/55"
     first.kill()
     assert pa.Table.from_batches([*found, *batches])["v"].to_pylist() == list(range(100))
 

@@ -47,6 +47,9 @@ ATTEMPT_SECONDS_MIN: Final = 0.05
 #: The first and the longest pause between attempts, in seconds.
 PAUSE_SECONDS: Final = (0.01, 1.0)
 
+#: The media type of a page of rows in Arrow.
+ARROW: Final = "application/vnd.apache.arrow.stream"
+
 #: The refusals that the cluster records under an `Idempotency-Key`, as it records a success.
 _RECORDED_CODES: Final = frozenset(
     (
@@ -75,6 +78,8 @@ class Request:
     method: str
     target: str
     body: bytes | None = field(default=None, repr=False)
+    #: With `ARROW` the response has the members `arrow` and `next_cursor`.
+    accept: str | None = field(default=None, kw_only=True)
     #: None for a request that changes nothing.
     idempotency_key: str | None = None
     #: When the request was made, in seconds since 1970.
@@ -167,6 +172,8 @@ class Transport:
 
     def _attempt(self, node: Connections, request: Request, seconds: float) -> Json | _Failure:
         headers = {**self._headers, "Request-Timeout": f"{seconds * NODE_SHARE:.3f}"}
+        if request.accept is not None:
+            headers["Accept"] = request.accept
         if request.body is not None:
             headers["Content-Type"] = "application/json"
         if request.idempotency_key is not None:
@@ -193,6 +200,8 @@ class Transport:
             connection.close()
             raise
         node.give_back(connection)
+        if response.status == 200 and response.getheader("Content-Type") == ARROW:
+            return {"arrow": body, "next_cursor": response.getheader("Martlet-Next-Cursor")}
         return _interpret(node.url, response.status, body)
 
     def close(self) -> None:

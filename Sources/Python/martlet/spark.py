@@ -24,10 +24,10 @@ from pyspark.sql.datasource import (
 from pyspark.sql.pandas.types import from_arrow_schema, to_arrow_schema
 from pyspark.sql.types import StructType
 
+from ._analytics.node_source import NodeSource
 from ._analytics.plans import Plan, plan
-from ._analytics.query import Query, Source
+from ._analytics.query import Query
 from ._analytics.row_writer import RowWriter
-from ._analytics.scan_source import ScanSource
 from ._analytics.snapshot import JOB_TIMEOUT_SECONDS
 from ._client import Client
 from ._transport import jitter
@@ -120,17 +120,13 @@ class Reader(DataSourceReader):
     count: int
 
     def partitions(self) -> list[InputPartition]:
-        return [InputPartition(keys) for keys in self._source().ranges(self.query, self.count)]
+        # Spark needs a partition even for a range without keys.
+        ranges = NodeSource(self.client).ranges(self.query, self.count) or [self.query.keys]
+        return [InputPartition(keys) for keys in ranges]
 
     def read(self, partition: InputPartition) -> Iterator[pa.RecordBatch]:
-        return self._source().batches(dataclasses.replace(self.query, keys=partition.value))
-
-    def _source(self) -> Source:
-        # Each task begins at another node, so that all nodes share the work of responding.
-        urls, client = self.client.url.split(","), self.client
-        jitter.shuffle(urls)
-        options: dict[str, Any] = {"tls_ca": client.tls_ca, "authorization": client.authorization}
-        return ScanSource(Client(urls, timeout=client.timeout, **options))
+        query = dataclasses.replace(self.query, keys=partition.value)
+        return NodeSource(_shuffled(self.client)).batches(query)
 
 
 @dataclasses.dataclass
@@ -155,6 +151,14 @@ def _client(options: Mapping[str, str], own: tuple[str, ...]) -> Client:
         tls_ca=options.get("tls_ca"),
         authorization=options.get("authorization_secret"),
     )
+
+
+def _shuffled(client: Client) -> Client:
+    """Each task begins at another node, so that all nodes share the work of responding."""
+    urls = client.url.split(",")
+    jitter.shuffle(urls)
+    options: dict[str, Any] = {"tls_ca": client.tls_ca, "authorization": client.authorization}
+    return Client(urls, timeout=client.timeout, **options)
 
 
 def _names(text: str) -> list[str]:

@@ -1,7 +1,7 @@
 """The types of columns, and the exact conversion between them and JSON.
 
-Engines disagree about JSON: as an integer, 1.5 is 2 in one and an error in another. So only this
-file converts values, and every engine sees the same rows.
+Engines disagree about JSON: as an integer, 1.5 is 2 in one and an error in another. So no engine
+converts values. The nodes do, and this file follows their rules for constants, writes and changes.
 """
 
 from __future__ import annotations

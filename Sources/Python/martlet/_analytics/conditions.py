@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import decimal
-import operator
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -13,15 +12,7 @@ from .columns import MISMATCHES, Column, Number, parse_json, to_json, write_json
 #: `"quantity.lt.25"`, or a list of such texts and of tuples such as `("channel", "eq", name)`.
 Where = str | Iterable[str | Sequence[object]]
 
-_COMPARISONS: Final[dict[str, Callable[[Any, Any], bool]]] = {
-    "eq": operator.eq,
-    "ne": operator.ne,
-    "lt": operator.lt,
-    "le": operator.le,
-    "gt": operator.gt,
-    "ge": operator.ge,
-    "prefix": lambda value, prefix: bool(value.startswith(prefix)),
-}
+_COMPARISONS: Final = ("eq", "ne", "lt", "le", "gt", "ge", "prefix")
 _NULL_TESTS: Final = ("is_null", "not_null")
 #: Engines disagree about the order of NaN, and the other two are read as text of no useful order.
 UNORDERED_TYPES: Final = ("float64", "decimal", "json")
@@ -62,16 +53,6 @@ class Condition:
     def values(self) -> list[Any]:
         """Returns the constants, comparable with the converted values of the column."""
         return [_value(self.column, text) for text in self.constants]
-
-    def test(self) -> Callable[[Any], bool]:
-        """Returns the test of a converted value. A comparison with NULL is not true."""
-        if self.op in _NULL_TESTS:
-            wants_null = self.op == "is_null"
-            return lambda value: (value is None) == wants_null
-        if self.op == "in":
-            return frozenset(self.values()).__contains__
-        compare, (constant,) = _COMPARISONS[self.op], self.values()
-        return lambda value: value is not None and compare(value, constant)
 
 
 def find(columns: Mapping[str, Column], name: object) -> Column:

@@ -35,7 +35,7 @@ def lazy_frame(source: Source, plan: Plan, snapshot: object) -> pl.LazyFrame:
         query = plan.narrowed(list(dict.fromkeys(wanted + compared))).query
         # The limit counts the rows before the predicate.
         if predicate is not None and limit is None:
-            query = query.restricted(tuple(conditions_of(predicate, plan.known)))
+            query = query.hinted(conditions_of(predicate, plan.known))
         for batch in source.batches(query):
             frame = pl.DataFrame(batch.slice(0, limit))
             yield (frame if predicate is None else frame.filter(predicate)).select(wanted)

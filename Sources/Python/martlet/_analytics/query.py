@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final, Protocol
 
@@ -17,6 +17,10 @@ from .conditions import Condition
 #: The columns that every table can have beside the members of its values.
 KEY: Final = "_key"
 VERSION: Final = "_version"
+#: What a node accepts in one query: conditions, constants, and bytes of constants.
+CONDITIONS_MAX: Final = 64
+CONSTANTS_MAX: Final = 10_000
+CONSTANT_BYTES_MAX: Final = 1 << 20
 
 _ARROW_TYPES: Final = {
     "int64": pa.int64(),
@@ -46,6 +50,17 @@ class Query:
     @property
     def schema(self) -> pa.Schema:
         return pa.schema([(column.name, arrow_type(column)) for column in self.columns])
+
+    def hinted(self, conditions: Iterable[Condition]) -> Query:
+        """Adds the conditions that a node has room for. The engine's own filter has them all."""
+        query = self
+        for condition in conditions:
+            where = (*query.where, condition)
+            sizes = [len(text.encode()) for each in where for text in each.constants]
+            is_small = len(sizes) <= CONSTANTS_MAX and sum(sizes) <= CONSTANT_BYTES_MAX
+            if is_small and len(where) <= CONDITIONS_MAX:
+                query = query.restricted((condition,))
+        return query
 
     def restricted(self, conditions: tuple[Condition, ...]) -> Query:
         """Adds conditions. Those on `_key` also narrow the range."""

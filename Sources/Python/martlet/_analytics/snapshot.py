@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 #: The pause between two renewals. Each read holds its version for 20 minutes, so several renewals
 #: in a row may fail.
 RENEWAL_SECONDS: Final = 120
-#: The timeout of a job's requests, in seconds. It covers elections and the count of a region.
+#: The timeout of a job's requests, in seconds. It covers elections and slow disks.
 JOB_TIMEOUT_SECONDS: Final = 120
 
 _log = logging.getLogger("martlet")
@@ -74,11 +74,11 @@ class Snapshot:
                 "spark, duckdb or polars.",
                 name=error.name,
             ) from error
+        from .node_source import NodeSource
         from .plans import plan
-        from .scan_source import ScanSource
 
         planned = plan(self.client, self.version, name, schema or {}, invalid)
-        return Table(self, ScanSource(self.client), planned.narrowed(columns, where))
+        return Table(self, NodeSource(self.client), planned.narrowed(columns, where))
 
     def close(self) -> None:
         """Lets the cluster remove the version once its history has passed."""

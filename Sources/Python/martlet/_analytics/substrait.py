@@ -7,6 +7,8 @@ from the filter, so every part that is not understood completely is left out.
 # mypy: disable-error-code="import-not-found, import-untyped"
 from __future__ import annotations
 
+import itertools
+import re
 from collections.abc import Iterator
 from datetime import timedelta
 from decimal import Decimal
@@ -18,6 +20,9 @@ import pyarrow.compute as pc
 from .columns import EPOCH, Column
 from .conditions import Condition
 from .query import Query
+
+#: The time of `to_substrait` doubles with each level of a filter, and is 20 ms at this one.
+DEPTH_MAX: Final = 12
 
 _OPS: Final = {
     "equal": "eq",
@@ -77,6 +82,8 @@ def _varint(stream: Iterator[int]) -> int:
 
 
 def conditions_of(expression: pc.Expression, query: Query) -> tuple[Condition, ...]:
+    if _depth(expression) > DEPTH_MAX:
+        return ()
     try:
         root = _Message(bytes(expression.to_substrait(query.schema)))
     except (pa.ArrowNotImplementedError, pa.ArrowInvalid):
@@ -99,6 +106,12 @@ def conditions_of(expression: pc.Expression, query: Query) -> tuple[Condition, .
             if None not in constants:
                 conditions.append(Condition.of(column, _OPS[name], *constants))
     return tuple(conditions)
+
+
+def _depth(expression: pc.Expression) -> int:
+    """Counts the nested parentheses of an expression's text, outside its strings."""
+    tokens = re.findall(r'"(?:[^"\\]|\\.)*"|[()]', str(expression))
+    return max(itertools.accumulate(({"(": 1, ")": -1}.get(each, 0) for each in tokens), initial=0))
 
 
 def _column(expression: _Message, query: Query) -> Column | None:

@@ -61,7 +61,7 @@ class Table(ds.FileSystemDataset):
             return Scanner(self, self._plan.narrowed(wanted).query, wanted)
         compared = _columns_of(filter, self.schema)
         query = self._plan.narrowed(list(dict.fromkeys(wanted + compared))).query
-        query = query.restricted(conditions_of(filter, query))
+        query = query.hinted(conditions_of(filter, query))
         return Scanner(self, query, wanted, filter, compared)
 
     def filter(self, expression: pc.Expression) -> NoReturn:
@@ -96,7 +96,7 @@ class Table(ds.FileSystemDataset):
 
 @dataclass(frozen=True)
 class Scanner:
-    """A scan that reads a page only when its consumer asks for it."""
+    """A scan that reads at most one page ahead of its consumer."""
 
     table: Table
     query: Query
