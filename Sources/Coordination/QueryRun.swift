@@ -23,9 +23,9 @@ struct QueryRun: Sendable {
             return nil
         }
         asOf = transaction.asOf
-        pieces = RangePieces([whole.range], in: .versioned)
+        pieces = RangePieces(whole.isEmpty ? [] : [whole.range], in: .versioned)
         // A step checks the version itself.
-        if case .version(let named) = asOf, !whole.range.isEmpty { version = named }
+        if case .version(let named) = asOf, !whole.isEmpty { version = named }
         switch whole.work {
         case .divide(let count): joiner = JoinedRanges(count: count)
         case .evaluate(let query, let format, _) where query.isGrouped:

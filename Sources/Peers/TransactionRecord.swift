@@ -228,8 +228,7 @@ enum TransactionRecord {
     ) throws(DecodeError) -> Transaction.Operation {
         var reader = reader
         let start = reader.offset
-        var kind: UInt64 = 0
-        var (key, value) = (Bytes(), Bytes())
+        var (kind, key, value) = (UInt64(0), Bytes(), Bytes())
         var timeToLive: UInt64?
         var (returnPrevious, dryRun) = (false, false)
         var scan = Transaction.Scan(range: .all)
@@ -287,8 +286,7 @@ enum TransactionRecord {
             let key = key.isEmpty ? nil : Key(key)
             return .inspect(Inspection(key: key, limit: scan.limit, range: range))
         case .expire:
-            return .expire(
-                ExpiryIndex.Entry(key: Key(key), version: until ?? .zero, expiresAt: expiresAt))
+            return .expire(.init(key: Key(key), version: until ?? .zero, expiresAt: expiresAt))
         case .query:
             guard let work else { throw DecodeError(expected: "a query", offset: start) }
             return .query(QueryStep(work, over: scan.range))

@@ -19,6 +19,11 @@ package struct QueryStep: Hashable, Sendable {
         self.range = range
         self.work = work
     }
+
+    /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
+    package var isEmpty: Bool {
+        if case .evaluate(_, _, limit: 0) = work { true } else { range.isEmpty }
+    }
 }
 
 /// Why a query has no result, although its keys could be read.

@@ -1,5 +1,6 @@
 """/v1/query, /v1/ranges and `martlet kv query`, as clients without the package use them."""
 
+import contextlib
 import http.client
 import json
 import random
@@ -174,6 +175,28 @@ def test_large_rows_end_a_page_and_many_groups_are_refused(node, db):
     assert len(stream(node.url, prefix="large/", columns="t:text")) == 3
     store(db, ((f"many/{number}", "") for number in range(10_001)))
     assert post(node.url, 422, prefix="many/", group_by=["_key"])["code"] == "too_many_groups"
+
+
+def test_queries_and_ranges_need_the_right_to_read_their_keys(start):
+    node = start()
+    admin = json.loads(call(node.url, "PUT", "/v1/tokens/admin", {"role": "admin"})[1])["secret"]
+    rights = [{"space": "kv", "prefix": "r/", "read": True}]
+    rights.append({"space": "kv", "prefix": "w/", "write": True})
+
+    def status(method, path, body=None, secret=""):
+        headers = {"Content-Type": "application/json"} if body else {}
+        headers |= {"Authorization": f"Bearer {secret}"} if secret else {}
+        with contextlib.closing(http.client.HTTPConnection(node.url[7:], timeout=60)) as link:
+            link.request(method, path, body and json.dumps(body), headers)
+            return link.getresponse().status
+
+    assert status("GET", "/v1/ranges?prefix=r/") == 401
+    assert status("PUT", "/v1/tokens/anonymous", {"rights": rights}, admin) == 201
+    for prefix, expected in ("r/", 200), ("r", 403), ("w/", 403), ("", 403):
+        assert status("GET", f"/v1/ranges?prefix={prefix}") == expected
+        assert status("GET", f"/v1/query?prefix={prefix}&select=_key") == expected
+        assert status("HEAD", f"/v1/query?prefix={prefix}&aggregates=count") == expected
+        assert status("POST", "/v1/query", {"prefix": prefix, "select": []}) == expected
 
 
 SHAPES = {

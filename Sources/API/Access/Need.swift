@@ -8,6 +8,7 @@ package import Base
 internal import Commands
 internal import Raw
 package import Replication
+internal import Rows
 internal import Transactions
 
 /// What a route needs before its request is parsed.
@@ -46,7 +47,8 @@ extension Route {
         case .version, .ownToken, .outcome: .token
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .value, .entry, .scan, .count, .batch,
-            .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions:
+            .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions,
+            .query, .ranges:
             .keys
         case .watch, .changes: .keys
         case .metrics, .status: .role(.monitor)
@@ -158,6 +160,7 @@ extension Transaction.Operation {
         case .get(let key): .key(.read, .versioned, key)
         case .scan(let scan): .range(.read, .versioned, scan.range)
         case .count(let range): .range(.read, .versioned, range)
+        case .query(let step): .range(.read, .versioned, step.range)
         case .put(let key, _, _, let returnPrevious), .delete(let key, let returnPrevious):
             .key(returnPrevious ? .both : blind, .versioned, key)
         case .deleteRange(let range, let dryRun): .range(dryRun ? .read : .both, .versioned, range)

@@ -11,11 +11,10 @@ extension Router {
     func query(_ request: Request, _ parameters: Fields) throws(Problem) -> CommandRequest {
         guard request.method == .post else {
             let query = try parameters.checked(try parameters.queryText())
-            // HEAD reads nothing, and only names the version.
-            let range = try parameters.bounds()?.range ?? .all
+            let limit = try Self.limit(of: query, parameters)
             let step = QueryStep(
-                .evaluate(query, .lines, limit: try Self.limit(of: query, parameters)),
-                over: request.method == .head ? KeyRange(end: .least) : range)
+                .evaluate(query, .lines, limit: request.method == .head ? 0 : limit),
+                over: try parameters.bounds()?.range ?? .all)
             return Self.request(step, at: try parameters.asOf(), .queryStream)
         }
         let allowed = Fields.queryNames.union(FieldNames(.cursor))

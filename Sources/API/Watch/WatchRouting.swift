@@ -52,7 +52,7 @@ extension Router {
         let shared = FieldNames(.key, .keyBase64, .since, .keysOnly, .previous, .encoding)
         let fields = try Fields(query: query, allowed: Fields.boundNames.union(shared).union(own))
 
-        var format = WatchFormat(Self.prefersLines(request.headers) ? .lines : .events)
+        var format = WatchFormat(Self.prefers(.ndjson, request.headers) ? .lines : .events)
         if route == .changes {
             let seconds = try fields.integer(.wait, in: 0...Limits.changesWaitSecondsMax)
             format.form = .answer(
