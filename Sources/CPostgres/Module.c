@@ -12,6 +12,7 @@
 PG_MODULE_MAGIC;
 
 int batch_rows;
+bool pushes_down;
 static int timeout_milliseconds;
 
 void _PG_init(void) {
@@ -21,6 +22,8 @@ void _PG_init(void) {
     DefineCustomIntVariable("martlet.batch_rows", "Rows after which COPY commits, or 0 for never.",
                             "A rollback does not undo what has been committed in this way.",
                             &batch_rows, 0, 0, INT_MAX, PGC_USERSET, 0, NULL, NULL, NULL);
+    DefineCustomBoolVariable("martlet.pushdown", "Lets the nodes filter and aggregate rows.", NULL,
+                             &pushes_down, true, PGC_USERSET, GUC_EXPLAIN, NULL, NULL, NULL);
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
     install_query_hooks();

@@ -1,9 +1,8 @@
 // Chooses how a table is read: by key, by a range of keys, or through an index, in either
 // direction, and for joins also once for each outer row. All conditions stay in the plan, so a path
-// only has to select at least the right rows. Only a count relies on it being exact.
-#include "extension.h"
+// only has to select at least the right rows. Only aggregates rely on it being exact.
+#include "plans.h"
 
-#include "access/stratnum.h"
 #include "access/sysattr.h"
 #include "optimizer/clauses.h"
 #include "optimizer/cost.h"
@@ -13,7 +12,6 @@
 #include "optimizer/planmain.h"
 #include "optimizer/restrictinfo.h"
 #include "optimizer/tlist.h"
-#include "utils/fmgroids.h"
 #include "utils/selfuncs.h"
 #include "utils/typcache.h"
 
@@ -23,28 +21,15 @@
 #define ROW_COST 0.2
 // The assumed size of a table without statistics: large enough to prefer its indexes.
 #define DEFAULT_ROWS 10000
-
-// The conditions that one path can use; see PLAN_PATH.
-typedef struct {
-    int path, list_position, lower_strategy, upper_strategy;
-    List *values;
-    Expr *lower, *upper;
-    List *clauses;
-    bool is_reverse;
-} Access;
-
-typedef struct {
-    Expr *value;
-    int strategy;
-    bool is_list;
-} Condition;
+// A query returns only the keys of rows that are needed whole, and each then costs a lookup.
+#define WHOLE_ROWS_SHARE_MAX (ROW_COST / LOOKUP_COST)
 
 static bool is_ordered(const Column *column) {
     return column->encoding == AS_INTEGER || column->encoding == AS_DATE ||
            column->encoding == AS_TIMESTAMP;
 }
 
-static bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
+bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
     while (IsA(node, RelabelType)) node = (Node *)((RelabelType *)node)->arg;
     return IsA(node, Var) && (Index)((Var *)node)->varno == rel->relid &&
            ((Var *)node)->varattno == column->number && ((Var *)node)->varlevelsup == 0;
@@ -52,8 +37,8 @@ static bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
 
 // Whether a clause compares a column, with the operators of its type, with a value that is fixed
 // during a scan and has the same key segments.
-static bool match(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
-                  Condition *result) {
+bool is_comparison(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
+                   Condition *result) {
     List *arguments;
     Oid operator, collation;
     result->is_list = IsA(clause->clause, ScalarArrayOpExpr);
@@ -83,10 +68,22 @@ static bool match(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, cons
         return false;
     Oid family = lookup_type_cache(column->type, TYPECACHE_BTREE_OPFAMILY)->btree_opf;
     int strategy = get_op_opfamily_strategy(operator, family);
-    if (strategy == InvalidStrategy) return false;
     result->value = (Expr *)value;
+    result->collation = collation;
     result->strategy = is_left ? strategy : BTMaxStrategyNumber + 1 - strategy;
-    return result->strategy == BTEqualStrategyNumber || (!result->is_list && is_ordered(column));
+    if (strategy == InvalidStrategy) {
+        if (get_op_opfamily_strategy(get_negator(operator), family) != BTEqualStrategyNumber)
+            return false;
+        result->strategy = TEST_NOT_EQUAL;
+    }
+    return !result->is_list || result->strategy == BTEqualStrategyNumber;
+}
+
+// Whether a clause selects a key segment, or a range of them.
+static bool match(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
+                  Condition *result) {
+    return is_comparison(root, rel, clause, column, result) && result->strategy != TEST_NOT_EQUAL &&
+           (result->strategy == BTEqualStrategyNumber || is_ordered(column));
 }
 
 // Adds the conditions on the next column. Returns whether a further column can follow.
@@ -123,8 +120,7 @@ static bool extend(PlannerInfo *root, RelOptInfo *rel, List *clauses, const Colu
     return false;
 }
 
-// Returns NULL if the path may lack a selected row.
-static Access *choose(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
+Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
     Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];
     Access *access = palloc0(sizeof(Access));
@@ -139,7 +135,7 @@ static Access *choose(PlannerInfo *root, RelOptInfo *rel, int number, List *clau
     return path->is_ready ? access : NULL;
 }
 
-static bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
+bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
     Table *table = rel->fdw_private;
     ListCell *cell;
     foreach (cell, clauses) {
@@ -178,19 +174,22 @@ static List *order_of(PlannerInfo *root, RelOptInfo *rel, const Access *access) 
     return truncate_useless_pathkeys(root, rel, keys);
 }
 
-// How many entries a scan reads.
-static double estimate(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
+bool is_lookup(const Table *table, const Access *access) {
+    const MartletPath *path = &table->description.paths[access->path];
+    return path->is_unique && list_length(access->values) == path->column_count;
+}
+
+double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
                        Cost *total) {
-    const MartletPath *path = &((Table *)rel->fdw_private)->description.paths[access->path];
-    bool is_lookup = path->is_unique && list_length(access->values) == path->column_count;
+    bool by_key = is_lookup(rel->fdw_private, access);
     double probes = access->list_position < 0
                         ? 1
                         : estimate_array_length(list_nth(access->values, access->list_position));
     Selectivity share = clauselist_selectivity(root, access->clauses, rel->relid, JOIN_INNER, NULL);
-    double rows = clamp_row_est(is_lookup ? probes : rel->tuples * share);
+    double rows = clamp_row_est(by_key ? probes : rel->tuples * share);
     // A lookup also wins in a tiny table, because a scan causes more conflicts.
-    *startup = REQUEST_COST * (is_lookup ? 1 : 2) + (access->path > 0 ? REQUEST_COST : 0);
-    *total = *startup + Max(probes - 1, 0) * (is_lookup ? LOOKUP_COST : REQUEST_COST) +
+    *startup = REQUEST_COST * (by_key ? 1 : 2) + (access->path > 0 ? REQUEST_COST : 0);
+    *total = *startup + Max(probes - 1, 0) * (by_key ? LOOKUP_COST : REQUEST_COST) +
              rows * (ROW_COST + rel->baserestrictcost.per_tuple + (access->path ? LOOKUP_COST : 0));
     return rows;
 }
@@ -201,13 +200,13 @@ static void add_paths(PlannerInfo *root, RelOptInfo *rel, Relids outer) {
                                      parameters ? parameters->ppi_clauses : NIL);
     for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
         for (int is_reverse = 0; is_reverse < 2; is_reverse++) {
-            Access *access = choose(root, rel, number, clauses);
+            Access *access = choose_access(root, rel, number, clauses);
             if (!access) break;
             access->is_reverse = is_reverse;
             List *order = order_of(root, rel, access);
             if (order == NIL && (is_reverse || (number > 0 && access->clauses == NIL))) continue;
             Cost startup, total;
-            double rows = estimate(root, rel, access, &startup, &total);
+            double rows = estimate_access(root, rel, access, &startup, &total);
             rows = Min(rows, parameters ? parameters->ppi_rows : rel->rows);
             add_path(rel, (Path *)create_foreignscan_path(root, rel, NULL, rows, startup, total,
                                                           order, outer, NULL, list_make1(access)));
@@ -266,10 +265,10 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
     if (rel->tuples <= 0) rel->tuples = DEFAULT_ROWS;
     set_baserel_size_estimates(root, rel);
     for (int number = 0; number < table->description.path_count; number++) {
-        Access *access = choose(root, rel, number, rel->baserestrictinfo);
+        Access *access = choose_access(root, rel, number, rel->baserestrictinfo);
         Cost startup, total;
         if (!access) continue;
-        double rows = estimate(root, rel, access, &startup, &total);
+        double rows = estimate_access(root, rel, access, &startup, &total);
         rel->rows = Min(rel->rows, rows);
     }
 }
@@ -277,36 +276,6 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
 static void get_paths(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED) {
     ListCell *cell;
     foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
-}
-
-static List *aggregates_of(RelOptInfo *rel) {
-    return pull_var_clause((Node *)rel->reltarget->exprs,
-                           PVC_INCLUDE_AGGREGATES | PVC_INCLUDE_WINDOWFUNCS |
-                               PVC_INCLUDE_PLACEHOLDERS);
-}
-
-// Lets the cluster answer count(*) over a range of row keys.
-static void get_count_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
-                           RelOptInfo *output, void *extra UNUSED) {
-    Query *query = root->parse;
-    if (stage != UPPERREL_GROUP_AGG || input->reloptkind != RELOPT_BASEREL || !input->fdw_private ||
-        IS_DUMMY_REL(input) || input->lateral_relids || query->groupClause || query->groupingSets ||
-        root->hasHavingQual || root->hasPseudoConstantQuals || aggregates_of(output) == NIL)
-        return;
-    // The recheck of a changed row would take a scan without a table for a join.
-    for (PlannerInfo *level = root; level; level = level->parent_root)
-        if (level->parse->commandType != CMD_SELECT || level->parse->rowMarks) return;
-    ListCell *cell;
-    foreach (cell, aggregates_of(output)) {
-        Aggref *aggregate = lfirst(cell);
-        if (!IsA(aggregate, Aggref) || aggregate->aggfnoid != F_COUNT_ || aggregate->aggfilter)
-            return;
-    }
-    Access *access = choose(root, input, 0, input->baserestrictinfo);
-    if (!access || !is_exact(input, access, input->baserestrictinfo)) return;
-    output->fdw_private = input->fdw_private;
-    add_path(output, (Path *)create_foreign_upper_path(root, output, output->reltarget, 1, ROW_COST,
-                                                       ROW_COST, NIL, NULL, list_make1(access)));
 }
 
 static List *needed_attributes(RelOptInfo *rel, List *conditions) {
@@ -319,41 +288,53 @@ static List *needed_attributes(RelOptInfo *rel, List *conditions) {
     return numbers;
 }
 
+static void filter_on_nodes(PlannerInfo *root, RelOptInfo *rel, Access *access, List *attributes) {
+    if (access->path != 0 || access->is_reverse || !suits_query(root, rel, access)) return;
+    Access filtered = *access;
+    Selectivity share = add_filters(root, rel, &filtered);
+    if (share <= WHOLE_ROWS_SHARE_MAX || !needs_whole_rows(rel->fdw_private, attributes))
+        *access = filtered;
+}
+
 static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED, ForeignPath *path,
                              List *targets, List *clauses, Plan *outer) {
-    Access *access = linitial(path->fdw_private);
-    bool is_count = IS_UPPER_REL(rel);
-    bool exact = is_count || is_exact(rel, access, clauses);
-    bool is_limited = !is_count && exact && root->limit_tuples > 0 &&
-                      bms_membership(root->all_baserels) == BMS_SINGLETON &&
-                      pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
-    int members[PLAN_FIRST_COLUMN] = {
+    Access access = *(Access *)linitial(path->fdw_private);
+    List *conditions = access.having, *outputs = access.outputs;
+    bool exact = true, is_limited = false;
+    if (access.kind == SCAN_OF_ROWS) {
+        conditions = extract_actual_clauses(clauses, false);
+        outputs = needed_attributes(rel, conditions);
+        exact = is_exact(rel, &access, clauses);
+        if (!exact && !path->path.param_info) filter_on_nodes(root, rel, &access, outputs);
+        is_limited = is_exact(rel, &access, clauses) && root->limit_tuples > 0 &&
+                     bms_membership(root->all_baserels) == BMS_SINGLETON &&
+                     pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
+    }
+    int members[PLAN_MEMBERS] = {
         [PLAN_RELATION] = ((Table *)rel->fdw_private)->oid,
-        [PLAN_PATH] = access->path,
-        [PLAN_EQUAL_COUNT] = list_length(access->values),
-        [PLAN_LIST_POSITION] = access->list_position,
-        [PLAN_LOWER_STRATEGY] = access->lower_strategy,
-        [PLAN_UPPER_STRATEGY] = access->upper_strategy,
-        [PLAN_IS_REVERSE] = access->is_reverse,
+        [PLAN_KIND] = access.kind,
+        [PLAN_PATH] = access.path,
+        [PLAN_EQUAL_COUNT] = list_length(access.values),
+        [PLAN_LIST_POSITION] = access.list_position,
+        [PLAN_LOWER_STRATEGY] = access.lower_strategy,
+        [PLAN_UPPER_STRATEGY] = access.upper_strategy,
+        [PLAN_IS_REVERSE] = access.is_reverse,
         [PLAN_LIMIT] = is_limited ? (int)Min(root->limit_tuples, INT_MAX) : 0,
         [PLAN_IS_EXACT] = exact,
     };
-    List *private = NIL, *values = list_copy(access->values);
-    for (int i = 0; i < PLAN_FIRST_COLUMN; i++) private = lappend_int(private, members[i]);
-    if (access->lower) values = lappend(values, access->lower);
-    if (access->upper) values = lappend(values, access->upper);
-    values = copyObject(values);
-    if (is_count)
-        return make_foreignscan(targets, NIL, 0, values, private,
-                                add_to_flat_tlist(NIL, aggregates_of(rel)), NIL, outer);
-    List *conditions = extract_actual_clauses(clauses, false);
-    private = list_concat(private, needed_attributes(rel, conditions));
-    return make_foreignscan(targets, conditions, rel->relid, values, private, NIL, NIL, outer);
+    List *numbers = NIL, *values = list_copy(access.values);
+    for (int i = 0; i < PLAN_MEMBERS; i++) numbers = lappend_int(numbers, members[i]);
+    if (access.lower) values = lappend(values, access.lower);
+    if (access.upper) values = lappend(values, access.upper);
+    values = list_concat(values, access.filter_values);
+    return make_foreignscan(targets, conditions, access.kind == SCAN_OF_ROWS ? rel->relid : 0,
+                            copyObject(values), list_make3(numbers, access.filters, outputs),
+                            add_to_flat_tlist(NIL, copyObject(access.results)), NIL, outer);
 }
 
 void add_planner_callbacks(FdwRoutine *routine) {
     routine->GetForeignRelSize = get_size;
     routine->GetForeignPaths = get_paths;
-    routine->GetForeignUpperPaths = get_count_path;
+    routine->GetForeignUpperPaths = add_aggregate_path;
     routine->GetForeignPlan = get_plan;
 }

@@ -1,13 +1,10 @@
 // Executes and explains the scans that Planner.c has chosen, and samples rows for ANALYZE.
-#include "extension.h"
+#include "plans.h"
 
 #include "access/parallel.h"
-#include "access/stratnum.h"
 #include "access/sysattr.h"
-#include "commands/explain.h"
 #include "common/pg_prng.h"
 #include "utils/array.h"
-#include "utils/ruleutils.h"
 
 typedef struct {
     Table *table;
@@ -18,16 +15,14 @@ typedef struct {
     ExprState *conditions;
     bool needs_handles, locks_early, is_open;
     MartletRef scan;
+    // The groups that the nodes have aggregated, their memory, and the next one.
+    List *groups;
+    MemoryContext group_memory;
+    int next_group;
+    bool aggregates_locally;
 } TableScan;
 
-static int planned(ForeignScanState *node, int member) {
-    return list_nth_int(((ForeignScan *)node->ss.ps.plan)->fdw_private, member);
-}
-
-static bool is_count(ForeignScanState *node) { return !node->ss.ss_currentRelation; }
-
-static void choose_columns(TableScan *state, List *private) {
-    List *needed = list_copy_tail(private, PLAN_FIRST_COLUMN);
+static void choose_columns(TableScan *state, List *needed) {
     int *positions = palloc(sizeof(int) * state->table->description.column_count);
     for (int i = 0; i < state->table->description.column_count; i++)
         if (list_member_int(needed, 0) || list_member_int(needed, state->table->columns[i].number))
@@ -43,32 +38,31 @@ static void begin_scan(ForeignScanState *node, int flags) {
     if (IsParallelWorker())
         refuse("reading a table in a parallel worker", "Mark the function PARALLEL RESTRICTED.");
     TableScan *state = node->fdw_state = palloc0(sizeof(TableScan));
-    Relation relation = table_open(planned(node, PLAN_RELATION), NoLock);
+    Relation relation = table_open(planned(plan, PLAN_RELATION), NoLock);
     state->table = open_table(relation);
     table_close(relation, NoLock);
     if (flags & EXEC_FLAG_EXPLAIN_ONLY) return;
     state->statement = statement_of(estate);
-    state->options = (MartletScanOptions){.path = planned(node, PLAN_PATH),
+    state->options = (MartletScanOptions){.path = planned(plan, PLAN_PATH),
                                           .command = estate->es_snapshot->curcid,
-                                          .is_reverse = planned(node, PLAN_IS_REVERSE),
-                                          .limit = planned(node, PLAN_LIMIT)};
-    choose_columns(state, plan->fdw_private);
+                                          .is_reverse = planned(plan, PLAN_IS_REVERSE),
+                                          .limit = planned(plan, PLAN_LIMIT)};
     state->values = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
-    state->conditions = node->ss.ps.qual;
-    node->ss.ps.qual = NULL;
-    state->locks_early = planned(node, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
+    bool has_rows = planned(plan, PLAN_KIND) == SCAN_OF_ROWS;
+    choose_columns(state, has_rows ? planned_outputs(plan) : NIL);
+    if (has_rows) {
+        state->conditions = node->ss.ps.qual;
+        node->ss.ps.qual = NULL;
+    } else {
+        state->group_memory =
+            AllocSetContextCreate(estate->es_query_cxt, "Martlet groups", ALLOCSET_DEFAULT_SIZES);
+    }
+    state->locks_early = planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
                          list_member_int(estate->es_plannedstmt->resultRelations,
                                          plan->scan.scanrelid);
     // A cursor shows the state at its declaration, and not at its first FETCH.
     if (is_declaring_cursor)
         require(martlet_fix_statement(state->statement->id, state->table->description.id));
-}
-
-// A value of a condition has the encoding of its column, but may have another type.
-static MartletCell condition_cell(Oid type, Datum value, bool is_null) {
-    Column column = {.type = getBaseType(type), .modifier = -1};
-    column.encoding = encoding_of(column.type, InvalidOid);
-    return cell_of(&column, value, is_null);
 }
 
 static void select_each(TableScan *state, Datum list, MartletCell *cells, int position, int count,
@@ -85,11 +79,13 @@ static void select_each(TableScan *state, Datum list, MartletCell *cells, int po
 }
 
 static void open_scan(ForeignScanState *node, TableScan *state) {
-    int count = planned(node, PLAN_EQUAL_COUNT), list_position = planned(node, PLAN_LIST_POSITION);
+    ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
+    int count = planned(plan, PLAN_EQUAL_COUNT), list_position = planned(plan, PLAN_LIST_POSITION);
     MartletCell *cells = palloc0(sizeof(MartletCell) * (count + 2));
     Datum list = 0;
     ListCell *cell;
     foreach (cell, state->values) {
+        if (foreach_current_index(cell) == path_value_count(plan)) break;
         ExprState *expression = lfirst(cell);
         bool is_null;
         Datum value = ExecEvalExpr(expression, node->ss.ps.ps_ExprContext, &is_null);
@@ -99,7 +95,7 @@ static void open_scan(ForeignScanState *node, TableScan *state) {
             cells[foreach_current_index(cell)] =
                 condition_cell(exprType((Node *)expression->expr), value, is_null);
     }
-    int from = planned(node, PLAN_LOWER_STRATEGY), to = planned(node, PLAN_UPPER_STRATEGY);
+    int from = planned(plan, PLAN_LOWER_STRATEGY), to = planned(plan, PLAN_UPPER_STRATEGY);
     MartletBound lower = {cells[count], from != 0, from == BTGreaterEqualStrategyNumber};
     MartletBound upper = {cells[count + (from != 0)], to != 0, to == BTLessEqualStrategyNumber};
     require(martlet_scan_open(state->statement->id, state->table->description.id, &state->options,
@@ -109,6 +105,10 @@ static void open_scan(ForeignScanState *node, TableScan *state) {
         require(martlet_scan_select(state->scan, cells, count, lower, upper));
     else if (list)
         select_each(state, list, cells, list_position, count, lower, upper);
+    if (planned_filters(plan) == NIL) return;
+    send_filters(node, state->scan, state->values,
+                 planned(plan, PLAN_KIND) == SCAN_OF_ROWS &&
+                     needs_whole_rows(state->table, planned_outputs(plan)));
 }
 
 static TupleTableSlot *count_rows(ForeignScanState *node, TableScan *state) {
@@ -124,10 +124,31 @@ static TupleTableSlot *count_rows(ForeignScanState *node, TableScan *state) {
     return ExecStoreVirtualTuple(slot);
 }
 
+static TupleTableSlot *next_group(ForeignScanState *node, TableScan *state) {
+    TupleTableSlot *slot = ExecClearTuple(node->ss.ss_ScanTupleSlot);
+    if (!state->is_open) {
+        MemoryContextReset(state->group_memory);
+        state->groups = NIL;
+        state->next_group = 0;
+        open_scan(node, state);
+        state->aggregates_locally =
+            !fetch_groups(node, state->table, state->scan, state->group_memory, &state->groups);
+    }
+    if (state->next_group < list_length(state->groups))
+        return ExecStoreHeapTuple(list_nth(state->groups, state->next_group++), slot, false);
+    if (!state->aggregates_locally) return slot;
+    MemoryContext row_context = MemoryContextSwitchTo(node->ss.ps.state->es_query_cxt);
+    TupleTableSlot *group = ExecProcNode(outerPlanState(node));
+    MemoryContextSwitchTo(row_context);
+    return TupIsNull(group) ? slot : ExecCopySlot(slot, group);
+}
+
 // PostgreSQL calls this in the memory context of one row.
 static TupleTableSlot *next_row(ForeignScanState *node) {
     TableScan *state = node->fdw_state;
-    if (is_count(node)) return count_rows(node, state);
+    ScanKind kind = planned((ForeignScan *)node->ss.ps.plan, PLAN_KIND);
+    if (kind == SCAN_FOR_COUNT) return count_rows(node, state);
+    if (kind == SCAN_FOR_AGGREGATES) return next_group(node, state);
     TupleTableSlot *slot = node->ss.ss_ScanTupleSlot;
     ExprContext *context = node->ss.ps.ps_ExprContext;
     uint64 early_lock = 0;
@@ -170,18 +191,14 @@ static void explain_conditions(ForeignScanState *node, const MartletPath *path, 
     static const char *const operators[] = {"", "<", "<=", "=", ">=", ">"};
     ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
     const MartletColumn *columns = ((TableScan *)node->fdw_state)->table->description.columns;
-    int count = planned(node, PLAN_EQUAL_COUNT), lower = planned(node, PLAN_LOWER_STRATEGY);
+    int count = planned(plan, PLAN_EQUAL_COUNT), lower = planned(plan, PLAN_LOWER_STRATEGY);
     StringInfo text = makeStringInfo();
-    ListCell *cell;
-    foreach (cell, plan->fdw_exprs) {
-        int i = foreach_current_index(cell);
+    for (int i = 0; i < path_value_count(plan); i++) {
         int strategy = i < count             ? BTEqualStrategyNumber
                        : i == count && lower ? lower
-                                             : planned(node, PLAN_UPPER_STRATEGY);
-        // A parameter can only be named with the plan's ancestors, which this callback lacks.
-        const char *value =
-            IsA(lfirst(cell), Const) ? deparse_expression(lfirst(cell), NIL, false, false) : "?";
-        appendStringInfo(text, i == planned(node, PLAN_LIST_POSITION) ? "%s%s %s ANY (%s)"
+                                             : planned(plan, PLAN_UPPER_STRATEGY);
+        const char *value = value_for_explain(list_nth(plan->fdw_exprs, i));
+        appendStringInfo(text, i == planned(plan, PLAN_LIST_POSITION) ? "%s%s %s ANY (%s)"
                                                                       : "%s%s %s %s",
                          i ? " AND " : "",
                          quote_identifier(columns[path->columns[Min(i, count)]].name),
@@ -193,20 +210,26 @@ static void explain_conditions(ForeignScanState *node, const MartletPath *path, 
 static void explain_scan(ForeignScanState *node, ExplainState *es) {
     ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
     const MartletDescription *table = &((TableScan *)node->fdw_state)->table->description;
-    int number = planned(node, PLAN_PATH);
+    int number = planned(plan, PLAN_PATH);
     const MartletPath *path = &table->paths[number];
-    bool is_lookup = path->is_unique && planned(node, PLAN_EQUAL_COUNT) == path->column_count;
-    const char *extent = is_lookup ? "lookup" : plan->fdw_exprs ? "range" : "scan";
-    const char *method = number > 0        ? psprintf("index %s using %s", extent, path->name)
-                         : plan->fdw_exprs ? psprintf("key %s", extent)
-                                           : "full scan";
-    if (is_count(node)) method = psprintf("count of %s by %s", table->name, method);
+    bool is_lookup = path->is_unique && planned(plan, PLAN_EQUAL_COUNT) == path->column_count;
+    bool is_bounded = path_value_count(plan) > 0;
+    const char *extent = is_lookup ? "lookup" : is_bounded ? "range" : "scan";
+    const char *method = number > 0   ? psprintf("index %s using %s", extent, path->name)
+                         : is_bounded ? psprintf("key %s", extent)
+                                      : "full scan";
+    ScanKind kind = planned(plan, PLAN_KIND);
+    if (kind != SCAN_OF_ROWS)
+        method = psprintf("%s of %s by %s", kind == SCAN_FOR_COUNT ? "count" : "aggregates",
+                          table->name, method);
     ExplainPropertyText("Martlet",
-                        planned(node, PLAN_IS_REVERSE) ? psprintf("%s, backward", method) : method,
+                        planned(plan, PLAN_IS_REVERSE) ? psprintf("%s, backward", method) : method,
                         es);
     explain_conditions(node, path, es);
-    if (planned(node, PLAN_LIMIT))
-        ExplainPropertyInteger("Martlet Limit", NULL, planned(node, PLAN_LIMIT), es);
+    explain_filters(plan, ((TableScan *)node->fdw_state)->table, es);
+    if (kind == SCAN_FOR_AGGREGATES) ExplainPropertyText("Martlet Fallback", "the plan below", es);
+    if (planned(plan, PLAN_LIMIT))
+        ExplainPropertyInteger("Martlet Limit", NULL, planned(plan, PLAN_LIMIT), es);
 }
 
 // The scan sees all writes of the transaction so far.

@@ -115,6 +115,12 @@ MartletCell cell_of(const Column *column, Datum value, bool is_null) {
     }
 }
 
+MartletCell condition_cell(Oid type, Datum value, bool is_null) {
+    Column column = {.type = getBaseType(type), .modifier = -1};
+    column.encoding = encoding_of(column.type, InvalidOid);
+    return cell_of(&column, value, is_null);
+}
+
 MartletCell *cells_of(const Table *table, TupleTableSlot *slot) {
     MartletCell *cells = palloc(sizeof(MartletCell) * table->description.column_count);
     slot_getallattrs(slot);
@@ -162,7 +168,7 @@ static Datum numeric_datum(const Column *column, const char *text) {
     return fitted;
 }
 
-static Datum datum_of(const Column *column, const MartletCell *cell) {
+Datum datum_of(const Column *column, const MartletCell *cell) {
     if (cell->kind == CELL_INTEGER) return integer_datum(column, cell->integer);
     if (column->encoding == AS_BYTES || (column->encoding == AS_TEXT && column->modifier < 0))
         return PointerGetDatum(cstring_to_text_with_len(cell->bytes, cell->length));

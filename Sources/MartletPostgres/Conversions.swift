@@ -71,7 +71,13 @@ func exported(_ texts: [Bytes]) throws(SQLError) -> MartletTexts {
 }
 
 func exported(_ row: StoredRow, of table: Table, columns: [Int]) throws(SQLError) -> MartletRow {
-    let cells = try exported(try table.decode(row, columns: columns)) { cell throws(SQLError) in
+    MartletRow(
+        key: try exported(printable(row.key)),
+        cells: try exported(cells: try table.decode(row, columns: columns)))
+}
+
+func exported(cells: [Cell]) throws(SQLError) -> UnsafeMutablePointer<MartletCell> {
+    try exported(cells) { cell throws(SQLError) in
         switch cell {
         case .null: MartletCell()
         case .integer(let value):
@@ -81,7 +87,6 @@ func exported(_ row: StoredRow, of table: Table, columns: [Int]) throws(SQLError
                 kind: CELL_BYTES, integer: 0, bytes: try exported(bytes), length: bytes.count)
         }
     }
-    return MartletRow(key: try exported(printable(row.key)), cells: cells)
 }
 
 func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescription {
@@ -89,7 +94,8 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
     let columns = try exported(description.columns) { column throws(SQLError) in
         MartletColumn(
             name: try exported(column.name),
-            encoding: try exported(Bytes(column.encoding.rawValue.utf8)))
+            encoding: try exported(Bytes(column.encoding.rawValue.utf8)),
+            is_comparable: column.comparableType != nil)
     }
     let constraints = [.primary] + description.indexes.map(\.constraint)
     let paths = try exported(Array(zip(table.paths, constraints))) { pair throws(SQLError) in

@@ -37,6 +37,39 @@ func select(
     }
 }
 
+@_cdecl("martlet_scan_filter")
+func addFilter(
+    _ reference: MartletRef, _ column: Int32, _ operation: UnsafePointer<CChar>,
+    _ values: UnsafePointer<MartletCell>, _ count: Int32, _ needsWholeRows: Bool
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let scan = try backend.scan(reference).1
+        let filter = Filter(
+            column: Int(column), operation: String(cString: operation),
+            values: UnsafeBufferPointer(start: values, count: Int(count)).map(Cell.init))
+        scan.rows.add(filter, needing: needsWholeRows ? nil : scan.columns)
+    }
+}
+
+@_cdecl("martlet_scan_aggregate")
+func aggregateRows(
+    _ reference: MartletRef, _ outputs: UnsafePointer<MartletAggregate>, _ count: Int32,
+    _ result: UnsafeMutablePointer<MartletGroups>
+) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let aggregates = UnsafeBufferPointer(start: outputs, count: Int(count)).map {
+            Aggregate(
+                operation: $0.operation.map { String(cString: $0) },
+                column: $0.column < 0 ? nil : Int($0.column))
+        }
+        result.pointee = MartletGroups()
+        guard let groups = try backend.scan(reference).1.rows.groups(aggregates) else { return }
+        result.pointee = MartletGroups(
+            cells: try exported(cells: Array(groups.joined())), count: Int32(clamping: groups.count)
+        )
+    }
+}
+
 @_cdecl("martlet_scan_first_lookup")
 func firstLookup(_ reference: MartletRef) -> UInt64 {
     guard let statement = Backend.shared.statements[reference.statement], !statement.view.hasVersion

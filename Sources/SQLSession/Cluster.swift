@@ -56,7 +56,7 @@ package final class Cluster {
         try Self.body(of: try exchange([call])[0])
     }
 
-    /// Returns one reply for each call. None of them asks for a repetition.
+    /// Returns one reply for each call. Only that of an optional call may ask for a repetition.
     package func exchange(_ calls: [Call]) throws(SQLError) -> [Reply] {
         let replies = try repeatUntilAnswered(calls)
         // The token may have been rotated. It never changes while a write is uncertain. History:
@@ -88,18 +88,19 @@ package final class Cluster {
     private func repeatUntilAnswered(_ calls: [Call]) throws(SQLError) -> [Reply] {
         let deadline = transport.milliseconds + transport.timeoutMilliseconds
         let isWrite = calls.contains { $0.idempotencyKey != nil }
+        let work = calls.reduce(0) { $0 + $1.workMilliseconds }
         var (isUncertain, isDiskFull, reason, attempt, lasting) = (false, false, "", 0, 0)
         while !transport.isInterrupted, attempt == 0 || transport.milliseconds < deadline {
             let (node, round) = (nodes[current], min(attempt / nodes.count, 10))
-            let limit = transport.milliseconds + Limits.sqlFirstAttemptMilliseconds << round
+            let limit = transport.milliseconds + work + Limits.sqlFirstAttemptMilliseconds << round
             var requests = Bytes()
             for call in calls { call.append(to: &requests, for: node, token: token) }
             do throws(TransportFailure) {
                 let replies = try transport.exchange(
                     requests, count: calls.count, with: node,
                     until: nodes.count > 1 ? min(limit, deadline) : deadline)
-                guard let refusal = replies.first(where: { Self.isTemporary($0, isUncertain) })
-                else { return replies }
+                let first = zip(replies, calls).first { Self.isTemporary($0, to: $1, isUncertain) }
+                guard let refusal = first?.0 else { return replies }
                 let code = Self.member("code", of: refusal)
                 let didNothing = refusal.status == 429 || Self.codesWithoutEffect(refusal, code)
                 if isWrite, !didNothing { isUncertain = true }
@@ -143,9 +144,16 @@ package final class Cluster {
     }
 
     /// A node that refuses the credentials or the host name has not looked for a recorded outcome.
-    private static func isTemporary(_ reply: Reply, _ isUncertain: Bool) -> Bool {
+    private static func isTemporary(_ reply: Reply, to call: Call, _ isUncertain: Bool) -> Bool {
         if isUncertain { return ![200, 409, 410, 413].contains(reply.status) }
+        if call.isOptional {
+            return reply.status == 429 || (reply.status == 503 && !isOutdated(reply))
+        }
         return reply.status >= 500 || reply.status == 429 || reply.status == 408
+    }
+
+    private static func isOutdated(_ reply: Reply) -> Bool {
+        member("code", of: reply) == "store_outdated"
     }
 
     /// A proxy's 503 or 504 has no code, and promises nothing.

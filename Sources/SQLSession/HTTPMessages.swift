@@ -68,13 +68,17 @@ package struct NodeAddress: Hashable, Sendable {
     }
 }
 
-package struct Call: Equatable, Sendable {
+package struct Call: Hashable, Sendable {
     /// The path with its query.
     package var target: Bytes
     /// The JSON of a POST; nil for a GET.
     package var body: Bytes?
     /// Set for a write whose outcome matters.
     package var idempotencyKey: Bytes?
+    /// Whether the caller has another way, and prefers a refusal to a long wait.
+    var isOptional = false
+    /// How long a healthy node may work on it, beyond the usual.
+    var workMilliseconds = 0
 
     static func get(_ path: String, _ query: [(String, Bytes)] = []) -> Call {
         var target = Bytes(path.utf8)

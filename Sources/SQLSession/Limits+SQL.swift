@@ -39,6 +39,10 @@ extension Limits {
     static let sqlFirstAttemptMilliseconds = 3_000
     /// The longest pause between two attempts, in milliseconds: about one election.
     static let sqlRetryPauseMilliseconds = 500
+    /// Bytes of a query, beyond which rows are filtered locally: a node's limit for constants.
+    static let sqlQueryBytes = 1 << 20
+    /// The longest time for an aggregation, in milliseconds: the most that a request may ask for.
+    static let sqlAggregateMilliseconds = 600_000
     /// Bytes of a response: a full page whose every byte is escaped, with room for its members.
     static let sqlResponseBytes = 128 << 20
     /// Bytes of a token file: many times a token, and a small part of a request's header.

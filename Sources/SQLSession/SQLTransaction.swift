@@ -11,7 +11,7 @@ package final class ReadView {
     /// The tables whose descriptions are known to be valid at this version.
     fileprivate var tables: [Key: Table] = [:]
     /// Recent small results. A subquery repeats its scan for each outer row.
-    fileprivate var results: [Read: JSONObject] = [:]
+    fileprivate var results: [Call: JSONObject] = [:]
 
     package init() {}
 
@@ -76,14 +76,29 @@ package final class SQLTransaction {
     /// Runs a scan or a count on the stored keys.
     func read(_ read: Read, of table: Table?, in view: ReadView) throws(SQLError) -> JSONObject {
         guard let version = view.version else { return try begin(view, with: read, of: table) }
-        if let table, view.tables[table.descriptionKey] === table, let known = view.results[read] {
+        guard let result = try fetch(read.call(at: version), of: table, in: view, at: version)
+        else { throw .unexpectedResponse("no result") }
+        return result
+    }
+
+    /// Runs a query at the version of the view; nil if the cluster refuses it.
+    func query(_ call: Call, of table: Table, in view: ReadView) throws(SQLError) -> JSONObject? {
+        guard call.body?.count ?? 0 <= Limits.sqlQueryBytes else { return nil }
+        return try fetch(call, of: table, in: view, at: try fix(view))
+    }
+
+    private func fetch(
+        _ call: Call, of table: Table?, in view: ReadView, at version: UInt64
+    ) throws(SQLError) -> JSONObject? {
+        if let table, view.tables[table.descriptionKey] === table, let known = view.results[call] {
             return known
         }
-        let reply = try send([read], of: table, in: view, at: version)[0]
+        let reply = try send([call], of: table, in: view, at: version)[0]
+        if call.isOptional, reply.status != 200 { return nil }
         let result = try Cluster.body(of: reply)
         if reply.body.count <= Limits.sqlKeptResultBytes {
             if view.results.count == Limits.sqlKeptResults { view.results = [:] }
-            view.results[read] = result
+            view.results[call] = result
         }
         return result
     }
@@ -100,7 +115,8 @@ package final class SQLTransaction {
         guard let version = view.version else { return rows }
         for start in stride(from: 0, to: open.count, by: Limits.sqlLookupsAtOnce) {
             let part = open[start...].prefix(Limits.sqlLookupsAtOnce)
-            let replies = try send(part.map { .get(keys[$0]) }, of: table, in: view, at: version)
+            let calls = part.map { Read.get(keys[$0]).call(at: version) }
+            let replies = try send(calls, of: table, in: view, at: version)
             for (position, reply) in zip(part, replies) where !Self.isMissing(reply) {
                 rows[position] = try StoredRow(entry: try Cluster.body(of: reply))
             }
@@ -119,9 +135,8 @@ package final class SQLTransaction {
     }
 
     private func send(
-        _ reads: [Read], of table: Table?, in view: ReadView, at version: UInt64
+        _ calls: [Call], of table: Table?, in view: ReadView, at version: UInt64
     ) throws(SQLError) -> [Reply] {
-        let calls = reads.map { $0.call(at: version) }
         guard let table, view.tables[table.descriptionKey] !== table, !hasDefined(table) else {
             return try cluster.exchange(calls)
         }

@@ -11,6 +11,8 @@ struct RangeScan {
     private let isCleared: Bool
     private var rest: KeyRange?
     private var limit: Int
+    /// Lets the nodes leave out rows and columns, until they refuse it once.
+    var query: RowQuery?
 
     /// - Parameter prefix: the rows or the index that contain the range.
     init(
@@ -34,13 +36,9 @@ struct RangeScan {
         rest = nil
         var stored: [StoredRow] = []
         if !isCleared {
-            let page = try transaction.read(
-                .scan(covered, limit: limit, isReverse: isReverse), of: table, in: view)
-            guard let entries = page["entries"]?.array else {
-                throw .unexpectedResponse("a page without entries")
-            }
-            for entry in entries { stored.append(try StoredRow(entry: entry.object)) }
-            if page["next_cursor"] != nil {
+            let page = try storedPage(of: covered)
+            stored = page.rows
+            if page.hasMore {
                 guard let last = stored.last?.key, covered.contains(last) else {
                     throw .unexpectedResponse("a page that does not advance")
                 }
@@ -57,6 +55,23 @@ struct RangeScan {
             value.map { StoredRow(key: key, value: $0, version: nil) }
         }
         return stored.sorted { isReverse ? $1.key < $0.key : $0.key < $1.key }
+    }
+
+    private mutating func storedPage(
+        of range: KeyRange
+    ) throws(SQLError) -> (rows: [StoredRow], hasMore: Bool) {
+        if let page = try query?.page(of: range, limit: limit, in: transaction, view: view) {
+            return page
+        }
+        query = nil
+        let page = try transaction.read(
+            .scan(range, limit: limit, isReverse: isReverse), of: table, in: view)
+        guard let entries = page["entries"]?.array else {
+            throw .unexpectedResponse("a page without entries")
+        }
+        var rows: [StoredRow] = []
+        for entry in entries { rows.append(try StoredRow(entry: entry.object)) }
+        return (rows, page["next_cursor"] != nil)
     }
 
     private static func split(
@@ -97,6 +112,7 @@ package final class RowScan {
     private var keys: [Key] = []
     private var ranges: [KeyRange] = []
     private var isStarted = false
+    private var query: RowQuery
     private var current: RangeScan?
     /// Entries whose rows have not been read, and rows that have not been returned.
     private var entries: ArraySlice<StoredRow> = []
@@ -116,6 +132,7 @@ package final class RowScan {
         self.command = command
         self.isReverse = isReverse
         firstPage = limit ?? Limits.sqlFirstPageEntries
+        query = RowQuery(table: table)
     }
 
     /// Adds the rows whose first columns have these values, and whose next one is within bounds.
@@ -136,6 +153,25 @@ package final class RowScan {
         // A bound is only that long if every key with these values would be too long to store.
         let length = max(range.start.bytes.count, range.end?.bytes.count ?? 0)
         if !range.isEmpty, length <= Limits.keyBytes { ranges.append(range) }
+    }
+
+    /// Lets the nodes skip rows. Others that fail the filter may still be returned. Call it after
+    /// `select`.
+    /// - Parameter columns: all that is needed of a row, or nil for its whole value and version.
+    package func add(_ filter: Filter, needing columns: [Int]?) {
+        if filter.selectsNothing { (keys, ranges) = ([], []) }
+        query.filters.append(filter)
+        query.columns = columns
+    }
+
+    /// Aggregates the selected rows that pass the filters; nil if the caller has to do that.
+    package func groups(_ outputs: [Aggregate]) throws(SQLError) -> [[Cell]]? {
+        guard !isIndex, keys.isEmpty, ranges.count == 1,
+            !transaction.buffer.isCleared(path.prefix, before: command),
+            transaction.buffer.changes(in: ranges[0], before: command).isEmpty
+        else { return nil }
+        transaction.noteRead(.count(ranges[0]), of: table)
+        return try query.groups(outputs, of: ranges[0], in: transaction, view: view)
     }
 
     /// The key, if the scan is a lookup of one row by its key.
@@ -187,11 +223,16 @@ package final class RowScan {
             keys.removeLast(part.count)
             return try transaction.get(part, of: table, in: view, before: command).compactMap { $0 }
         }
-        if let page = try current?.nextPage() { return page }
+        if let page = try current?.nextPage() {
+            guard current?.query != nil, query.columns == nil else { return page }
+            keys = page.reversed().map(\.key)
+            return []
+        }
         guard let range = ranges.popLast() else { return nil }
         current = RangeScan(
             range, under: path.prefix, of: table, in: transaction, view: view, before: command,
             isReverse: isReverse, firstPage: firstPage)
+        if !query.filters.isEmpty, !isIndex, !isReverse { current?.query = query }
         return []
     }
 

@@ -11,6 +11,8 @@ package struct TableDescription: Sendable {
         package let isNotNull: Bool
         /// The name of the sequence of a serial or identity column.
         let sequence: Bytes?
+        /// The type under which a node compares and groups the values as PostgreSQL does.
+        package private(set) var comparableType: Bytes?
         fileprivate let json: JSON
 
         fileprivate init?(_ json: JSON) {
@@ -22,6 +24,14 @@ package struct TableDescription: Sendable {
             self.json = json
             isNotNull = object["not_null"]?.bool == true
             sequence = object["sequence"]?.object?["name"]?.string
+            let type = object["type"]?.string
+            switch encoding {
+            case .integer, .boolean, .date, .timestamp, .text, .padded, .bytes:
+                comparableType = type
+            // A node needs a precision.
+            case .decimal: comparableType = type?.last == ascii(")") ? type : nil
+            case .float32, .float64, .json, .label, .other: break
+            }
         }
     }
 

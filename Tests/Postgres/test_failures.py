@@ -58,6 +58,13 @@ class Relay(BaseHTTPRequestHandler):
     def refuse(self):
         self.answer(403, b"{}")
 
+    def be_outdated(self):
+        self.close_connection = False
+        if self.path.startswith("/v1/query"):
+            self.answer(503, b'{"code":"store_outdated"}')
+        else:
+            self.forward()
+
     def forward(self):
         self.close_connection = False
         self.answer(*request(*self.call))
@@ -192,6 +199,12 @@ def test_subquery_does_not_fetch_a_small_table_for_each_row(sql, proxy):
     assert len(proxy.disturbed) < 5
     sql.run("DELETE FROM counter WHERE id = 1")
     assert sql.value(query) == "1176"
+
+
+def test_rows_are_read_if_a_store_cannot_query(sql, proxy):
+    proxy.faults += [Relay.be_outdated] * 100
+    assert sql.value("SELECT sum(id) FROM counter WHERE n = 0") == "1"
+    assert sum(path.startswith("/v1/query") for _, path, _, _ in proxy.disturbed) == 2
 
 
 def interrupt(sql, proxy, statement, commits):

@@ -55,6 +55,8 @@ typedef struct {
 
 typedef struct {
     const char *name, *encoding;
+    // Whether the nodes can compare and group its values.
+    bool is_comparable;
 } MartletColumn;
 
 // The id is valid until the end of the transaction. The first path is the row key.
@@ -93,6 +95,18 @@ typedef struct {
     const char *NULLABLE key;
     MartletCell *NULLABLE cells;
 } MartletRow;
+
+// Without an operation the rows are grouped by the column. A count of rows has the column -1.
+typedef struct {
+    const char *NULLABLE operation;
+    int column;
+} MartletAggregate;
+
+// The cells of one group after the other, or none if the cluster has refused the aggregation.
+typedef struct {
+    MartletCell *NULLABLE cells;
+    int count;
+} MartletGroups;
 
 typedef enum {
     ROW_UNCHANGED,
@@ -172,6 +186,10 @@ bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOption
                        MartletRef *scan);
 bool martlet_scan_select(MartletRef scan, const MartletCell *values, int count, MartletBound lower,
                          MartletBound upper);
+bool martlet_scan_filter(MartletRef scan, int column, const char *operation,
+                         const MartletCell *values, int count, bool needs_whole_rows);
+bool martlet_scan_aggregate(MartletRef scan, const MartletAggregate *outputs, int count,
+                            MartletGroups *groups);
 // Returns the hash of the key if the scan looks up one row as the statement's first read, or 0.
 uint64_t martlet_scan_first_lookup(MartletRef scan);
 bool martlet_scan_next(MartletRef scan, MartletRow *row);

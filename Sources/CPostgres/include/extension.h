@@ -34,6 +34,7 @@
 
 // Module.c
 extern int batch_rows;
+extern bool pushes_down;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);
@@ -75,6 +76,9 @@ typedef struct {
 extern const char *const encoding_names[];
 Encoding encoding_of(Oid type, Oid collation);
 MartletCell cell_of(const Column *column, Datum value, bool is_null);
+// A value of a condition has the encoding of its column, but may have another type.
+MartletCell condition_cell(Oid type, Datum value, bool is_null);
+Datum datum_of(const Column *column, const MartletCell *cell);
 MartletCell *cells_of(const Table *table, TupleTableSlot *slot);
 void fill_slot(const Table *table, const MartletRow *row, TupleTableSlot *slot);
 
@@ -115,21 +119,7 @@ void note_local_write(Oid relation);
 void note_local_rows(void);
 void refuse_after_local_write(void);
 
-// Planner.c and Scans.c. These are the members of a ForeignScan's fdw_private. Its fdw_exprs are
-// the values of the first columns of the path, and then the bounds of the next one.
-enum {
-    PLAN_RELATION,
-    PLAN_PATH,
-    PLAN_EQUAL_COUNT,
-    PLAN_LIST_POSITION,  // the value that is an array of alternatives, or -1
-    PLAN_LOWER_STRATEGY, // a B-tree strategy, or 0
-    PLAN_UPPER_STRATEGY,
-    PLAN_IS_REVERSE,
-    PLAN_LIMIT,
-    PLAN_IS_EXACT,    // the path selects exactly the rows that the conditions select
-    PLAN_FIRST_COLUMN // from here on the numbers of the needed attributes
-};
-
+// Planner.c and Scans.c; see also plans.h.
 void add_planner_callbacks(FdwRoutine *routine);
 void add_scan_callbacks(FdwRoutine *routine);
 MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns, int count);

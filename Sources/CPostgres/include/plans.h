@@ -1,0 +1,105 @@
+// What the files that plan and execute a scan share.
+#ifndef MARTLET_PLANS_H
+#define MARTLET_PLANS_H
+
+#include "extension.h"
+
+#include "access/stratnum.h"
+#include "commands/explain.h"
+
+#pragma GCC visibility push(hidden)
+
+// A ForeignScan's fdw_private has three lists of integers: the members below, a column and a Test
+// for each filter, and the outputs. These are the numbers of the needed attributes, or for an
+// aggregation a column and a Function for each result. Its fdw_exprs are the values of the first
+// columns of the path, the bounds of the next one, and a value for each filter.
+enum {
+    PLAN_RELATION,
+    PLAN_KIND,
+    PLAN_PATH,
+    PLAN_EQUAL_COUNT,
+    PLAN_LIST_POSITION,  // the value that is an array of alternatives, or -1
+    PLAN_LOWER_STRATEGY, // a B-tree strategy, or 0
+    PLAN_UPPER_STRATEGY,
+    PLAN_IS_REVERSE,
+    PLAN_LIMIT,
+    PLAN_IS_EXACT, // the path selects exactly the rows that the conditions select
+    PLAN_MEMBERS
+};
+
+typedef enum { SCAN_OF_ROWS, SCAN_FOR_COUNT, SCAN_FOR_AGGREGATES } ScanKind;
+
+static inline int planned(const ForeignScan *plan, int member) {
+    return list_nth_int(linitial(plan->fdw_private), member);
+}
+static inline List *planned_filters(const ForeignScan *plan) { return lsecond(plan->fdw_private); }
+static inline List *planned_outputs(const ForeignScan *plan) { return lthird(plan->fdw_private); }
+// How many of the expressions belong to the path.
+static inline int path_value_count(const ForeignScan *plan) {
+    return list_length(plan->fdw_exprs) - list_length(planned_filters(plan)) / 2;
+}
+
+// The first five are the strategies of a B-tree.
+typedef enum {
+    TEST_NOT_EQUAL = BTMaxStrategyNumber + 1,
+    TEST_IN,
+    TEST_PREFIX,
+    TEST_NULL,
+    TEST_NOT_NULL,
+} Test;
+
+// A comparison of a column with a value that is fixed during a scan.
+typedef struct {
+    Expr *value;
+    int strategy; // or TEST_NOT_EQUAL
+    bool is_list;
+    Oid collation;
+} Condition;
+
+// How a table is read.
+typedef struct {
+    ScanKind kind;
+    int path, list_position, lower_strategy, upper_strategy;
+    List *values;
+    Expr *lower, *upper;
+    // The conditions that the path and the filters fulfil exactly.
+    List *clauses;
+    bool is_reverse;
+    List *filters, *filter_values;
+    // For a count or an aggregation: its results, their Functions, and the conditions of HAVING.
+    List *results, *outputs, *having;
+} Access;
+
+// Planner.c
+bool is_column(Node *node, RelOptInfo *rel, const Column *column);
+bool is_comparison(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
+                   Condition *result);
+// Returns NULL if the path may lack a selected row.
+Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int path, List *clauses);
+bool is_exact(RelOptInfo *rel, const Access *access, List *clauses);
+bool is_lookup(const Table *table, const Access *access);
+// How many entries a scan reads.
+double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
+                       Cost *total);
+
+// Filters.c
+// Whether a query to the nodes pays for a scan with these values.
+bool suits_query(PlannerInfo *root, RelOptInfo *rel, const Access *access);
+// The position of a column in the description, or -1 for any other expression.
+int position_of(Node *node, RelOptInfo *rel);
+// Returns the share of the scanned rows that the filters probably pass.
+Selectivity add_filters(PlannerInfo *root, RelOptInfo *rel, Access *access);
+bool needs_whole_rows(const Table *table, List *attributes);
+void send_filters(ForeignScanState *node, MartletRef scan, List *values, bool needs_whole_rows);
+void explain_filters(const ForeignScan *plan, const Table *table, ExplainState *es);
+const char *value_for_explain(Node *value);
+
+// Aggregates.c
+void add_aggregate_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *input,
+                        RelOptInfo *output, void *extra);
+// Fills `groups` with tuples in the given context. Returns false if PostgreSQL has to aggregate.
+bool fetch_groups(ForeignScanState *node, const Table *table, MartletRef scan,
+                  MemoryContext context, List **groups);
+
+#pragma GCC visibility pop
+#endif
