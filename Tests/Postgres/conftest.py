@@ -2,9 +2,12 @@
 
 import itertools
 import os
+import threading
+from http.server import ThreadingHTTPServer
 
 import pytest
 from nodes import Node
+from relay import Relay
 from servers import Server
 from sessions import Session, wait_until
 
@@ -37,6 +40,19 @@ def other(schema, second_server):
     """A session of a second server that has attached the same schema."""
     with second_server.attached(schema, os.environ["MARTLET_URL"]) as session:
         yield session
+
+
+@pytest.fixture
+def proxy(sql, schema):
+    """Stands between `sql` and the node, whose table `counter` has the row (1, 0)."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
+        server.faults, server.disturbed = [], []
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        sql.attach(schema, f"http://127.0.0.1:{server.server_port}")
+        sql.run("CREATE TABLE counter (id int PRIMARY KEY, n int)")
+        sql.run("INSERT INTO counter VALUES (1, 0)")
+        yield server
+        server.shutdown()
 
 
 @pytest.fixture

@@ -1,11 +1,12 @@
-"""TLS between PostgreSQL and the nodes, and the privileges of roles."""
+"""TLS and tokens between PostgreSQL and the nodes, and the privileges of roles."""
 
+import json
 import os
 import subprocess
 
 import pytest
 from servers import private_folder
-from sessions import Session
+from sessions import Session, request
 
 KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
 
@@ -73,6 +74,43 @@ def test_file_without_a_token(sql, schema, text):
     error = sql.error(f"CALL martlet.attach('{schema}', '{url}', token_file => '{path}')")
     assert error.state == "F0000"
     assert not text or text not in str(error)
+
+
+def test_tokens(start_node, schema):
+    def put(name, body, admin=None):
+        headers = {"Content-Type": "application/json"}
+        headers |= {"Authorization": f"Bearer {admin}"} if admin else {}
+        status, text = request("PUT", f"/v1/tokens/{name}", json.dumps(body), headers, node.url)
+        assert status in (200, 201), text
+        return json.loads(text).get("secret")
+
+    def rights(may_write):
+        right = {"space": "kv", "prefix": f"{schema}/", "read": True, "write": may_write}
+        return {"rights": [right]}
+
+    node, path = start_node(), private_folder() / "token"
+    admin = put("admin", {"role": "admin"})
+    path.write_text(put("sql", rights(True), admin) + "\n")
+    with Session() as sql:
+        error = sql.error(f"CALL martlet.attach('{schema}', '{node.url}')")
+        assert (error.state, "token_file" in error.hint) == ("42501", True)
+        assert sql.outcome(f"CALL martlet.attach('more', '{node.url}', '{path}')") == "42501"
+        sql.run(f"CALL martlet.attach('{schema}', '{node.url}', token_file => '{path}')")
+        sql.run(f"SET search_path = {schema}")
+        # Each kind of request stays within the prefix.
+        sql.run("CREATE TABLE t (id serial PRIMARY KEY, v int UNIQUE); CREATE TABLE u (a int)")
+        sql.run("BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE t; INSERT INTO t (v) VALUES (7); COMMIT")
+        sql.run("SELECT setval('t_id_seq', 5), martlet.check('t'); REINDEX TABLE t; DROP TABLE u")
+        assert sql.value("SELECT sum(v) + (SELECT count(*) FROM t) FROM t") == "8"
+
+        sql.run("BEGIN; UPDATE t SET v = 8")
+        path.write_text(put("sql", {"rotate": True}, admin))
+        sql.run("COMMIT")
+        put("sql", rights(False), admin)
+        assert sql.value("SELECT id FROM t WHERE v = 8") == "1"
+        error = sql.error("DELETE FROM t")
+        assert error.state == "42501"
+        assert "mlt_" not in str(error) + str(sql.run("TABLE pg_foreign_server"))
 
 
 def test_privileges_of_roles(sql, schema):

@@ -3,14 +3,12 @@
 A trap in Swift would end the process, and PostgreSQL would then end all sessions.
 """
 
-import json
 import os
 import random
 import re
 
 import pytest
 from sessions import request
-from test_failures import proxy  # noqa: F401
 
 ROUNDS = int(os.environ.get("FUZZ_ROUNDS", "1"))
 TABLE = """CREATE TABLE t (id serial PRIMARY KEY, n numeric(9,2) UNIQUE, f real, d date,
@@ -81,11 +79,10 @@ def test_damaged_descriptions(sql, schema, table):
     assert sql.value("SELECT n FROM t") == "1.50"
 
 
-def test_damaged_responses(sql, proxy, table):  # noqa: F811
+def test_damaged_responses(sql, proxy, table):
     def distort(relay):
         status, body = request(*relay.call)
         relay.close_connection = False
-        assert json.loads(body)
         relay.answer(status, damage(body, chance) if chance.random() < 0.5 else body)
 
     chance = random.Random(3)

@@ -1,0 +1,67 @@
+"""A proxy's handler that loses, cuts or replaces what passes between PostgreSQL and a node."""
+
+from http.server import BaseHTTPRequestHandler
+
+from sessions import PATIENCE, request
+
+
+class Relay(BaseHTTPRequestHandler):
+    """Forwards a request to the node, or applies the proxy's next fault to it."""
+
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def relay(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        headers = {name: value for name, value in self.headers.items() if name.lower() != "host"}
+        self.call = (self.command, self.path, body, headers)
+        try:
+            fault = self.server.faults.pop(0)
+        except IndexError:
+            self.answer(*request(*self.call))
+        else:
+            self.close_connection = True
+            self.server.disturbed.append(self.call)
+            fault(self)
+
+    do_GET = do_POST = relay
+
+    def answer(self, status, body):
+        head = f"HTTP/1.1 {status} Relayed\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.wfile.write(head.encode() + body)
+
+    def lose_request(self):
+        pass
+
+    def lose_response(self):
+        assert request(*self.call)[0] == 200
+
+    def cut_response(self):
+        self.lose_response()
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 50\r\n\r\n{")
+
+    def garble_response(self):
+        self.lose_response()
+        self.wfile.write(b"\x00\xff not HTTP\r\n\r\n")
+
+    def time_out_as_gateway(self):
+        self.lose_response()
+        self.answer(504, b"<html>Gateway Timeout</html>")
+
+    def refuse(self):
+        self.answer(403, b"{}")
+
+    def be_outdated(self):
+        self.close_connection = False
+        if self.path.startswith("/v1/query"):
+            self.answer(503, b'{"code":"store_outdated"}')
+        else:
+            self.forward()
+
+    def forward(self):
+        self.close_connection = False
+        self.answer(*request(*self.call))
+
+    def stay_silent(self):
+        self.connection.settimeout(PATIENCE)
+        self.rfile.read()
