@@ -21,5 +21,6 @@ struct KvCommand: ParsableCommand {
             TouchCommand<VersionedOptions>.self,
             IncrementCommand<VersionedOptions>.self, ExportCommand<VersionedOptions>.self,
             ImportCommand<VersionedOptions>.self, UndoCommand.self, KvTxnCommand.self,
+            WatchCommand.self, LockCommand.self,
         ])
 }
