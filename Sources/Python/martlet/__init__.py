@@ -12,6 +12,7 @@ from ._errors import (
     AccessDenied,
     Conflict,
     DiskFull,
+    HistoryLost,
     InvalidRequest,
     KeyNotFound,
     LockLost,
@@ -45,10 +46,13 @@ from ._operations import (
 )
 from ._transaction import Transaction
 from ._values import Entry
+from ._watch import Change, Commit, Watch
 
 __all__ = [
     "AccessDenied",
+    "Change",
     "Client",
+    "Commit",
     "Compare",
     "Conflict",
     "Count",
@@ -57,6 +61,7 @@ __all__ = [
     "DiskFull",
     "Entry",
     "Get",
+    "HistoryLost",
     "Increment",
     "InvalidRequest",
     "KeyNotFound",
@@ -82,5 +87,6 @@ __all__ = [
     "TypeMismatch",
     "Unavailable",
     "UntrustedCertificate",
+    "Watch",
     "snapshot",
 ]

@@ -26,6 +26,7 @@ from ._values import (
     to_flag,
     to_integer,
 )
+from ._watch import Watch
 
 DEFAULT_URL: Final = "http://127.0.0.1:7171"
 #: The entries that a scan requests at a time.
@@ -141,6 +142,29 @@ class Client:
         """Returns the number of keys in a range."""
         query = {**KeyRange.of(prefix, start, end).fields, **_at(at)}
         return int(self._get("/v1/count", query)["count"])
+
+    def watch(
+        self,
+        prefix: Data | None = None,
+        *,
+        key: Data | None = None,
+        start: Data | None = None,
+        end: Data | None = None,
+        since: int | None = None,
+        previous: bool = False,
+        keys_only: bool = False,
+    ) -> Watch:
+        """Returns the transactions that change a key or a range after the version `since`, or
+        after this call: in order, each once and whole."""
+        if key is None:
+            query = KeyRange.of(prefix, start, end).fields
+        elif prefix is None and start is None and end is None:
+            query = encode("key", key)
+        else:
+            raise ValueError("Give a key or a range, but not both.")
+        query["previous"] = str(to_flag(previous, "previous")).lower()
+        query["keys_only"] = str(to_flag(keys_only, "keys_only")).lower()
+        return Watch(self, query, self.version() if since is None else to_integer(since, "since"))
 
     # Writes
 

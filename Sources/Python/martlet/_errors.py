@@ -54,6 +54,10 @@ class SnapshotExpired(MartletError):
     """The version is older than the history that the cluster keeps."""
 
 
+class HistoryLost(SnapshotExpired):
+    """A watch is further behind than the history that the cluster keeps."""
+
+
 class NotANumber(MartletError):
     """An operation needs an integer, and the key has another value."""
 
@@ -104,6 +108,7 @@ class LockLost(MartletError):
 
 
 _BY_CODE: dict[str, type[MartletError]] = {
+    "history_lost": HistoryLost,
     "key_not_found": KeyNotFound,
     "key_too_large": TooLarge,
     "not_a_number": NotANumber,

@@ -7,6 +7,7 @@ So the holder considers the lock lost before another client can take it.
 from __future__ import annotations
 
 import logging
+import math
 import os
 import threading
 import time
@@ -16,10 +17,11 @@ from typing import TYPE_CHECKING, Final
 
 from . import _supervisor
 from ._errors import LockLost, LockTimeout, MartletError
-from ._operations import Compare, Delete, Put, Touch
+from ._operations import Compare, Delete, Get, Put, Touch
 from ._supervisor import now
 from ._transport import jitter
-from ._values import Data, show, to_bytes, to_integer
+from ._values import Data, Entry, show, to_bytes, to_integer
+from ._watch import WAIT_SECONDS_MAX
 
 if TYPE_CHECKING:
     from ._client import Client
@@ -29,8 +31,13 @@ if TYPE_CHECKING:
 VALID_SHARE: Final = 0.9
 #: The pause between renewals, and the timeout of each, as a share of the time to live.
 RENEWAL_SHARE: Final = 0.25
-#: The mean pause between two checks of a lock that another client holds, in seconds.
+#: The pause after a failed renewal, and the mean pause between two checks of a lock if the nodes
+#: cannot wait for its change, in seconds.
 POLL_SECONDS: Final = 0.1
+#: The timeout of a wait for a change, in seconds. After a failure the lock is simply read again.
+WATCH_TIMEOUT_SECONDS: Final = 1
+#: A version is the cluster's time in milliseconds, followed by a counter of so many bits.
+COUNTER_BITS: Final = 18
 
 _log = logging.getLogger("martlet")
 
@@ -70,14 +77,20 @@ class Lock:
             raise RuntimeError("A Lock serves one with statement. Call Client.lock again.")
         self._is_used = True
         deadline = time.monotonic() + self._wait
-        while not self._take():
+        while True:
+            # Waiting clients only read, because the cluster records each write's outcome for a day.
+            state = self._client.txn(then=[Get(self.key)])
+            holder = state.results[0]
+            if holder is None and self._take():
+                break
             remaining = deadline - time.monotonic()
             if remaining <= 0:
                 raise LockTimeout(
                     f"Another client holds the lock {show(self.key)}. "
                     "Try again later, or give a longer wait=."
                 )
-            time.sleep(min(remaining, jitter.uniform(0.5, 1.5) * POLL_SECONDS))
+            if holder is not None and not self._await_change(holder, state.version, remaining):
+                time.sleep(min(remaining, jitter.uniform(0.5, 1.5) * POLL_SECONDS))
         self._renewer.start()
         return self
 
@@ -115,10 +128,24 @@ class Lock:
             raise self._lost()
         return status
 
-    def _take(self) -> bool:
-        # Waiting clients only read, because the cluster records each write's outcome for a day.
-        if self._client.get(self.key) is not None:
+    def _await_change(self, holder: Entry, version: int, remaining: float) -> bool:
+        """Returns False if no node has waited: for less than a second, or as an older program."""
+        wait = int(min(remaining, WAIT_SECONDS_MAX))
+        if holder.expires_at is not None:
+            # The event of an expiry may be seconds late.
+            life = holder.expires_at.timestamp() - (version >> COUNTER_BITS) / 1000
+            wait = min(wait, max(1, math.ceil(life)))
+        if wait == 0:
             return False
+        client = self._client.with_timeout(WATCH_TIMEOUT_SECONDS)
+        try:
+            client.watch(key=self.key, since=version, keys_only=True).poll(wait)
+        except MartletError as error:
+            _log.debug("The lock %s cannot be watched: %s", show(self.key), error)
+            return False
+        return True
+
+    def _take(self) -> bool:
         began = now()
         put = Put(self.key, self._owner, ttl=self._ttl)
         taken = self._client.txn([Compare(self.key, exists=False)], [put])

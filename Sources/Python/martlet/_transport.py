@@ -84,10 +84,16 @@ class Request:
     idempotency_key: str | None = None
     #: When the request was made, in seconds since 1970.
     created: float = field(default_factory=time.time)
+    #: The seconds for which the node may wait for an event. They are added to the timeout.
+    wait: int = 0
 
     @staticmethod
     def get(path: str, query: Json | None = None) -> Request:
         return Request("GET", _target(path, query))
+
+    @staticmethod
+    def long_poll(path: str, query: Json, wait: int) -> Request:
+        return Request("GET", _target(path, {**query, "wait_seconds": wait}), wait=wait)
 
     @staticmethod
     def write(method: str, path: str, body: Json | None, query: Json | None = None) -> Request:
@@ -140,6 +146,7 @@ class Transport:
         first = self._current
         order = [(first + step) % len(self.nodes) for step in range(len(self.nodes))]
         error: MartletError | None = None
+        latest = deadline + request.wait
         for pause in pauses():
             for index in list(order):
                 remaining = deadline - time.monotonic()
@@ -147,6 +154,8 @@ class Transport:
                     break
                 seconds = max(min(limit, remaining), ATTEMPT_SECONDS_MIN)
                 outcome = self._attempt(self.nodes[index], request, seconds)
+                # The time that a long poll has waited leaves the timeout to the other attempts.
+                deadline = min(time.monotonic() + remaining, latest)
                 if not isinstance(outcome, _Failure):
                     self._current = index
                     return outcome
@@ -179,7 +188,7 @@ class Transport:
         if request.idempotency_key is not None:
             headers["Idempotency-Key"] = request.idempotency_key
         try:
-            connection = node.take(seconds)
+            connection = node.take(seconds + request.wait)
         except ssl.SSLCertVerificationError as cause:
             message = (
                 f"The certificate of {node.url} is not trusted: {cause.verify_message}. Check the "
