@@ -27,3 +27,17 @@ def check_examples(page, url, folder, python=sys.executable, env=None):
     )
     assert done.returncode == 0, done.stderr
     assert done.stdout == "".join(blocks(page, "text")) != ""
+
+
+def check_console(page, programs):
+    """The `$` lines of the console blocks form one script, and the other lines are its output,
+    with … for any text."""
+    text = "".join(blocks(page, "console")).replace("http://127.0.0.1:7171", programs.url)
+    steps = re.findall(r"(?m)^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", text)
+    assert steps
+    script = "".join(f"{command}\necho '<end>'\n" for command, _ in steps)
+    outputs = programs.run("bash", "-c", f"exec 2>&1\n{script}").text.split("<end>\n")
+    for (command, expected), output in zip(steps, outputs, strict=False):
+        pattern = re.escape(" ".join(expected.split())).replace("…", ".*")
+        assert re.fullmatch(pattern, " ".join(output.split())), f"{command}\n{output}"
+    assert len(outputs) == len(steps) + 1

@@ -1,0 +1,7 @@
+"""The examples of docs/watch.md, as a reader types them."""
+
+from pages import check_console
+
+
+def test_the_page_shows_what_happens(programs):
+    check_console("watch.md", programs)
