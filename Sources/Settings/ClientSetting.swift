@@ -6,6 +6,8 @@ package enum ClientSetting: String, CaseIterable, Hashable, Sendable {
     case url
     case timeout
     case tlsCA = "tls_ca"
+    /// A node that joins a cluster reads this setting too.
+    case tokenFile = "token_file"
 
     package var variable: String { SettingName.variablePrefix + rawValue.uppercased() }
 

@@ -35,6 +35,7 @@ enum FamiliarWords {
         ("--data-dir", ["--data", "--dir", "--db", "--path", "--data-path"]),
         ("--tls-cert", ["--cert", "--cert-file"]), ("--tls-key", ["--key", "--key-file"]),
         ("--tls-ca", ["--ca", "--cacert", "--ca-cert", "--ca-file", "--trusted-ca-file"]),
+        ("--token-file", ["--token", "--user", "--password", "--auth"]),
         ("--cores", ["--cpus", "--threads", "--workers"]),
         ("--join", ["--peers", "--cluster", "--retry-join"]),
         ("--ttl", ["--ex", "--expire", "--expires", "--expiry", "--lease"]),
@@ -82,6 +83,8 @@ enum FamiliarWords {
     private static func corrected(
         _ arguments: [String], _ familiar: String, to option: String
     ) -> String? {
+        // The value of the other option is a secret, which no message may repeat.
+        if option == "--token-file" { return "--token-file FILE   # a file with the secret" }
         guard (hosts + ports).contains(familiar) else {
             return line(
                 arguments.map {

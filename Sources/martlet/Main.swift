@@ -38,7 +38,8 @@ struct Martlet: AsyncParsableCommand {
             TxnCommand.self,
             BackupCommand.self, VerifyCommand.self, RestoreCommand.self,
             StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
-            UndrainCommand.self, MovesCommand.self, SettingsCommand.self, RecoverCommand.self,
+            UndrainCommand.self, MovesCommand.self, SettingsCommand.self, TokenCommand.self,
+            RecoverCommand.self,
             StatusCommand.self, HealthcheckCommand.self, DoctorCommand.self, ConfigCommand.self,
             BenchCommand.self, VersionCommand.self, CompletionCommand.self,
         ])

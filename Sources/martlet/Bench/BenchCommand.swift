@@ -70,6 +70,7 @@ struct BenchCommand: AsyncParsableCommand {
     @Option(help: "What is at the URL: martlet, etcd, webdis, or file (GET of the URL itself).")
     var target = LoadTarget.martlet
 
+    @OptionGroup var token: TokenFileOptions
     @OptionGroup var trusted: TrustOptions
 
     @Flag(help: "Accept any certificate of the node.") var insecure = false
@@ -156,6 +157,10 @@ struct BenchCommand: AsyncParsableCommand {
         plan.options.version = http == 2 ? .http2 : .http1
         if !insecure { try trusted.check() }
         plan.options.trust = insecure ? .anyone : trusted.trust
+        // Another kind of server gets a token only if the option itself names it.
+        if target == .martlet || token.tokenFile != nil {
+            plan.options.authorization = try token.authorization()
+        }
         plan.target = target
         plan.workload = workload
         plan.distribution = distribution

@@ -60,8 +60,9 @@ struct NodeArgument: ParsableArguments {
     }
 }
 
-/// The timeout and TLS options of every client command.
+/// The timeout, token and TLS options of every client command.
 struct ClientRules: ParsableArguments {
+    @OptionGroup var token: TokenFileOptions
     @OptionGroup var trusted: TrustOptions
 
     @Option(
@@ -93,7 +94,10 @@ struct ClientRules: ParsableArguments {
     func command(
         _ words: String, _ operand: String? = nil, at url: String?, because reason: String? = nil
     ) -> String {
-        let given = [("--url", url), ("--tls-ca", trusted.tlsCa), ("--timeout", timeout)]
+        let given = [
+            ("--url", url), ("--tls-ca", trusted.tlsCa), ("--timeout", timeout),
+            ("--token-file", words.contains("--token-file") ? nil : token.tokenFile),
+        ]
         let options = given.compactMap { name, value in value.map { "\(name) \(shellQuoted($0))" } }
         let all = ["martlet \(words)"] + options + [operand].compactMap(\.self)
         return all.joined(separator: " ") + (reason.map { "   # \($0)" } ?? "")
@@ -173,6 +177,7 @@ struct Connection {
         var options = ClientOptions()
         options.connectTimeout = min(timeout, Connection.connectTimeoutMax)
         options.trust = rules.trusted.trust
+        options.authorization = try rules.token.authorization()
         do throws(ClientError) {
             let origins = try Self.origins(text)
             nodes = NodeAddresses(
@@ -230,7 +235,7 @@ struct Connection {
 
     /// What a request changes. It determines the advice after a lost response.
     enum Change {
-        case nothing, key, stores, regions
+        case nothing, key, stores, regions, tokens
     }
 
     /// Sends a request and returns the response, whatever its status.
@@ -336,6 +341,8 @@ struct Connection {
             return ended("outcome_unknown", .outcomeUnknown, storesAdvice)
         case _ where changes == .regions:
             return ended("outcome_unknown", .outcomeUnknown, regionsAdvice)
+        case _ where changes == .tokens:
+            return ended("outcome_unknown", .outcomeUnknown, tokensAdvice)
         case .responseTimedOut: return ended("timeout", .tryAgain, "--timeout 60s")
         default: return ended("unreachable", .unreachable, "curl -v \(client.origin)/livez")
         }
@@ -352,6 +359,10 @@ struct Connection {
     }
 
     var storesAdvice: String { command("stores", because: "before asking again") }
+
+    var tokensAdvice: String { command("token list", because: "shows the tokens") }
+
+    var hasToken: Bool { rules.token.path != nil }
 
     var regionsAdvice: String { command("region list", because: "shows the regions") }
 

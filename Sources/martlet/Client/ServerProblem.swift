@@ -97,6 +97,13 @@ struct ServerProblem {
             }
         case .outcomeUnknown where changes == .stores: server.storesAdvice
         case .outcomeUnknown where changes == .regions, .regionNotFound: server.regionsAdvice
+        case .outcomeUnknown where changes == .tokens, .tokenNotFound: server.tokensAdvice
+        case .unauthenticated:
+            server.hasToken
+                ? "martlet token rotate NAME   # by an admin; without one: martlet token recover"
+                : "--token-file FILE   # or MARTLET_TOKEN_FILE"
+        case .permissionDenied: server.command("token show", because: "shows this token's rights")
+        case .lastAdmin: server.command("token create NAME --role admin", because: "first")
         case .storeNotFound: server.command("stores", because: "lists the store numbers")
         case .storeLeads:
             server.command(
@@ -108,7 +115,7 @@ struct ServerProblem {
             } ?? server.keyCommand("get", key, because: "before writing again")
         // The detail contains the next step; waiting may not help.
         case .notReady: nil
-        case .overloaded, .noLeader, .requestTimeout, .deadlineExceeded,
+        case .overloaded, .rateLimited, .noLeader, .requestTimeout, .deadlineExceeded,
             .changeInProgress, .notLeader:
             "repeat the command in a moment; "
                 + server.command("status", because: "shows the node's state")
@@ -132,7 +139,7 @@ struct ServerProblem {
     /// - Parameter status: the HTTP status, which also classifies codes of newer nodes.
     static func exitStatus(of code: String, status: Int) -> ExitStatus {
         switch ProblemCode(rawValue: code) {
-        case .keyNotFound, .preconditionFailed: .no
+        case .keyNotFound, .tokenNotFound, .preconditionFailed: .no
         case .diskFull: .disk
         case .outcomeUnknown: .outcomeUnknown
         case .changeInProgress, .notLeader: .tryAgain

@@ -1,0 +1,73 @@
+/// The file from which a command reads its token.
+///
+/// A secret is never an argument or a variable, because other programs can see those. No message
+/// contains anything that was read from the file.
+internal import ArgumentParser
+internal import Base
+private import Glibc
+internal import Settings
+private import Synchronization
+internal import Terminal
+
+struct TokenFileOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "A file with the secret of a token, if the cluster has tokens. [MARTLET_TOKEN_FILE]",
+            valueName: "file"),
+        completion: .file())
+    var tokenFile: String?
+
+    /// The secret that has been read. A pipe, as in `--token-file <(pass show shop)`, can be read
+    /// only once, and a command may make several connections.
+    private static let known = Mutex<String?>(nil)
+
+    var path: String? {
+        tokenFile ?? ClientFile.value(of: .tokenFile).flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// The value of the `Authorization` field; nil without a file.
+    func authorization() throws(CommandFailure) -> String? {
+        guard let path else { return nil }
+        if let secret = Self.known.withLock({ $0 }) { return "Bearer \(secret)" }
+        let secret = try SecretFile(path: path).read()
+        Self.known.withLock { $0 = secret }
+        return "Bearer \(secret)"
+    }
+}
+
+struct SecretFile {
+    let path: String
+
+    /// The longest secret that a node accepts, in bytes.
+    private static let secretBytesMax = 256
+
+    /// Returns the only word of the file.
+    func read() throws(CommandFailure) -> String {
+        // A mistaken `--token-file "$TOKEN"` must not put the secret into a log.
+        guard path.firstMatch(of: /^ml[tp]_[0-9a-f]{16}/) == nil else {
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "token_unreadable", "a secret is given in place of a file's name",
+                    advice: "--token-file <(printf %s \"$TOKEN\")"), .notAllowed)
+        }
+        switch readFile(path, limit: 4 * Self.secretBytesMax) {
+        case .failure(let error):
+            throw unreadable(error.number == EFBIG ? "it is larger than a secret" : error.reason)
+        case .success(let bytes):
+            let words = bytes.split { [0x20, 0x09, 0x0A, 0x0D].contains($0) }
+            guard let word = words.first else { throw unreadable("it is empty") }
+            guard words.count == 1, word.count <= Self.secretBytesMax,
+                word.allSatisfy({ $0 >= 0x21 && $0 <= 0x7E })
+            else { throw unreadable("it must contain the secret and nothing else") }
+            return String(decoding: word, as: UTF8.self)
+        }
+    }
+
+    private func unreadable(_ reason: String) -> CommandFailure {
+        CommandFailure(
+            Diagnosis(
+                .error, "token_unreadable", "the token file \(Table.printable(path)): \(reason)",
+                advice: "--token-file FILE   # with the line that martlet token create prints"),
+            .notAllowed)
+    }
+}
