@@ -10,6 +10,32 @@ export const READ_TIMEOUT_MS = 5000;
 const READ_ABORT_MS = 10000;
 const WRITE_ABORT_MS = 35000;
 
+/** The name of the token in the tab's storage. Several nodes may be behind one proxy. */
+const TOKEN_ITEM = `token ${location.pathname}`;
+
+function storedToken() {
+  try {
+    return sessionStorage.getItem(TOKEN_ITEM) ?? "";
+  } catch {
+    // A browser that blocks all storage can still use a cluster without tokens.
+    return "";
+  }
+}
+
+export function hasToken() {
+  return storedToken() !== "";
+}
+
+/**
+ * Returns the previous secret. The empty text means none.
+ * @param {string} secret
+ */
+export function setToken(secret) {
+  const before = storedToken();
+  sessionStorage.setItem(TOKEN_ITEM, secret);
+  return before;
+}
+
 /** An error response, or the lack of a response. */
 export class Problem extends Error {
   /** @param {string} code @param {string} detail */
@@ -48,7 +74,8 @@ export async function requestText(method, path, query = {}, body = undefined) {
   const isRead = method === "GET";
   const abort = new AbortController();
   const timer = setTimeout(() => abort.abort(), isRead ? READ_ABORT_MS : WRITE_ABORT_MS);
-  const headers = body && { "Content-Type": "application/json" };
+  const headers = new Headers(body && { "Content-Type": "application/json" });
+  if (hasToken()) headers.set("Authorization", `Bearer ${storedToken()}`);
   let response, text;
   try {
     response = await fetch(url, {
@@ -61,8 +88,10 @@ export async function requestText(method, path, query = {}, body = undefined) {
   } finally {
     clearTimeout(timer);
   }
-  if (!response.ok) throw problemOf(response, text);
-  return text;
+  if (response.ok) return text;
+  const problem = problemOf(response, text);
+  if (problem.code === "unauthenticated") window.dispatchEvent(new Event("unauthenticated"));
+  throw problem;
 }
 
 /**

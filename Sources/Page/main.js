@@ -9,6 +9,7 @@ import { INTERVAL_MS, Monitor } from "./monitor.js";
 import { Overview } from "./overview.js";
 import { empty, icon, state } from "./parts.js";
 import { Regions } from "./regions.js";
+import { signInCard, signOutButton } from "./signin.js";
 import { Transactions } from "./transactions.js";
 
 /** @typedef {import("./cluster.js").Verdict} Verdict */
@@ -52,7 +53,22 @@ function header() {
       html("a", { href: `#/${name}`, "aria-current": name === current.name && "page" }, title))),
     cluster && html("p", { title: `Revision ${cluster.status.revision}` }, failure
       ? state("bad", `Last seen ${clock(seenAt)}`)
-      : `Store ${cluster.status.store_id} · version ${cluster.status.version}`));
+      : `Store ${cluster.status.store_id} · version ${cluster.status.version}`),
+    signOutButton());
+}
+
+/** Why the current view is refused, if it is. The keys need no role. */
+function denial() {
+  const lacksOnlyRole = monitor.denial === "permission_denied";
+  return lacksOnlyRole && view instanceof Keys ? undefined : monitor.denial;
+}
+
+function content() {
+  const { cluster, verdict } = monitor;
+  const refusal = denial();
+  if (refusal) return signInCard(refusal);
+  if (monitor.denial && view instanceof Keys) return view.draw();
+  return cluster ? view.draw(monitor, cluster) : !verdict && empty("Loading…");
 }
 
 /** @param {Verdict} verdict */
@@ -71,13 +87,12 @@ function draw() {
   patch(element("main"),
     html("div", { id: "verdict", role: "status" },
       verdict && (isTroubled || current === VIEWS[0]) && banner(verdict)),
-    html("div", { class: "stack", "data-identity": current.name },
-      cluster ? view.draw(monitor, cluster) : !verdict && empty("Loading…")));
+    html("div", { class: "stack", "data-identity": current.name }, content()));
 }
 
 /** @param {boolean} isRequested */
 async function loadView(isRequested) {
-  await view.load?.(isRequested);
+  if (!denial()) await view.load?.(isRequested);
   redraw();
 }
 
@@ -119,6 +134,10 @@ window.addEventListener("redraw", () => {
 window.addEventListener("reload", () => {
   redraw();
   loadView(true);
+});
+window.addEventListener("unauthenticated", () => {
+  monitor.denial = "unauthenticated";
+  redraw();
 });
 window.addEventListener("hashchange", navigate);
 element("icon").setAttribute("href",

@@ -1,6 +1,6 @@
 // Polls the node, and remembers what it has seen. The history is in the browser and is bounded;
 // the node keeps none. All of these requests work without a majority.
-import { messageOf, request, requestText } from "./api.js";
+import { hasCode, messageOf, request, requestText } from "./api.js";
 import { changesBetween, verdictOn } from "./cluster.js";
 import { parseScrape, pointBetween, total } from "./metrics.js";
 
@@ -46,6 +46,11 @@ export class Monitor {
   seenAt = 0;
   /** Why the last poll failed; empty if it did not. */
   failure = "";
+  /**
+   * Why the node refuses the polls. They end then, because each refusal is a line of its log.
+   * @type {"unauthenticated" | "permission_denied" | undefined}
+   */
+  denial;
   /** @type {import("./metrics.js").Point[]} */
   points = [];
   /**
@@ -63,12 +68,14 @@ export class Monitor {
 
   /** @returns {import("./cluster.js").Verdict | undefined} */
   get verdict() {
+    if (this.denial) return undefined;
     if (!this.failure) return this.cluster && verdictOn(this.cluster);
     const next = `${this.failure} The page keeps trying; the other nodes serve it too.`;
     return { level: "bad", text: "This node cannot be reached.", next };
   }
 
   async poll() {
+    if (this.denial) return;
     let answers;
     try {
       answers = await Promise.all([
@@ -78,6 +85,8 @@ export class Monitor {
         this.#pollsUntilRegions > 0 ? undefined : loadRegions(),
       ]);
     } catch (error) {
+      if (hasCode(error, "permission_denied")) this.denial ??= "permission_denied";
+      if (this.denial) return;
       if (!this.failure) this.#record([{ level: "bad", text: "This node stopped responding" }]);
       this.failure = messageOf(error);
       this.#pollsUntilRegions = 0;

@@ -61,6 +61,9 @@ static const unsigned char parts_js[] = {
 static const unsigned char regions_js[] = {
 #embed "../../Page/regions.js"
 };
+static const unsigned char signin_js[] = {
+#embed "../../Page/signin.js"
+};
 static const unsigned char transactions_js[] = {
 #embed "../../Page/transactions.js"
 };
@@ -91,6 +94,7 @@ static const struct cpage_file files[] = {
     {"page.css", page_css, sizeof page_css},
     {"parts.js", parts_js, sizeof parts_js},
     {"regions.js", regions_js, sizeof regions_js},
+    {"signin.js", signin_js, sizeof signin_js},
     {"transactions.js", transactions_js, sizeof transactions_js},
     {"undo.js", undo_js, sizeof undo_js},
     {"values.js", values_js, sizeof values_js},
