@@ -7,7 +7,7 @@ from nodes import Node, Proxy, call, until
 
 @pytest.fixture(autouse=True)
 def no_settings(monkeypatch):
-    for name in ("MARTLET_URL", "MARTLET_TLS_CA"):
+    for name in ("MARTLET_URL", "MARTLET_TLS_CA", "MARTLET_TOKEN_FILE"):
         monkeypatch.delenv(name, raising=False)
 
 

@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, TypeVar
 
+from ._credentials import authorization_of
 from ._errors import Conflict, KeyNotFound, OutcomeUnknown, SnapshotExpired
 from ._lock import Lock
 from ._operations import Compare, DeleteRange, Increment, Operation, Touch, TxnResult
@@ -43,7 +44,8 @@ class Client:
     `url` is one address, several with commas, or a list; the default is `MARTLET_URL`.
     `timeout` limits each request with all its attempts, in seconds.
     `tls_ca` is a PEM file of the authorities to trust; the default is `MARTLET_TLS_CA`, or else
-    those of the system. `authorization` is sent as the header of this name.
+    those of the system. `token` is the secret of a token, and `token_file` a file with it; the
+    default is the file in `MARTLET_TOKEN_FILE`. `authorization` is sent as the header of this name.
     """
 
     def __init__(
@@ -52,6 +54,8 @@ class Client:
         *,
         timeout: float = 30,
         tls_ca: str | os.PathLike[str] | None = None,
+        token: str | None = None,
+        token_file: str | os.PathLike[str] | None = None,
         authorization: str | None = None,
     ) -> None:
         if url is None:
@@ -59,8 +63,8 @@ class Client:
         urls = [part.strip() for part in (url.split(",") if isinstance(url, str) else url)]
         self.timeout = _checked_timeout(timeout)
         self.tls_ca = os.fspath(tls_ca or os.environ.get("MARTLET_TLS_CA", "")) or None
-        self.authorization = authorization
-        self._transport = Transport(urls, self.tls_ca, authorization)
+        self.authorization = authorization_of(token, token_file, authorization)
+        self._transport = Transport(urls, self.tls_ca, self.authorization)
 
     @property
     def url(self) -> str:

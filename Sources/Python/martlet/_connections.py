@@ -36,7 +36,7 @@ class Connections:
     def __init__(self, url: str, tls_ca: str | None) -> None:
         parts = urlsplit(url)
         if parts.username is not None:
-            raise ValueError("An address must not contain a user name. Use authorization=.")
+            raise ValueError("An address must not contain a user name. Use token=.")
         has_rest = parts.path not in ("", "/") or parts.query or parts.fragment
         if parts.scheme not in ("http", "https") or not parts.hostname or has_rest:
             raise ValueError(f"{url!r} is no address of a node. Write it as http://host:7171.")

@@ -31,7 +31,7 @@ class TooLarge(InvalidRequest):
 
 
 class AccessDenied(MartletError):
-    """The node or a proxy refuses this client."""
+    """The node or a proxy refuses this client, or its token lacks a right."""
 
 
 class UntrustedCertificate(MartletError):
@@ -71,7 +71,7 @@ class Unavailable(MartletError):
 
 
 class Overloaded(Unavailable):
-    """The nodes have too many requests."""
+    """The nodes have too many requests, or the token has reached its limit."""
 
 
 class DiskFull(Unavailable):
