@@ -8,7 +8,7 @@
 #
 # To see a node fail: docker compose -f docker/compose.yaml kill martlet-2
 #
-# All ports are published on loopback only, because there are no passwords. The nodes communicate
+# All ports are published on loopback only, because no token is created. The nodes communicate
 # without TLS (--insecure) on a network of these containers. Every program on that network can read
 # and write all data and join the cluster. For other networks, start each node with --tls-cert,
 # --tls-key, --peer-ca and an https address, so that stores verify each other's certificates.

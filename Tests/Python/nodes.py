@@ -145,6 +145,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.node = node
         self.steps = []
+        self.is_write = lambda request: "Idempotency-Key" in request.headers
         self.writes = []
         self.connections = 0
         threading.Thread(target=self.serve_forever, args=[0.01], daemon=True).start()
@@ -161,7 +162,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
     def forward(self):
         proxy, step = self.server, None
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
-        if "Idempotency-Key" in self.headers:
+        if proxy.is_write(self):
             proxy.writes.append((self.headers, body))
             step = proxy.steps.pop(0) if proxy.steps else None
         if isinstance(step, tuple):

@@ -7,6 +7,9 @@ rule_files: [martlet.rules.yml]
 
 scrape_configs:
   - job_name: martlet
+    # Once the cluster has tokens, create one in this folder, let Prometheus' user read it,
+    # and enable the line below: martlet token create prometheus --role monitor --file martlet.token
+    # authorization: { credentials_file: martlet.token }
     static_configs:
       - targets: ["martlet-1:7171", "martlet-2:7171", "martlet-3:7171"]
   - job_name: prometheus
