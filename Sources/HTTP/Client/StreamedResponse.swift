@@ -1,8 +1,8 @@
-package import Base
 /// A response whose body is read while it arrives, for watches and other long responses.
 ///
 /// Each has a connection of its own, and stops reading the socket while its reader is behind. The
 /// server then sees back-pressure with both HTTP versions, and no other request waits for it.
+package import Base
 internal import NIOCore
 
 package final class StreamedResponse: Sendable {
