@@ -1,4 +1,4 @@
-"""Runs the README's examples on three nodes whose regions separate the keys of these examples.
+"""Runs the examples of the README and of the tour on three nodes whose regions separate their keys.
 
 Each command goes to the next node. Tests/ProcessTests/Documentation/ReadmeTests.swift does the same
 on one node.
@@ -15,7 +15,8 @@ from cluster import ROOT, Failure, require, three_nodes
 
 def steps():
     """The commands of the console blocks, each with the output that the README shows."""
-    text = (ROOT / "README.md").read_text(encoding="utf-8")
+    pages = ("docs/getting-started.md", "README.md")
+    text = "".join((ROOT / page).read_text(encoding="utf-8") for page in pages)
     for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
             command, _, output = step.partition("\n")
@@ -45,7 +46,7 @@ def follow(nodes, folder):
 
 
 def main():
-    splits = ["b", "img/v", "session/", "users/"], ["account/", "account/b"]
+    splits = ["b", "img/v", "session/", "users/"], ["account/", "account/b", "credit/b"]
     with three_nodes(*splits) as nodes, tempfile.TemporaryDirectory() as folder:
         print(f"README: {follow(nodes, folder)} commands work on three nodes with regions")
 

@@ -15,10 +15,26 @@ import Testing
         try String(contentsOf: Tool.root.appending(path: path), encoding: .utf8)
     }
 
-    @Test func whatTheReadmeShowsIsWhatHappens() throws {
-        let steps = Self.steps(in: try Self.text("README.md"))
-        #expect(steps.count >= 15, "the README is not read as it is written")
+    @Test(arguments: [("README.md", 3), ("docs/getting-started.md", 15)])
+    func whatAPageShowsIsWhatHappens(page: String, leastCount: Int) throws {
+        let steps = Self.steps(in: try Self.text(page))
+        #expect(steps.count >= leastCount, "\(page) is not read as it is written")
         try RecordedNode.run { node in try Self.follow(steps, node) }
+    }
+
+    @Test func theCommitLoopLosesNoUpdate() throws {
+        let blocks = try Self.text("docs/transactions.md").matches(of: /(?ms)^```sh\n(.*?)^```$/)
+        let loop = try #require(blocks.first { $0.1.contains("for attempt") }).1
+        try RecordedNode.run { node in
+            let script = """
+                curl -s -o /dev/null -X PUT -d 1 \(node.url)/v1/kv/number
+                double() { \(loop.replacing("http://127.0.0.1:7171", with: node.url)) }
+                for client in 1 2 3 4; do double > /dev/null & done; wait
+                curl -s \(node.url)/v1/kv/number
+                """
+            let number = try Self.shell(script, in: node.folder)
+            #expect(number == "16")
+        }
     }
 
     /// Runs the commands of a page, and compares their output with the page.
