@@ -31,6 +31,16 @@ static void choose_columns(TableScan *state, List *needed) {
     state->needs_handles = list_member_int(needed, SelfItemPointerAttributeNumber);
 }
 
+// Functions of users are among the plan's invalItems. A query that one of them runs shares the
+// statement with the query that has called it.
+static bool is_only_read(const ForeignScan *scan, const PlannedStmt *whole,
+                         const Statement *statement) {
+    const Plan *top = whole->planTree;
+    while (IsA(top, Limit) || IsA(top, LockRows) || IsA(top, ModifyTable)) top = outerPlan(top);
+    return top == &scan->scan.plan && whole->subplans == NIL && whole->invalItems == NIL &&
+           statement->users == 1;
+}
+
 static void begin_scan(ForeignScanState *node, int flags) {
     ForeignScan *plan = (ForeignScan *)node->ss.ps.plan;
     EState *estate = node->ss.ps.state;
@@ -60,6 +70,8 @@ static void begin_scan(ForeignScanState *node, int flags) {
     state->locks_early = planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
                          list_member_int(estate->es_plannedstmt->resultRelations,
                                          plan->scan.scanrelid);
+    state->options.is_only_read = is_only_read(plan, estate->es_plannedstmt, state->statement);
+    state->options.is_written = state->locks_early;
     // A cursor shows the state at its declaration, and not at its first FETCH.
     if (is_declaring_cursor)
         require(martlet_fix_statement(state->statement->id, state->table->description.id));

@@ -43,6 +43,8 @@ package final class Cluster {
     private let tokenFile: Bytes?
     private var token: Bytes?
     private var current = 0
+    /// The newest version of a write that this session has read.
+    var seenVersion: UInt64 = 0
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)

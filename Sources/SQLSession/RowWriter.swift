@@ -163,7 +163,10 @@ package final class RowWriter {
             return change.command > command ? .changedByLaterCommand : .unchanged
         }
         guard readsAgain else { return .unchanged }
-        let newest = try transaction.newest([row.key], of: table)[0]
+        let newest =
+            transaction.canReadLatest(row.key, of: table)
+            ? try transaction.latest(row.key, of: table, isWritten: true)
+            : try transaction.newest([row.key], of: table)[0]
         if newest == row { return .unchanged }
         guard transaction.isolation == .readCommitted else { throw .conflict(on: row.key) }
         guard let newest else { return .deleted }

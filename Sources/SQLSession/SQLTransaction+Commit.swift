@@ -97,7 +97,8 @@ extension SQLTransaction {
         }
         // Every other expectation stems from a read at the first version or later.
         let unconfirmed = plan.comparisons.filter {
-            tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0)
+            unversioned.contains($0.key)
+                || (tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0))
         }
         if !unconfirmed.isEmpty, let failure = try askNewest(unconfirmed, [], of: nil).failure {
             throw conflict(on: [unconfirmed[failure].key])

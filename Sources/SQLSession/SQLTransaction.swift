@@ -31,6 +31,8 @@ package final class SQLTransaction {
     private(set) var confirmed: Set<Comparison> = []
     /// The counters of sequences that were changed at once, outside the buffer.
     var changedCounters: Set<Key> = []
+    /// The keys that were read without a version, and so perhaps before `firstVersion`.
+    var unversioned: Set<Key> = []
     private var snapshot = ReadView()
 
     package init(cluster: Cluster, isolation: Isolation) {
@@ -44,7 +46,7 @@ package final class SQLTransaction {
     /// Forgets everything, after a commit.
     func reset() {
         (buffer, reads, snapshot) = (WriteBuffer(), ReadSet(), ReadView())
-        (firstVersion, confirmed, changedCounters) = (nil, [], [])
+        (firstVersion, confirmed, changedCounters, unversioned) = (nil, [], [], [])
     }
 
     /// Makes the commit depend on the description of a table, so that a server with an old one
@@ -150,7 +152,7 @@ package final class SQLTransaction {
         return Array(replies.dropFirst())
     }
 
-    private static func isMissing(_ reply: Reply) -> Bool {
+    static func isMissing(_ reply: Reply) -> Bool {
         reply.status == 404 && Cluster.member("code", of: reply) == "key_not_found"
     }
 

@@ -101,7 +101,11 @@ package final class RowScan {
         }
     }
 
+    /// What the statement does beside this scan.
+    package enum Company: Sendable { case otherReads, nothing, writeOfItsRows }
+
     package let table: Table
+    package var company = Company.otherReads
     private let transaction: SQLTransaction
     private let path: Table.Path
     private let view: ReadView
@@ -178,6 +182,12 @@ package final class RowScan {
     package var onlyRowKey: Key? { !isIndex && ranges.isEmpty && keys.count == 1 ? keys[0] : nil }
 
     package func next() throws(SQLError) -> StoredRow? {
+        if !isStarted, company != .otherReads, !view.hasVersion, let key = onlyRowKey,
+            transaction.canReadLatest(key, of: table)
+        {
+            (keys, isStarted) = ([], true)
+            return try transaction.latest(key, of: table, isWritten: company == .writeOfItsRows)
+        }
         start()
         while rows.isEmpty {
             if entries.isEmpty {

@@ -126,6 +126,66 @@ def test_subquery_does_not_fetch_a_small_table_for_each_row(sql, proxy):
     assert sql.value(query) == "1176"
 
 
+def after(change):
+    """A fault that forwards a request, and makes a change before it returns the response."""
+
+    def forward(relay):
+        response = request(*relay.call)
+        change()
+        relay.close_connection = False
+        relay.answer(*response)
+
+    return forward
+
+
+def test_lookup_chooses_no_version(sql, proxy):
+    sql.run("SELECT n FROM counter WHERE id = 1")
+    proxy.faults += [Relay.forward] * 10
+    assert sql.value("SELECT n FROM counter WHERE id = 1") == "0"
+    assert [path[:14] for _, path, _, _ in proxy.disturbed] == ["/v1/entry?key="] * 2
+
+
+@pytest.mark.parametrize(
+    "statement", ["SELECT n FROM counter WHERE id = 1", "UPDATE counter SET n = n + 1 WHERE id = 1"]
+)
+def test_lookup_never_pairs_a_new_row_with_an_old_description(sql, other, proxy, statement):
+    other.run("CALL martlet.refresh(current_schema)")
+    sql.run("SELECT n FROM counter WHERE id = 1")
+    proxy.faults.append(after(lambda: other.run("ALTER TABLE counter RENAME n TO m")))
+    assert sql.error(statement).state == "40001"
+    assert other.value("SELECT m FROM counter") == "0"
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT n - (SELECT n FROM counter WHERE id = 2) FROM counter WHERE id = 1",
+        "SELECT n - n_of(id + 1) FROM counter WHERE id = 1",
+        "SELECT n_of(1) - n_of(2)",
+    ],
+)
+def test_lookups_of_one_statement_share_a_version(sql, other, proxy, query):
+    sql.run("INSERT INTO counter VALUES (2, 0)")
+    sql.run(
+        "CREATE FUNCTION n_of(key int) RETURNS int STABLE LANGUAGE plpgsql "
+        "AS 'BEGIN SELECT n INTO key FROM counter WHERE id = key; RETURN key; END'"
+    )
+    other.run("CALL martlet.refresh(current_schema)")
+    proxy.faults += [after(lambda: other.run("UPDATE counter SET n = n + 1"))] * 10
+    assert sql.value(query) == "0"
+
+
+def test_lookup_before_the_first_version_loses_no_update(sql, other, proxy):
+    """The index makes the transaction commit at a version, which is later than the lookup."""
+    sql.run("CREATE TABLE more (a int)")
+    other.run("CALL martlet.refresh(current_schema)")
+    sql.run("BEGIN; UPDATE counter SET n = n + 1 WHERE id = 1")
+    other.run("UPDATE counter SET n = 10")
+    sql.run("CREATE INDEX ON more (a)")
+    assert sql.error("COMMIT").state == "40001"
+    assert sql.value("SELECT n FROM counter") == "10"
+
+
 def test_rows_are_read_if_a_store_cannot_query(sql, proxy):
     proxy.faults += [Relay.be_outdated] * 100
     assert sql.value("SELECT sum(id) FROM counter WHERE n = 0") == "1"

@@ -83,6 +83,8 @@ typedef struct {
     int path;
     uint32_t command;
     bool is_reverse;
+    // Whether the statement reads nothing else, and whether it writes each row of the scan.
+    bool is_only_read, is_written;
     // How many rows the query probably needs, or 0.
     int limit;
     // The positions of the columns that are decoded.
