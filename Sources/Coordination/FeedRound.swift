@@ -1,7 +1,7 @@
 /// Reads the changes of several regions up to one version, and merges them into whole commits.
 ///
-///     nextQuery ─▶ receive, for each region ─▶ takeCommits ─▶ the regions with the lowest version ─┐
-///         ▲──────────────────────── until no region has a next page ──────────────────────────────┘
+///     nextQuery ─▶ receive, for each region ─▶ takeCommits ─▶ regions with the lowest version ─┐
+///         ▲────────────────────── until no region has a next page ────────────────────────────┘
 ///
 /// Each page names the position of its next change. Every version below the lowest of those is
 /// complete in all regions, so no client sees a part of a transaction, or a later one first.

@@ -80,6 +80,7 @@ import Transactions
             ""
         ),
         ("POST /v1/batch {'ops':[{'op':'get','key':'a/1'},{'op':'delete','key':'a/2'}]}", "both"),
+        ("GET /v1/watch?prefix=a/", "reader both"), ("GET /v1/changes?start=a/", ""),
         ("GET /v1/debug/versions?key=a/1", "reader both"), ("GET /v1/debug/versions?key=b", ""),
         ("GET /v1/raw/kv/a/1", "raw"), ("GET /v1/raw/scan", ""), ("GET /v1/locks", ""),
         ("GET /v1/settings", "monitor"), ("PATCH /v1/settings {'history_seconds':600}", ""),
