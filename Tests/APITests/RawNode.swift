@@ -37,6 +37,8 @@ struct RawNode {
                 return Response(problem, requestID: id)
             }
             return respond(to: raw, with: try raw.commands.map(run), requestID: id)
+        case .success(.watch(let watch)) where watch.format.wait != nil:
+            return watch.format.answer([], through: state.oracle.last, byteLimit: 1, requestID: id)
         case .success(.watch(let watch)): return watch.format.head(requestID: id)
         case .success(.limits(let pretty)): return .limits(pretty: pretty, requestID: id)
         case .success(.root(let pretty)):

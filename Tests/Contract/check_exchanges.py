@@ -168,6 +168,9 @@ class Contract:
                     type(json.loads(line)) is not dict for line in body.splitlines()):
                 yield "the stream has something else than rows"
             return
+        if status == 200 and name[1] == "/v1/watch" and not body:
+            # Only the head was recorded, in either of its two media types.
+            return
         if is_stream:
             yield from self.stream_mistakes(self.entries[name[1]], kind, body, fields)
             return
