@@ -84,8 +84,9 @@ def test_a_node_joins_only_with_an_admin_token(node, admin, start, programs):
     (programs.folder / "operator").write_text(admin.create("operator", role="operator"))
     address = f"127.0.0.1:{free_port()}"
     serve = ["martlet", "serve", "--listen", address, "--join", node.url, "--data-dir"]
-    programs.run(*serve, "without", status=77)
-    programs.run(*serve, "weak", "--token-file", "operator", status=77)
+    for words in (["without"], ["weak", "--token-file", "operator"]):
+        refused = programs.start(*serve, *words)
+        assert refused.wait() != 0 and "role admin" in refused.messages
     joined = start("--join", node.url, "--token-file", admin.file)
     assert send(joined, None, READ).status in (401, 503)
     await_status(joined, secret, READ, 200)

@@ -90,7 +90,7 @@ def generate(server, mode, **options):
 
 class Run:
     def __init__(self, is_quick):
-        self.rounds, self.seconds = (1, 3) if is_quick else (3, 10)
+        self.rounds, self.seconds = (1, 2) if is_quick else (3, 10)
         self.scale = 10 if is_quick else 1
         self.keys = 1_000_000 // self.scale
 
@@ -209,7 +209,6 @@ class Run:
             node.stop()
             node.start()
             node.call("GET", "/v1/count?prefix=m/")
-            time.sleep(SLEEP_SECONDS)
             cached = node.metric(CACHE)
             before = peak = anonymous_bytes(node)
             with open_stream(node, "/v1/scan?stream=true&prefix=m/") as link:

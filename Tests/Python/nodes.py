@@ -160,7 +160,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         self.server.connections += 1
 
     def forward(self):
-        proxy, step = self.server, None
+        proxy, step, kind = self.server, None, None
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
         if proxy.is_write(self):
             proxy.writes.append((self.headers, body))
@@ -173,12 +173,15 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
                 link.request(self.command, self.path, body, dict(self.headers))
                 response = link.getresponse()
                 status, answer = response.status, response.read()
+                kind = response.headers["Content-Type"]
             if step is not None:
                 if callable(step):
                     step()
                 self.close_connection = True
                 return
         self.send_response(status)
+        if kind:
+            self.send_header("Content-Type", kind)
         self.send_header("Content-Length", str(len(answer)))
         self.end_headers()
         self.wfile.write(answer)

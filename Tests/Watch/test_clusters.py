@@ -54,7 +54,7 @@ class History:
 
     def of(self, start="", end="~"):
         parts = [
-            (version, sorted(change for change in changes if start <= change[1] < end))
+            (version, sorted((c for c in changes if start <= c[1] < end), key=lambda c: c[1]))
             for version, changes in sorted(self.commits.items())
         ]
         return [part for part in parts if part[1]]

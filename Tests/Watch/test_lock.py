@@ -14,6 +14,17 @@ from nodes import refusing_address, until
 STUBBORN = "trap '' TERM; flock alive sleep 100 & wait"
 
 
+@pytest.fixture(autouse=True)
+def no_ignored_signals():
+    """The programs would inherit what a shell ignores for a background job, or nohup does."""
+    ignored = [n for n in (signal.SIGINT, signal.SIGHUP) if signal.getsignal(n) == signal.SIG_IGN]
+    for number in ignored:
+        signal.signal(number, lambda *_: None)
+    yield
+    for number in ignored:
+        signal.signal(number, signal.SIG_IGN)
+
+
 def lock(programs, script, *options):
     return programs.start("martlet", "kv", "lock", "lock", *options, "--", "sh", "-c", script)
 

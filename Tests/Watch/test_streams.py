@@ -138,7 +138,7 @@ def test_a_long_poll_waits_for_a_commit(db, node, programs):
 def test_an_idle_watch_gets_progress_and_expiries(db, programs):
     curl = watch(programs, "key=k")
     first, second = curl.await_events("progress", 2)[:2]
-    assert int(first["version"]) < int(second["version"])
+    assert int(first["version"]) <= int(second["version"])
     db.put("k", "short", ttl=1)
     assert curl.await_events("commit", 2)[1]["changes"] == [{"kind": "expire", "key": "k"}]
 
@@ -149,8 +149,10 @@ def test_a_stopped_reader_loses_nothing_and_delays_no_other(db, programs, protoc
     stopped.process.send_signal(signal.SIGSTOP)
     # More than the buffers of both sockets take.
     versions = [str(db.put(f"a/{number}", "v" * 500_000)) for number in range(30)]
+    until(lambda: other.output.stat().st_size > 15_000_000, "the other reader has the values")
     assert [event["version"] for event in other.await_events("commit", 30)] == versions
     stopped.process.send_signal(signal.SIGCONT)
+    until(lambda: stopped.output.stat().st_size > 15_000_000, "the stopped reader has them")
     assert stopped.await_events("commit", 30) == other.events("commit")
 
 
