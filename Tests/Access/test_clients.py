@@ -91,7 +91,7 @@ def test_every_command_takes_a_token(admin, programs):
         programs.run("martlet", *command.split())
     load = ["--workload", "put", "--duration", "200ms", "--warmup", "0", "--connections", "1"]
     assert json.loads(programs.run("martlet", "bench", programs.url, *load, "--json").text)["count"]
-    programs.variables = {}
+    programs.variables = {"MARTLET_TOKEN_FILE": "deleted after the join"}
     assert programs.run("martlet", "healthcheck").text == "ready\n"
     # The command makes two connections, and a pipe can be read only once.
     programs.run("bash", "-c", f"martlet kv lock l --token-file <(cat {admin.file}) -- true")

@@ -21,8 +21,9 @@ struct TokenFileOptions: ParsableArguments {
     /// only once, and a command may make several connections.
     private static let known = Mutex<String?>(nil)
 
+    /// An empty name means no file.
     var path: String? {
-        tokenFile ?? ClientFile.value(of: .tokenFile).flatMap { $0.isEmpty ? nil : $0 }
+        (tokenFile ?? ClientFile.value(of: .tokenFile)).flatMap { $0.isEmpty ? nil : $0 }
     }
 
     /// The value of the `Authorization` field; nil without a file.

@@ -80,6 +80,11 @@ struct HealthcheckCommand: AsyncParsableCommand {
     @OptionGroup var node: NodeArgument
 
     func run() async throws {
+        var node = node
+        // `/readyz` needs no token, and the file with which the node has joined may be gone.
+        if (try? node.connection.rules.token.authorization()) == nil {
+            node.connection.rules.token.tokenFile = ""
+        }
         let server = try node.connect("martlet healthcheck", isAboutOneNode: true)
         let response: ClientResponse
         do throws(CommandFailure) {

@@ -74,7 +74,9 @@ struct WatchCommand: AsyncParsableCommand {
             while let event = try await state.next() { try deliver(event, after: nil) }
             version = state.version
         }
-        var feed = WatchFeed(query + [previous ? "previous=true" : ""], since: version, at: server)
+        var feed = WatchFeed(
+            query + [previous ? "previous=true" : ""], since: version, hasBegun: initial, at: server
+        )
         var rest = limit ?? .max
         while rest > 0 {
             let before = feed.version

@@ -30,11 +30,13 @@ struct WatchFeed {
     /// The name and the version of an event lie within so many bytes of its start.
     private static let eventHeadBytes = 128
 
-    init(_ query: [String], since version: String?, at server: Connection) {
+    /// - Parameter hasBegun: a snapshot has been delivered, so a failure is no reason to give up.
+    init(_ query: [String], since version: String?, hasBegun: Bool, at server: Connection) {
         self.query = query
         self.version = version
         self.server = server
         outage = Outage(at: server)
+        if hasBegun { outage.end() }
     }
 
     mutating func next() async throws(CommandFailure) -> Event {
