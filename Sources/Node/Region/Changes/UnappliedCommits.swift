@@ -10,6 +10,8 @@ package import Transactions
 package struct UnappliedCommits: Sendable {
     /// The records of the next entry.
     private var next: [ChangeIndex.Record] = []
+    /// Their size, approximately.
+    package private(set) var nextByteCount = 0
     private var inFlight: [(entry: UInt64, record: ChangeIndex.Record)] = []
     /// The first one-phase commit of each entry. Both numbers ascend.
     private var firsts: [(entry: UInt64, version: Timestamp)] = []
@@ -32,6 +34,7 @@ package struct UnappliedCommits: Sendable {
     package mutating func index(_ keys: CommittedKeys, at version: Timestamp) {
         if next.last?.takes(version) != true { next.append(ChangeIndex.Record(at: version.wall)) }
         next[next.count - 1].add(keys, at: version)
+        nextByteCount += keys.byteCount
     }
 
     package var hasRecords: Bool { !next.isEmpty }
@@ -45,11 +48,12 @@ package struct UnappliedCommits: Sendable {
             inFlight.append((entry, record))
         }
         next.removeAll(keepingCapacity: true)
+        nextByteCount = 0
     }
 
     /// The next entry will not be proposed.
     package mutating func discard(_ entry: UInt64) {
-        next = []
+        (next, nextByteCount) = ([], 0)
         settled(entry)
     }
 

@@ -13,7 +13,10 @@ extension Region {
     /// Whether there is something for the next entry.
     var hasNext: Bool { proposals.hasNext || leadership?.time.isDue == true }
 
-    var isNextFull: Bool { proposals.nextByteCount >= settings.entryBytes && rules.boundsEntries }
+    var isNextFull: Bool {
+        proposals.nextByteCount + unapplied.nextByteCount >= settings.entryBytes
+            && rules.boundsEntries
+    }
 
     /// Called between two writes, so that an entry exceeds its limit by one write at most.
     mutating func proposeIfFull(at now: Now, on shard: inout ShardState) {
