@@ -146,7 +146,7 @@ let package = Package(
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raft",
                 "Raw",
-                "Replication", "Commands", "Coordination", "API", collections,
+                "Replication", "Commands", "Coordination", "API", "Rows", collections,
             ],
             settings: mutable),
         // The protocol between stores, pure.

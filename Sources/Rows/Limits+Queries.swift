@@ -17,6 +17,8 @@ extension Limits {
     /// on its event loop.
     package static let groupsPerQuery = 10_000
     package static let groupBytesPerQuery = 8 << 20
+    /// Maximum number of queries with `group_by` on one core. Together they hold at most 256 MiB.
+    package static let groupingQueriesPerCore = 32
     /// Maximum nesting of a stored value. The scanner needs a stack frame for each level.
     package static let rowDepth = 512
 

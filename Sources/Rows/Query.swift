@@ -41,6 +41,8 @@ package struct Query: Hashable, Sendable {
 
     private static let keyName = Bytes("_key".utf8)
     private static let versionName = Bytes("_version".utf8)
+    /// The names that a misspelt one is compared with. This may happen on an event loop.
+    private static let suggestionsMax = 128
 
     package init(_ text: QueryText) throws(QueryMistake) {
         self.text = text
@@ -139,7 +141,9 @@ package struct Query: Hashable, Sendable {
         if let place = places[name] { return place }
         let nearest = NearestName.find(
             String(decoding: name.prefix(Bytes.shownCountMax), as: UTF8.self),
-            among: columns.map { String(decoding: $0.name, as: UTF8.self) })
+            among: columns.suffix(Self.suggestionsMax).map {
+                String(decoding: $0.name, as: UTF8.self)
+            })
         throw QueryMistake(
             part, index,
             "There is no column \(name.shown). "

@@ -20,6 +20,11 @@ package struct QueryStep: Hashable, Sendable {
         self.work = work
     }
 
+    /// Whether a gateway collects groups for it, which may take `Limits.groupBytesPerQuery`.
+    package var hasGroups: Bool {
+        if case .evaluate(let query, _, _) = work { !query.groupColumns.isEmpty } else { false }
+    }
+
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
     package var isEmpty: Bool {
         if case .evaluate(_, _, limit: 0) = work { true } else { range.isEmpty }

@@ -177,6 +177,26 @@ def test_large_rows_end_a_page_and_many_groups_are_refused(node, db):
     assert post(node.url, 422, prefix="many/", group_by=["_key"])["code"] == "too_many_groups"
 
 
+def test_slow_queries_are_limited_and_leave_threads_to_other_reads(start):
+    node = start("--enable-failpoints")
+    db, point = martlet.Client(node.url), "/v1/debug/failpoints/read.end"
+    body = {"group_by": ["_key"], "at": str(db.put("k", ""))}
+    assert post(node.url, **body)["rows"] == [{"_key": "k"}]
+    with ThreadPoolExecutor(33) as pool:
+        try:
+            # The first two steps keep both places of long reads.
+            assert call(node.url, "PUT", point, {"actions": "2*pause->off"})[0] == 200
+            queries = [pool.submit(call, node.url, "POST", "/v1/query", body) for _ in range(33)]
+            until(lambda: node.get(point)["hits"] >= 2, "two steps have stopped")
+            until(lambda: any(each.done() for each in queries), "a query is refused")
+            assert db.count("k") == 1
+            assert [each.result()[0] for each in queries if each.done()] == [429]
+        finally:
+            call(node.url, "DELETE", point)
+    assert sorted(each.result()[0] for each in queries) == [200] * 32 + [429]
+    post(node.url, **body)
+
+
 def test_queries_and_ranges_need_the_right_to_read_their_keys(start):
     node = start()
     admin = json.loads(call(node.url, "PUT", "/v1/tokens/admin", {"role": "admin"})[1])["secret"]

@@ -25,6 +25,9 @@ extension Gateway {
             let isCutAgain = part.cutAtRevision != routing.regions.revision
             part.batch.abandon(isCutAgain ? .staleRoute([]) : .noLeader)
             finishPart(part, isReturned: isCutAgain, at: now, into: &effects)
+        } else if !runs.hasRoom(for: run) {
+            let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
+            proceed(handle, with: [refusal], at: now, into: &effects)
         } else {
             let hosted = runs.begin(run, of: handle)
             requests[handle]?.coordinator = .run(hosted)

@@ -9,12 +9,15 @@ internal import Base
 package import Commands
 package import Coordination
 package import Replication
+internal import Rows
+internal import Transactions
 
 package struct HostedRun: Sendable {
     package typealias Handle = Slab<HostedRun>.Handle
 
     fileprivate var coordinator: CrossRegionRun
     fileprivate let exchange: CommandExchange.Handle
+    fileprivate let hasGroups: Bool
     fileprivate var parts: [(exchange: CommandExchange.Handle, part: CrossRegionRun.Part)] = []
     fileprivate var endsRequest = false
 }
@@ -37,13 +40,22 @@ package struct HostedRuns: Sendable {
     }
 
     private var hosted = Slab<HostedRun>()
+    private var groupingCount = 0
 
     package init() {}
+
+    /// Whether the run may begin. Only the groups of queries need a limit of their own.
+    package func hasRoom(for run: [Command]) -> Bool {
+        groupingCount < Limits.groupingQueriesPerCore || !run[0].hasGroups
+    }
 
     package mutating func begin(
         _ run: [Command], of exchange: CommandExchange.Handle
     ) -> HostedRun.Handle {
-        hosted.insert(HostedRun(coordinator: CrossRegionRun(run), exchange: exchange))
+        let hasGroups = run[0].hasGroups
+        if hasGroups { groupingCount += 1 }
+        return hosted.insert(
+            HostedRun(coordinator: CrossRegionRun(run), exchange: exchange, hasGroups: hasGroups))
     }
 
     /// The request to which a run belongs; nil if the run has ended.
@@ -90,6 +102,13 @@ package struct HostedRuns: Sendable {
     package mutating func conclude(_ handle: HostedRun.Handle) -> Conclusion? {
         guard let outcomes = hosted[handle]?.coordinator.outcomes, let run = hosted.remove(handle)
         else { return nil }
+        if run.hasGroups { groupingCount -= 1 }
         return Conclusion(exchange: run.exchange, outcomes: outcomes, endsRequest: run.endsRequest)
+    }
+}
+
+extension Command {
+    fileprivate var hasGroups: Bool {
+        if case .transaction(let read) = self { read.query?.hasGroups == true } else { false }
     }
 }
