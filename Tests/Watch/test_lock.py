@@ -17,7 +17,8 @@ STUBBORN = "trap '' TERM; flock alive sleep 100 & wait"
 @pytest.fixture(autouse=True)
 def no_ignored_signals():
     """The programs would inherit what a shell ignores for a background job, or nohup does."""
-    ignored = [n for n in (signal.SIGINT, signal.SIGHUP) if signal.getsignal(n) == signal.SIG_IGN]
+    signals = (signal.SIGINT, signal.SIGQUIT, signal.SIGHUP)
+    ignored = [n for n in signals if signal.getsignal(n) == signal.SIG_IGN]
     for number in ignored:
         signal.signal(number, lambda *_: None)
     yield
@@ -68,6 +69,14 @@ def test_waiting_clients_do_not_poll(db, node, programs):
     ]
 
 
+def test_a_signal_ends_a_client_that_waits(db, node, programs):
+    with db.lock("lock"):
+        waiter = lock(programs, "echo ran")
+        until(lambda: node.metric("martlet_watches_open") == 1, "it watches the key")
+        waiter.process.terminate()
+        assert (waiter.wait(), waiter.text) == (-signal.SIGTERM, "")
+
+
 def test_the_lock_is_renewed_and_its_owner_fences_writes(db, programs):
     script = "echo $MARTLET_LOCK_OWNER; flock alive sleep 100"
     holder = hold(programs, script, "--ttl", "3s")
@@ -100,7 +109,7 @@ def test_the_command_inherits_the_standard_streams_and_nothing_else(programs):
     assert programs.run("sh", "-c", script).text.split() == ["input", "0", "1", "2"]
 
 
-@pytest.mark.parametrize("name", ["TERM", "INT", "HUP", "USR1"])
+@pytest.mark.parametrize("name", ["TERM", "INT", "HUP", "QUIT", "USR1"])
 def test_a_signal_is_passed_on_and_the_lock_is_held_to_the_end(db, programs, name):
     script = f"trap 'martlet kv get lock && exit 7' {name}; flock alive sleep 100 & wait"
     holder = hold(programs, script)
