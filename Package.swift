@@ -267,7 +267,7 @@ let package = Package(
             dependencies: [
                 "ProcessSupport", "Simulation", "Base", "Placement", "Failpoints", "Storage",
                 "Raft", "Raw",
-                "Replication", "Commands", "Node", "Peers",
+                "Replication", "Commands", "Node", "Peers", "API",
             ],
             exclude: ["Scenarios"], swiftSettings: mutable + unoptimised),
         tests(

@@ -107,15 +107,16 @@ struct Search: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "The row of one known bug.", shouldDisplay: false)
 
-    /// The most seeds before the scenarios, in worlds with placement, which take much longer.
-    private static let placementSeeds: UInt64 = 40
+    /// The most seeds before the scenarios, in worlds with placement or watches, which take much
+    /// longer.
+    private static let slowSeeds: UInt64 = 40
 
     @Argument var name: String
     @OptionGroup var options: SearchOptions
 
     func run() throws {
         var verdict = Verdict(of: try KnownBug.named(name))
-        let most = verdict.bug.isOfPlacement ? Self.placementSeeds : .max
+        let most = verdict.bug.isOfPlacement || verdict.bug.isOfWatches ? Self.slowSeeds : .max
         try trySeeds(through: min(most, options.seedsBeforeScenarios), &verdict)
         try tryScenarios(&verdict)
         if !verdict.isScripted { try trySeeds(through: options.seeds, &verdict) }

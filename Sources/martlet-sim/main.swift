@@ -34,6 +34,7 @@ struct Run: ParsableCommand {
     var failpoints: String?
     @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
     var versionedClients: Int?
+    @Option(help: "Clients that follow changes with watches and long polls.") var watchers: UInt8 = 0
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
     var partKeys: Int?
     @Option(help: "How many regions split; by default none for half of the seeds.")
@@ -57,6 +58,7 @@ struct Run: ParsableCommand {
         guard stores == nil || nodes == 1 && !steady else {
             throw ValidationError("--stores excludes --nodes and --steady")
         }
+        guard watchers == 0 || !steady else { throw ValidationError("--steady has no --watchers") }
         guard stores != nil || !calm else { throw ValidationError("--calm needs --stores") }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
@@ -76,7 +78,7 @@ struct Run: ParsableCommand {
             partKeys.map { " --part-keys \($0)" }, splits.map { " --splits \($0)" },
             versionedSplits.map { " --versioned-splits \($0)" },
             load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
-            bug.map { " --bug \($0)" },
+            watchers > 0 ? " --watchers \(watchers)" : nil, bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
         CrashMessage.prepare()
@@ -94,6 +96,7 @@ struct Run: ParsableCommand {
             options.failpoints = set
             options.keysPerPart = partKeys
             options.versionedClients = versionedClients
+            options.watchers = Int(watchers)
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let kind = steady ? "--steady" : "--seconds \(seconds)"

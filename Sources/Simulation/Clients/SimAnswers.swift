@@ -38,9 +38,11 @@ struct Members {
         }
     }
 
-    init(of response: Response) throws(UnreadableResponse) {
+    init(of response: Response) throws(UnreadableResponse) { try self.init(json: response.body) }
+
+    init(json: Bytes) throws(UnreadableResponse) {
         do {
-            self = try JSONValue.read(response.body) { (value) throws(Problem) in
+            self = try JSONValue.read(json) { (value) throws(Problem) in
                 try Members(value)
             }
         } catch {

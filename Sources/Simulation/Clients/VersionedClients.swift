@@ -234,6 +234,9 @@ struct VersionedClients {
         clients[client].scan = Scan(rest: rest, cursor: cursor)
     }
 
+    /// Drops the calls that were checked before a recovery, which no client has outlived.
+    mutating func forgetCalls() { calls = [] }
+
     /// Ends the client's call with an unknown outcome.
     mutating func lost(_ client: Int, at instant: Instant) {
         answered(client, .unknown("connection broken"), cursor: nil, at: instant)

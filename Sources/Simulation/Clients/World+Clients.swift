@@ -76,6 +76,7 @@ extension World {
 
     func answered(_ exchange: ExchangeID, _ response: Response, _ node: SimNode) {
         if let steady { return steady.receive(response, to: exchange) }
+        guard exchange.slot < Watchers.firstSlot else { return watcherAnswered(exchange, response) }
         guard exchange.slot < VersionedClients.firstSlot else {
             versionedAnswered(exchange, response)
             return
@@ -173,6 +174,7 @@ extension World {
         steady?.noteCrash(of: node)
         bankLoses(node)
         versionedLoses(node)
+        watchersLose(node)
         for client in clients.clients.indices {
             guard let waiting = clients.clients[client].waiting, waiting.node == node.id else {
                 continue

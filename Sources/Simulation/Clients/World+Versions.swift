@@ -52,7 +52,7 @@ extension World {
             violate(.answers, error.reason)
         }
         let isLong = versioned.generator.chance(1, in: Self.longPauseEvery)
-        let pause = isLong ? Self.historyKept.wholeNanoseconds : Self.thinkNanoseconds
+        let pause = isLong ? shape.historyKept.wholeNanoseconds : Self.thinkNanoseconds
         events.schedule(.versionedActs(client), after: 1 + versioned.generator.next() % pause)
     }
 
@@ -89,11 +89,13 @@ extension World {
         }
     }
 
-    private static let cleanupRoundsMax = 50
+    /// How many times as long as history is kept the cleanup may take.
+    private static let cleanupPeriodsMax = 12.5
 
     /// Checks that an idle cluster removes every version that no read can see.
     func checkCleanup() {
-        for _ in 0..<Self.cleanupRoundsMax where violations.isEmpty {
+        let end = events.now + shape.historyKept * Self.cleanupPeriodsMax
+        while events.now < end, violations.isEmpty {
             if versions.superseded.isEmpty { return }
             advance(100_000_000)
         }
@@ -104,7 +106,7 @@ extension World {
 
     func checkVersions() -> [Violation] {
         VersionedHistory(calls: versioned.calls, changes: versions.changes)
-            .violations(historyKept: Self.historyKept * 2)
+            .violations(historyKept: shape.historyKept * 2) + checkWatches()
     }
 }
 

@@ -38,6 +38,7 @@ final class SimCore {
         var changed: [(id: GroupChangeID, result: GroupChangeResult)] = []
         var placement: [PlacementEffect] = []
         var responses: [(exchange: ExchangeID, response: Response)] = []
+        var streams: [(exchange: ExchangeID, step: StreamStep)] = []
     }
 
     let index: Int
@@ -150,9 +151,9 @@ final class SimCore {
         case .discardSnapshot(let group, let position): output.discarded.append((group, position))
         case .changed(let id, let result): output.changed.append((id, result))
         case .stopRead(let token): stoppedReads.insert(token)
-        case .released: break  // a simulated client holds no stream
         case .readBody: break  // a simulated request has its whole body
-        case .stream: invariant(false, "a simulated client asks for no streamed response")
+        case .released: break  // a simulated connection holds nothing after its client has left
+        case .stream(let exchange, let step, _): output.streams.append((exchange, step))
         case .ledBy: break  // a simulated node has no text log
         case .refusedForSpace: break  // `World` decides when a simulated disk has room again
         case .append(let append):

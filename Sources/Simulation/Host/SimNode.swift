@@ -141,7 +141,7 @@ final class SimNode {
             let gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
                 turnWeightLimit: Self.turnWeightLimit,
-                commitLimits: commitLimits, mutations: settings.mutations,
+                commitLimits: commitLimits, feedLimits: settings.feed, mutations: settings.mutations,
                 generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,

@@ -10,8 +10,6 @@ internal import Storage
 internal import Transactions
 
 extension World {
-    /// Short enough that versions in use reach this age during a simulation.
-    static let historyKept = Duration.milliseconds(400)
     private static let garbageRoundPause = Duration.milliseconds(100)
 
     /// Far more turns than deferred work needs.
@@ -26,6 +24,7 @@ extension World {
             ownClockFor: TimeObserver.ownClockFor, timeRecordedEvery: TimeObserver.recordedEvery)
         settings.mutations = options.mutations
         settings.lockTimeToLive = shape.commits.lockTimeToLive
+        settings.feed = shape.watches.limits
         settings.leaderTenure = shape.splits.leaderTenure
         if let placement = shape.placement {
             let isFounder = node.store.number <= shape.nodes
@@ -38,7 +37,7 @@ extension World {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
         }
         settings.cleanup = CleanupSettings(
-            historyKept: World.historyKept, roundPause: World.garbageRoundPause)
+            historyKept: shape.historyKept, roundPause: World.garbageRoundPause)
         if let kept = shape.placement?.outcomeKept {
             (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)
         }
@@ -175,6 +174,7 @@ extension World {
                     exchange, response, node: node.id, incarnation: node.incarnation),
                 after: 1_000 + hostStream.next() % 100_000)
         }
+        send(output.streams, from: node)
         scheduleDeadline(core, node)
     }
 

@@ -71,6 +71,8 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case firstRegionIsFoundedAgain
     /// Compactions keep their time when a region with an earlier one arrives.
     case expiryIsNotSuspended
+    /// A recovery keeps the safe point, so a watch continues after a commit that is lost.
+    case recoveryKeepsHistory
 
     /// The bugs that need a replica to move.
     static let ofPlacement: [HostBug] = [
@@ -89,7 +91,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .voteWrittenApart, .snapshotIsNotFlushed, .snapshotLeavesOldLog,
             .stagedCountsAsRestored,
             .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
-            .probesOvertake,
+            .probesOvertake, .recoveryKeepsHistory,
         ] + ofRegions + ofPlacement
 
     /// Single-node bugs that replication could hide or spread.
@@ -125,7 +127,8 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .expiryStartsAnew,
             .tagChangesAtRestart,
             .probesOvertake, .respondedTwice, .snapshotLacksTime, .destructionSkipsFlush,
-            .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended:
+            .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
+            .recoveryKeepsHistory:
             nil
         }
     }

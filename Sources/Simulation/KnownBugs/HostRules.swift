@@ -83,6 +83,9 @@ struct HostRules: Sendable {
         bug == .levelIsAssumed ? .current : node.level
     }
 
+    /// A recovery raises the safe point to the present.
+    var recoveryEndsHistory: Bool { bug != .recoveryKeepsHistory }
+
     /// A store that has lost its disk returns with an unused id (docs/bugs.md row 34).
     func storeAfterWipe(of old: StoreID, unused: StoreID) -> StoreID {
         bug == .wipedKeepsItsName ? old : unused

@@ -86,8 +86,19 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether only a watch shows the bug.
+    package var isOfWatches: Bool {
+        switch self {
+        case .node(let mutation): mutation.isOfWatches
+        case .hostOfCluster(let bug): bug == .recoveryKeepsHistory
+        case .raft, .planner, .host: false
+        }
+    }
+
     /// The scenario files that may find the bug.
-    package var scenarioNames: [String] { isOfPlacement ? ["placement"] : Scenario.names }
+    package var scenarioNames: [String] {
+        isOfWatches ? ["watches"] : isOfPlacement ? ["placement"] : Scenario.names
+    }
 
     private var needsTwoPhases: Bool {
         if case .node(let mutation) = self { mutation.needsTwoPhases } else { false }
@@ -113,6 +124,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
+        guard !isOfWatches else { return optionsWithWatches(seed: seed) }
         var (isOfExpiry, isOfVersions) = (false, false)
         if case .node(let mutation) = self {
             isOfExpiry = mutation.isOfExpiry
@@ -137,6 +149,16 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
             (options.isSteady, options.load) = (true, steadyLoad)
             options.nodes = isOfCluster ? 3 : 1
         }
+        switchOn(in: &options)
+        return options
+    }
+
+    /// Every fourth world has one node.
+    private func optionsWithWatches(seed: UInt64) -> WorldOptions {
+        var options = WorldOptions(seed: seed, duration: .seconds(3))
+        options.nodes = seed.isMultiple(of: 4) ? 1 : 3
+        (options.watchers, options.versionedClients) = (6, 6)
+        (options.splits, options.versionedSplits) = (SplitShape.countMax, SplitShape.countMax)
         switchOn(in: &options)
         return options
     }
@@ -184,7 +206,7 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
-        if bug.isOfCluster, bug.steadyLoad == nil, !bug.isOfPlacement {
+        if bug.isOfCluster, bug.steadyLoad == nil, !bug.isOfPlacement, !bug.isOfWatches {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
                 let scenario =
                     bug.isOfRegions

@@ -68,6 +68,18 @@ struct GroupObserver {
         groups[new].split = groups[old].committed.records[groups[old].taken].map { ($0, parent) }
     }
 
+    /// A recovery continues the group after this entry, and may use terms again. Returns the
+    /// committed entries that are lost.
+    mutating func forget(after last: LogIndex, of id: GroupID) -> [(record: Bytes, index: LogIndex)]
+    {
+        let place = notice(id)
+        let old = groups[place]
+        groups[place] = Group(taken: min(old.taken, last), takenAt: old.takenAt, split: old.split)
+        return stride(from: last + 1, through: old.taken, by: 1).compactMap { index in
+            old.committed.records[index].map { ($0, index) }
+        }
+    }
+
     // MARK: Messages
 
     /// Checks a message when it is created. It may be sent after the replica's term has changed.

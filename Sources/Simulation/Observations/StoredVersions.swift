@@ -90,7 +90,7 @@ extension VersionedChange {
         case 1? where end >= 8:
             let expiry = WallTime(milliseconds: number(record[(end - 8)..<end]))
             return Write(key, version: version, Bytes(record[..<(end - 8)]), expiresAt: expiry)
-        case 2?, 3?: return Write(key, version: version, nil)
+        case 2?, 3?: return Write(key, version: version, nil, isExpiry: record[end] == 3)
         default: throw UnreadableResponse(reason: "a version of \(key.shown) has no known kind")
         }
     }

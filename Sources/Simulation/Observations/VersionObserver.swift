@@ -9,6 +9,8 @@ internal import Storage
 struct VersionObserver {
     /// The changes of all regions, each region in the order of its log.
     private(set) var changes: [VersionedChange] = []
+    /// The highest version of a commit.
+    private(set) var newest: UInt64 = 0
     /// The timestamps that prewrites have stored in their locks.
     private var minCommits: Set<UInt64> = []
 
@@ -18,7 +20,18 @@ struct VersionObserver {
     {
         guard let change = try VersionedChange(batch, of: group) else { return [] }
         changes.append(change)
+        for write in change.writes { newest = max(newest, write.version) }
         return change.commitRecords
+    }
+
+    /// Drops an entry that a recovery has lost, and returns its writes.
+    mutating func forget(_ batch: WriteBatch, of group: GroupID) throws(UnreadableResponse)
+        -> [VersionedChange.Write]
+    {
+        guard let change = try VersionedChange(batch, of: group),
+            let place = changes.lastIndex(of: change)
+        else { return [] }
+        return changes.remove(at: place).writes
     }
 
     /// A split entry contains the first safe point of the new region.

@@ -168,10 +168,14 @@ package struct VersionedChange: Hashable, Sendable {
         /// nil: a deletion.
         package var value: Bytes?
         package var expiresAt: WallTime?
+        /// Whether a leader wrote the deletion, because the value had expired.
+        package var isExpiry: Bool
 
         package init(
-            _ key: Key, version: UInt64, _ value: Bytes?, expiresAt: WallTime? = nil
+            _ key: Key, version: UInt64, _ value: Bytes?, expiresAt: WallTime? = nil,
+            isExpiry: Bool = false
         ) {
+            self.isExpiry = isExpiry
             self.key = key
             self.version = version
             self.value = value

@@ -28,6 +28,7 @@ extension World {
                 found.append("client \(number) is not done")
             }
         }
+        found += watchers.clients.compactMap { backlog(of: $0) }
         if let asked = operation.asked { found.append("the operator got no result for \(asked)") }
         for request in admin.requests { found.append("no result for \(request.content.shown)") }
         if shape.placement != nil, let misplacement { found.append(misplacement) }

@@ -66,7 +66,7 @@ package struct SplitShape: Sendable {
 package struct SplitSchedule {
     private let shape: Shape
     private var generator: SeededGenerator
-    /// True from the first request for a split.
+    /// True from the first request for a split or a watch, which need the levels of all programs.
     private(set) var hasBegun = false
 
     package init(shape: Shape, generator: SeededGenerator) {

@@ -57,6 +57,11 @@ extension World {
             levels[node.store] = rules.announcedLevel(of: node)
         }
         for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
+        // Of the simulated requests, only watches depend on what a gateway knows.
+        guard !watchers.clients.isEmpty else { return }
+        for node in nodes {
+            for core in node.cores { arrives(node.place(core.index), .gateway, .levels(levels)) }
+        }
     }
 
     func upgrade(_ node: SimNode) {

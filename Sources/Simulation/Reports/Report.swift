@@ -21,6 +21,7 @@ package struct Report: Sendable {
     package var twoPhaseCommits: Int
     package var asyncCommits: Int
     package var coordinatorStops: Int
+    package var watches: WatchCounts
     /// This count and the next three describe clusters of several nodes.
     package var partitions: Int
     package var leaders: Int
@@ -51,6 +52,7 @@ package struct Report: Sendable {
         twoPhaseCommits = world.versions.twoPhaseCommitCount
         asyncCommits = world.versions.asyncCommitCount
         coordinatorStops = world.coordinatorStops.count
+        watches = world.watchers.counts
         partitions = world.network.partitionCount
         leaders = world.groups.leaderCount
         snapshots = world.tally.snapshots

@@ -12,6 +12,7 @@ package struct Totals: Sendable {
     private var twoPhaseCommits = 0
     private var asyncCommits = 0
     private var coordinatorStops = 0
+    private var watches = WatchCounts()
     private var partitions = 0
     private var leaders = 0
     private var snapshots = 0
@@ -34,6 +35,7 @@ package struct Totals: Sendable {
         twoPhaseCommits += report.twoPhaseCommits
         asyncCommits += report.asyncCommits
         coordinatorStops += report.coordinatorStops
+        watches.add(report.watches)
         partitions += report.partitions
         leaders += report.leaders
         snapshots += report.snapshots
@@ -64,7 +66,8 @@ package struct Totals: Sendable {
             "\(leaders) leaders, \(partitions) partitions, \(snapshots) snapshots, members: "
                 + (members.isEmpty ? "no changes" : members),
             "\(twoPhaseCommits) two-phase commits, \(asyncCommits) of them async, "
-                + "\(coordinatorStops) coordinators stopped",
+                + "\(coordinatorStops) coordinators stopped"
+                + (watches.calls > 0 ? "\n" + watches.shown : ""),
             "\(simulated) simulated in \(time) of one core: "
                 + "\(Int(simulated / time)) times real time",
             "final draws: \(finalDraws.hex)",

@@ -36,7 +36,8 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     status                 a line for each node
 ///
-/// `World+RegionScenario` and `World+PlacementScenario` have further commands.
+/// `World+RegionScenario`, `World+PlacementScenario` and `World+WatchScenario` have further
+/// commands.
 ///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
@@ -44,6 +45,7 @@ internal import Base
 internal import Node
 internal import Raft
 internal import Storage
+internal import Transactions
 
 package struct Scenario {
     private var shape = Shape()
@@ -70,7 +72,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "regions", "distributed", "async", "placement",
+        "regions", "distributed", "async", "placement", "watches",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -135,8 +137,8 @@ package struct Scenario {
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
-            return world.playPlacement(verb, words) || world.playRegions(verb, words)
-                || play(verb, words, in: world)
+            return world.playWatches(verb, words) || world.playPlacement(verb, words)
+                || world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
         }
     }
@@ -160,6 +162,10 @@ package struct Scenario {
         case "replace-after": shape.placement?.replaceAfterSeconds = UInt64(value)
         case "outcomes-kept": shape.placement?.outcomeKept = .milliseconds(value)
         case "balance": shape.placement?.balances = value != 0
+        case "history": shape.historyKept = .milliseconds(value)
+        case "feed-page": shape.watches.limits.pageBytes = value
+        case "records-scanned": shape.watches.limits.recordsScanned = value
+        case "inherited-bytes": shape.watches.limits.inheritedBytes = value
         case "cold": shape.coldOfTen = UInt64(value)
         case "read": shape.readMicroseconds = UInt64(value)
         case "network": shape.networkMicroseconds = UInt64(value)

@@ -1,5 +1,6 @@
 /// Collects what happens between two commands of a scenario: the lines of its output, and the
 /// events for which a command can wait. In other worlds it collects nothing.
+internal import Replication
 
 struct ScenarioRecorder {
     /// True from the first line of a scenario to its last.
@@ -9,6 +10,8 @@ struct ScenarioRecorder {
     private var steps: [String] = []
     /// Whether a follower has received a split since a command began to wait.
     private(set) var hasSplitAtFollower = false
+    /// The regions with a message or a request since a command began to wait.
+    private(set) var activeGroups: Set<GroupID> = []
 
     /// The last line of the output, also after it was taken.
     private(set) var lastLine = ""
@@ -35,7 +38,10 @@ struct ScenarioRecorder {
     mutating func beginWait() {
         steps = []
         hasSplitAtFollower = false
+        activeGroups = []
     }
+
+    mutating func noteActivity(of group: GroupID) { activeGroups.insert(group) }
 
     mutating func noteStep(_ name: @autoclosure () -> String) {
         if isRecording { steps.append(name()) }

@@ -160,6 +160,7 @@ extension World {
                 resumes(node.place(core.index))
             }
         }
+        finishWatchScenario()
         guard shape.placement == nil else { return finishPlacementScenario() }
         let end = events.now + Self.waitLimit
         while !hasSettled, let next = events.nextInstant, next < end { runNextEvent() }

@@ -35,6 +35,12 @@ enum WorldEvent: Sendable {
     case clientActs(Int)
     case bankActs(Int)
     case versionedActs(Int)
+    /// A client reads the next step of its streamed response.
+    case readsStream(ExchangeID, node: Int)
+    case watcherActs(Int)
+    case watcherLeaves(ExchangeID)
+    /// The watches that have every commit are closed.
+    case watchersCatchUp
     case clientLeaves(ExchangeID, node: Int, incarnation: Int)
     case fault(Fault)
     case resumes(CorePlace)

@@ -142,6 +142,9 @@ package struct Shape: Sendable {
     package var failpoints: [FailpointSetting] = []
     package var commits = CommitShape()
     package var splits = SplitShape()
+    package var watches = WatchShape()
+    /// Short enough that versions in use reach this age during a simulation.
+    var historyKept = Duration.milliseconds(400)
     /// nil: every store has every region.
     package var placement: PlacementShape?
 
@@ -298,6 +301,7 @@ package struct Shape: Sendable {
             \(commits.keysPerPart) keys per part, locks \(commits.lockTimeToLive), \
             stops [\(commits.stops.map { "\($0)" }.joined(separator: " "))], \
             \(splits.keys.count) raw and \(splits.versionedKeys.count) versioned splits, \
+            \(watches.summary)history \(historyKept.wholeMilliseconds) ms, \
             faults [\(faults.joined(separator: " "))], \
             failpoints [\(FailpointSetting.text(failpoints))], \
             operations [\(kinds.joined(separator: " "))]

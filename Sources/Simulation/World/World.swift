@@ -34,6 +34,7 @@ package final class World {
     private(set) var nodes: [SimNode] = []
     var network: SimNetwork
     var transfers = SnapshotTransfers()
+    var streams: SimStreams
     /// The random streams for the latency of disks, for clocks, and for the turns of cores.
     var diskStream: SeededGenerator
     var clockStream: SeededGenerator
@@ -44,6 +45,7 @@ package final class World {
     let crossNodeReader: CrossNodeReader?
     var bank: Bank
     var versioned: VersionedClients
+    var watchers: Watchers
 
     // The faults and the operator.
     var faults: FaultSchedule
@@ -102,6 +104,8 @@ package final class World {
         coordinatorStops = CoordinatorStops(shape: shape, generator: stopStream)
         operation = SimOperator(shape: shape, generator: root.split())
         admin = PlacementOperator(shape: shape, generator: root.split())
+        streams = SimStreams(generator: root.split())
+        watchers = Watchers(count: shape.watches.clients, generator: root.split())
         splits = SplitSchedule(shape: shape, generator: splitStream)
         time = TimeObserver(nodeCount: shape.nodeCount)
         locks = LockObserver(timeToLive: shape.commits.lockTimeToLive)
@@ -141,6 +145,7 @@ package final class World {
         for client in versioned.clients.indices {
             events.schedule(.versionedActs(client), after: 2_000_000)
         }
+        beginWatches()
         for (fault, _) in shape.faults { scheduleNext(fault) }
         events.schedule(.heals, at: healsAt)
     }
@@ -196,7 +201,7 @@ package final class World {
         return clients.areDone && bank.isIdle && !bank.hasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
             && operation.asked == nil && areSplitsDone && regions.closedRangeCount == 0
-            && locks.count == 0 && admin.isIdle
+            && locks.count == 0 && admin.isIdle && watchers.areClosed
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.
@@ -247,6 +252,10 @@ package final class World {
         case .clientActs(let client): clientActs(client)
         case .bankActs(let teller): bankActs(teller)
         case .versionedActs(let client): versionedActs(client)
+        case .readsStream(let exchange, let node): readsStream(exchange, nodes[node])
+        case .watcherActs(let client): watcherActs(client)
+        case .watcherLeaves(let exchange): watcherLeaves(exchange)
+        case .watchersCatchUp: watchersCatchUp()
         case .clientLeaves(let exchange, let node, let life):
             if nodes[node].incarnation == life, nodes[node].isUp { clientLeaves(exchange, node) }
         case .fault(let fault): inject(fault)

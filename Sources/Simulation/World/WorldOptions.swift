@@ -27,6 +27,8 @@ package struct WorldOptions: Sendable {
     package var hostBug: HostBug?
     /// nil: as the shape says.
     package var versionedClients: Int?
+    /// How many clients follow changes.
+    package var watchers = 0
     /// The most keys that commit in one phase; nil: drawn with the shape.
     package var keysPerPart: Int?
     /// How many splits are attempted; nil: drawn, and none for half of the seeds.
@@ -71,6 +73,11 @@ package struct WorldOptions: Sendable {
         if !drawn.splits.keys.isEmpty || drawn.placement != nil {
             // As in production, a single count must not exceed the limit.
             drawn.readsWaitingLimit = max(drawn.readsWaitingLimit, 2 * Limits.regionsCountedAtOnce)
+        }
+        if watchers > 0 {
+            // Not a stream of the world, so that watches leave the rest of the shape as it is.
+            var ofWatches = SeededGenerator(seed: ~seed)
+            drawn.drawWatches(clients: watchers, from: &ofWatches)
         }
         return (drawn, ofStops, ofSplits)
     }
