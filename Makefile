@@ -162,6 +162,7 @@ else
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --seeds $${SEEDS:-100}
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-100}
 	$(SIM) --watchers 4 --stores 4 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-20}
+	$(SIM) --backups --nodes 3 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-60}
 	$(SIM) --steady --seeds $${SEEDS:-300}
 	$(SIM) --steady --nodes 3 --seeds $${SEEDS:-100}
 	$(SIM) scenario --count $${SCENARIOS:-2000}

@@ -107,8 +107,7 @@ struct Search: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "The row of one known bug.", shouldDisplay: false)
 
-    /// The most seeds before the scenarios, in worlds with placement or watches, which take much
-    /// longer.
+    /// The most seeds before the scenarios, in worlds that take much longer than others.
     private static let slowSeeds: UInt64 = 40
 
     @Argument var name: String
@@ -116,7 +115,7 @@ struct Search: ParsableCommand {
 
     func run() throws {
         var verdict = Verdict(of: try KnownBug.named(name))
-        let most = verdict.bug.isOfPlacement || verdict.bug.isOfWatches ? Self.slowSeeds : .max
+        let most = verdict.bug.hasSlowWorlds ? Self.slowSeeds : .max
         try trySeeds(through: min(most, options.seedsBeforeScenarios), &verdict)
         try tryScenarios(&verdict)
         if !verdict.isScripted { try trySeeds(through: options.seeds, &verdict) }

@@ -34,7 +34,9 @@ struct Run: ParsableCommand {
     var failpoints: String?
     @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
     var versionedClients: Int?
-    @Option(help: "Clients that follow changes with watches and long polls.") var watchers: UInt8 = 0
+    @Option(help: "Clients that follow changes with watches and long polls.") var watchers: UInt8 =
+        0
+    @Flag(help: "Take backups, and restore them in a second world.") var backups = false
     @Option(help: "The most keys that commit in one phase; by default 1 for most seeds.")
     var partKeys: Int?
     @Option(help: "How many regions split; by default none for half of the seeds.")
@@ -58,7 +60,9 @@ struct Run: ParsableCommand {
         guard stores == nil || nodes == 1 && !steady else {
             throw ValidationError("--stores excludes --nodes and --steady")
         }
-        guard watchers == 0 || !steady else { throw ValidationError("--steady has no --watchers") }
+        guard watchers == 0 && !backups || !steady else {
+            throw ValidationError("--steady excludes --watchers and --backups")
+        }
         guard stores != nil || !calm else { throw ValidationError("--calm needs --stores") }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
@@ -78,7 +82,8 @@ struct Run: ParsableCommand {
             partKeys.map { " --part-keys \($0)" }, splits.map { " --splits \($0)" },
             versionedSplits.map { " --versioned-splits \($0)" },
             load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
-            watchers > 0 ? " --watchers \(watchers)" : nil, bug.map { " --bug \($0)" },
+            backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
+            bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
         CrashMessage.prepare()
@@ -96,7 +101,7 @@ struct Run: ParsableCommand {
             options.failpoints = set
             options.keysPerPart = partKeys
             options.versionedClients = versionedClients
-            options.watchers = Int(watchers)
+            (options.watchers, options.takesBackups) = (Int(watchers), backups)
             known?.switchOn(in: &options)
             let cluster = nodes > 1 ? " --nodes \(nodes)" : ""
             let kind = steady ? "--steady" : "--seconds \(seconds)"

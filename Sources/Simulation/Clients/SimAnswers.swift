@@ -30,7 +30,7 @@ struct Members {
             case .array:
                 var elements: [Members] = []
                 try member.forEachElement { (element) throws(Problem) in
-                    elements.append(try Members(element))
+                    if element.kind == .object { elements.append(try Members(element)) }
                 }
                 arrays[name] = elements
             case .fraction, .null: break

@@ -43,6 +43,8 @@ struct VersionedClients {
     private var versions: [UInt64] = []
     /// The versions that a scenario has named with `keep`.
     var named: [String: UInt64] = [:]
+    /// Whether the clients also use the range that is being restored.
+    private var meetsRestore = false
     private var valueCount = 0
     /// The last request with an `Idempotency-Key`, which may still be in progress.
     private var lastNamed: VersionedRequest?
@@ -50,6 +52,12 @@ struct VersionedClients {
     init(count: Int, generator: SeededGenerator) {
         self.generator = generator
         clients = Array(repeating: Client(), count: count)
+    }
+
+    /// Takes over what the world knows of an earlier cluster.
+    mutating func inherit(_ options: WorldOptions) {
+        named = options.inheritedVersions
+        meetsRestore = !options.inheritedFiles.isEmpty
     }
 
     var isIdle: Bool { clients.allSatisfy { $0.exchange == nil && $0.given == nil } }
@@ -107,6 +115,7 @@ struct VersionedClients {
     }
 
     private mutating func draw() -> VersionedRequest {
+        if meetsRestore, generator.chance(1, in: 3) { return drawInRestoredRange() }
         switch generator.next() % 20 {
         case 0...8: return transaction()
         case 9, 10: return VersionedRequest(then: [.get(pick(Self.keys))])
@@ -120,6 +129,15 @@ struct VersionedClients {
             let ahead = (1 + generator.next() % 1_000) << 18
             return VersionedRequest(then: [.count(range())], version: lastVersion + ahead)
         }
+    }
+
+    private mutating func drawInRestoredRange() -> VersionedRequest {
+        guard generator.chance(1, in: 2) else {
+            return VersionedRequest(then: [.count(BackupClients.restoredRange)])
+        }
+        valueCount += 1
+        let key = Key(utf8: pick(["bank/account/1", "bank/account/3", "bank/other"]))
+        return VersionedRequest(then: [.put(key, Bytes("w\(valueCount)".utf8), seconds: nil)])
     }
 
     private mutating func pastVersion() -> UInt64? {

@@ -186,7 +186,7 @@ extension VersionedReply {
     /// Codes after which the request has certainly changed nothing.
     private static let refusals: Set<String> = [
         "no_leader", "overloaded", "deadline_exceeded", "disk_full", "not_ready", "internal",
-        "replica_too_stale", "store_outdated", "snapshot_expired",
+        "replica_too_stale", "store_outdated", "snapshot_expired", "restoring",
     ]
 
     /// - Parameter cursor: receives the next cursor of a scan.

@@ -76,6 +76,9 @@ extension World {
 
     func answered(_ exchange: ExchangeID, _ response: Response, _ node: SimNode) {
         if let steady { return steady.receive(response, to: exchange) }
+        guard exchange.slot < BackupClients.firstSlot else {
+            return backupAnswered(exchange, response)
+        }
         guard exchange.slot < Watchers.firstSlot else { return watcherAnswered(exchange, response) }
         guard exchange.slot < VersionedClients.firstSlot else {
             versionedAnswered(exchange, response)
@@ -175,6 +178,7 @@ extension World {
         bankLoses(node)
         versionedLoses(node)
         watchersLose(node)
+        backupsLose(node)
         for client in clients.clients.indices {
             guard let waiting = clients.clients[client].waiting, waiting.node == node.id else {
                 continue

@@ -105,8 +105,12 @@ extension World {
     }
 
     func checkVersions() -> [Violation] {
-        VersionedHistory(calls: versioned.calls, changes: versions.changes)
-            .violations(historyKept: shape.historyKept * 2) + checkWatches()
+        let found = VersionedHistory(calls: versioned.calls, changes: versions.changes)
+            .violations(historyKept: shape.historyKept * 2)
+        // A backup of the same cluster brings values back, which looks like a repeated request.
+        let repeatsValues = backups.restores.contains { !$0.isOfOtherCluster }
+        return found.filter { $0.checker != .exactlyOnce || !repeatsValues } + checkWatches()
+            + checkBackups()
     }
 }
 

@@ -39,6 +39,7 @@ final class SimCore {
         var placement: [PlacementEffect] = []
         var responses: [(exchange: ExchangeID, response: Response)] = []
         var streams: [(exchange: ExchangeID, step: StreamStep)] = []
+        var bodyReads: [ExchangeID] = []
     }
 
     let index: Int
@@ -151,7 +152,7 @@ final class SimCore {
         case .discardSnapshot(let group, let position): output.discarded.append((group, position))
         case .changed(let id, let result): output.changed.append((id, result))
         case .stopRead(let token): stoppedReads.insert(token)
-        case .readBody: break  // a simulated request has its whole body
+        case .readBody(let exchange): output.bodyReads.append(exchange)
         case .released: break  // a simulated connection holds nothing after its client has left
         case .stream(let exchange, let step, _): output.streams.append((exchange, step))
         case .ledBy: break  // a simulated node has no text log

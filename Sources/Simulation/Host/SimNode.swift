@@ -16,6 +16,8 @@ final class SimNode {
     /// The initial membership; empty for a store that joins later.
     private var membership: Membership
     private let isSolo: Bool
+    /// The id of its cluster, which backups contain.
+    var cluster = "first"
     private let rules: HostRules
     var clock: SimClock
     var disk: SimDisk
@@ -120,10 +122,11 @@ final class SimNode {
         // The origin of a monotonic clock is arbitrary, so each start gets a new one.
         let origin = Instant(nanoseconds: generator.next() >> 24)
         clock.restart(at: instant, showing: origin)
-        let info = NodeInfo(
+        var info = NodeInfo(
             version: "0.0.0", revision: "simulated", nodeID: "sim-\(id)",
             store: store, engine: "memory", memoryBoundBytes: nil,
             startedAt: clock.now(at: instant))
+        info.cluster = cluster
         if incarnation > 1 { try disk.rules.keepExpiryTimes(in: disk.engine) }
         let recovered = try openStore()
         for found in try disk.log.recover() { try self[found.group].read(found, from: disk.log) }
@@ -141,7 +144,8 @@ final class SimNode {
             let gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
                 turnWeightLimit: Self.turnWeightLimit,
-                commitLimits: commitLimits, feedLimits: settings.feed, mutations: settings.mutations,
+                commitLimits: commitLimits, feedLimits: settings.feed,
+                mutations: settings.mutations,
                 generator: &generator)
             let shard = Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,

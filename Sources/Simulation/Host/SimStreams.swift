@@ -17,6 +17,7 @@ package struct SimStreams {
         var pauseNanoseconds: UInt64 = 0
 
         package static let prompt = Pace()
+        static let slow = Pace(nanoseconds: 100_000_000)
     }
 
     private struct Connection {
@@ -40,7 +41,7 @@ package struct SimStreams {
         connections[exchange] = Connection(pace: pace)
     }
 
-    /// The client has its response or has left. Later steps reach nobody.
+    /// The client has its response or has left. Later steps are dropped.
     package mutating func close(_ exchange: ExchangeID) { connections[exchange] = nil }
 
     /// Takes a step of the gateway, and returns how it breaks the order of a stream.

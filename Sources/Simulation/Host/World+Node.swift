@@ -10,8 +10,6 @@ internal import Storage
 internal import Transactions
 
 extension World {
-    private static let garbageRoundPause = Duration.milliseconds(100)
-
     /// Far more turns than deferred work needs.
     private static let overdueTurnsMax = 2_000
 
@@ -37,7 +35,7 @@ extension World {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
         }
         settings.cleanup = CleanupSettings(
-            historyKept: shape.historyKept, roundPause: World.garbageRoundPause)
+            historyKept: shape.historyKept, roundPause: shape.cleanupPause)
         if let kept = shape.placement?.outcomeKept {
             (settings.cleanup.outcomeKept, settings.cleanup.outcomePause) = (kept, kept)
         }
@@ -174,6 +172,7 @@ extension World {
                     exchange, response, node: node.id, incarnation: node.incarnation),
                 after: 1_000 + hostStream.next() % 100_000)
         }
+        for exchange in output.bodyReads { readsBody(of: exchange) }
         send(output.streams, from: node)
         scheduleDeadline(core, node)
     }

@@ -5,7 +5,7 @@ internal import Node
 
 extension World {
     /// The events of a connection keep their order, like those of any other source.
-    private func post(_ event: Event, of exchange: ExchangeID, to node: SimNode) {
+    func post(_ event: Event, of exchange: ExchangeID, to node: SimNode) {
         let slot = Int(exchange.slot)
         post(event, to: node.place(slot % node.cores.count), .gateway, from: slot, delay: 50_000)
     }
@@ -48,6 +48,7 @@ extension World {
             scheduleRead(of: exchange, at: node)
         case .end, .abort: streams.close(exchange)
         }
+        guard exchange.slot < BackupClients.firstSlot else { return backupReads(step, exchange) }
         watcherReads(step, exchange)
     }
 }

@@ -18,7 +18,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         let clusters = HostBug.ofClusters + HostBug.alsoInClusters
         #if MARTLET_MUTATIONS
             let ofNode =
-                ofNodes.map { KnownBug.node($0) }
+                Mutation.allCases.map { KnownBug.node($0) }
                 + RaftMutation.allCases.map { .raft($0) } + ofPlanner.map { .planner($0) }
         #else
             let ofNode: [KnownBug] = []
@@ -29,9 +29,6 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// `splitsUnreported` needs a lost report beside a request for an id that arrives, and then a
     /// second fault. The planner's own tests find it.
     private static let ofPlanner = PlacementMutation.allCases.filter { $0 != .splitsUnreported }
-
-    /// No simulated client restores a backup. `RestoreTests` finds those bugs.
-    private static let ofNodes = Mutation.allCases.filter { !$0.isOfRestores }
 
     /// The host bugs of a single node.
     package static var ofOneHost: [KnownBug] {
@@ -95,9 +92,18 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether only a backup or its restore shows the bug.
+    package var isOfBackups: Bool {
+        if case .node(let mutation) = self { mutation.isOfRestores } else { false }
+    }
+
+    /// Whether a world that shows the bug takes many times as long as others.
+    package var hasSlowWorlds: Bool { isOfPlacement || isOfWatches || isOfBackups }
+
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
-        isOfWatches ? ["watches"] : isOfPlacement ? ["placement"] : Scenario.names
+        if isOfBackups { return ["backups"] }
+        return isOfWatches ? ["watches"] : isOfPlacement ? ["placement"] : Scenario.names
     }
 
     private var needsTwoPhases: Bool {
@@ -124,7 +130,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
-        guard !isOfWatches else { return optionsWithWatches(seed: seed) }
+        guard !isOfWatches, !isOfBackups else { return optionsOfServices(seed: seed) }
         var (isOfExpiry, isOfVersions) = (false, false)
         if case .node(let mutation) = self {
             isOfExpiry = mutation.isOfExpiry
@@ -154,10 +160,11 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Every fourth world has one node.
-    private func optionsWithWatches(seed: UInt64) -> WorldOptions {
+    private func optionsOfServices(seed: UInt64) -> WorldOptions {
         var options = WorldOptions(seed: seed, duration: .seconds(3))
         options.nodes = seed.isMultiple(of: 4) ? 1 : 3
-        (options.watchers, options.versionedClients) = (6, 6)
+        (options.watchers, options.versionedClients) = (isOfWatches ? 6 : 0, 6)
+        options.takesBackups = isOfBackups
         (options.splits, options.versionedSplits) = (SplitShape.countMax, SplitShape.countMax)
         switchOn(in: &options)
         return options
@@ -206,7 +213,7 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
-        if bug.isOfCluster, bug.steadyLoad == nil, !bug.isOfPlacement, !bug.isOfWatches {
+        if bug.isOfCluster, bug.steadyLoad == nil, !bug.hasSlowWorlds {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
                 let scenario =
                     bug.isOfRegions

@@ -189,7 +189,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
     case progress, cleanupProgress, retention
     case placement, destruction, claims, availability, expectation
-    case watches
+    case watches, backups, restores
 }
 
 /// A property that does not hold.

@@ -14,7 +14,9 @@ extension World {
     /// Sees every event and effect of a node.
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
         if recorder.isRecording, case .effect(.send(let sent)) = content { observeActivity(sent) }
-        if node.level < .services, case .event(.received(let got)) = content { checkIsNoFeed(got, node) }
+        if node.level < .services, case .event(.received(let got)) = content {
+            checkIsNoFeed(got, node)
+        }
         if case .event(.received(let envelope)) = content, case .heartbeat(let id)? = envelope.step
         {
             locks.noteHeartbeat(of: id.start.rawValue, at: events.now)

@@ -49,6 +49,12 @@ extension World {
 
     // MARK: Program levels
 
+    /// A watch or a restore needs the levels of all programs, like a split.
+    func beginServices() {
+        splits.begin()
+        announceLevels()
+    }
+
     /// Tells every shard the levels of the running nodes, as their greetings would.
     func announceLevels() {
         guard splits.hasBegun else { return }
@@ -57,8 +63,8 @@ extension World {
             levels[node.store] = rules.announcedLevel(of: node)
         }
         for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
-        // Of the simulated requests, only watches depend on what a gateway knows.
-        guard !watchers.clients.isEmpty else { return }
+        // Of the simulated requests, only watches and restores depend on what a gateway knows.
+        guard !watchers.clients.isEmpty || !backups.clients.isEmpty else { return }
         for node in nodes {
             for core in node.cores { arrives(node.place(core.index), .gateway, .levels(levels)) }
         }

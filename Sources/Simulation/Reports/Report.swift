@@ -22,6 +22,9 @@ package struct Report: Sendable {
     package var asyncCommits: Int
     package var coordinatorStops: Int
     package var watches: WatchCounts
+    /// The complete backups, and the requests that have restored a file.
+    package var backups: Int
+    package var restores: Int
     /// This count and the next three describe clusters of several nodes.
     package var partitions: Int
     package var leaders: Int
@@ -53,6 +56,8 @@ package struct Report: Sendable {
         asyncCommits = world.versions.asyncCommitCount
         coordinatorStops = world.coordinatorStops.count
         watches = world.watchers.counts
+        backups = world.backups.taken.count
+        restores = world.backups.restores.count { $0.version != nil }
         partitions = world.network.partitionCount
         leaders = world.groups.leaderCount
         snapshots = world.tally.snapshots
@@ -95,6 +100,17 @@ package struct Report: Sendable {
         return told
     }
 
+    /// Adds the result of the world that has restored the backups of this one.
+    private func continued(by restored: Report) -> Report {
+        var report = self
+        report.shape += "; restored in: " + restored.shape
+        report.traceHash = Totals.chain(traceHash, restored.traceHash)
+        (report.violations, report.lastLines) = (restored.violations, restored.lastLines)
+        report.restores = restored.restores
+        report.watches.add(restored.watches)
+        return report
+    }
+
     /// - Parameter sink: receives each violation immediately, in case the run ends in a trap.
     static func runOnce(
         _ options: WorldOptions, trace: ((String) -> Void)? = nil,
@@ -106,7 +122,11 @@ package struct Report: Sendable {
         world.violationSink = sink
         guard let steady else {
             world.run()
-            return Report(of: world)
+            let report = Report(of: world)
+            guard report.isGood, case let chain = world.backups.chain, !chain.isEmpty else {
+                return report
+            }
+            return report.continued(by: runOnce(options.restoring(chain), trace: trace, sink: sink))
         }
         steady.run()
         var report = Report(of: world)

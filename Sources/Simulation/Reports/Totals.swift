@@ -13,6 +13,8 @@ package struct Totals: Sendable {
     private var asyncCommits = 0
     private var coordinatorStops = 0
     private var watches = WatchCounts()
+    private var backups = 0
+    private var restores = 0
     private var partitions = 0
     private var leaders = 0
     private var snapshots = 0
@@ -36,6 +38,8 @@ package struct Totals: Sendable {
         asyncCommits += report.asyncCommits
         coordinatorStops += report.coordinatorStops
         watches.add(report.watches)
+        backups += report.backups
+        restores += report.restores
         partitions += report.partitions
         leaders += report.leaders
         snapshots += report.snapshots
@@ -57,6 +61,12 @@ package struct Totals: Sendable {
         changes.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }.joined(separator: ", ")
     }
 
+    /// A line for watches and one for backups, if the worlds have them.
+    private var services: String {
+        (watches.calls > 0 ? "\n" + watches.shown : "")
+            + (backups > 0 ? "\n\(backups) backups, \(restores) files restored" : "")
+    }
+
     /// The trace hash is alone on the last line, so that two processes can be compared.
     /// - Parameter time: processor time, which does not depend on other programs.
     package func lines(after time: Duration) -> [String] {
@@ -66,8 +76,7 @@ package struct Totals: Sendable {
             "\(leaders) leaders, \(partitions) partitions, \(snapshots) snapshots, members: "
                 + (members.isEmpty ? "no changes" : members),
             "\(twoPhaseCommits) two-phase commits, \(asyncCommits) of them async, "
-                + "\(coordinatorStops) coordinators stopped"
-                + (watches.calls > 0 ? "\n" + watches.shown : ""),
+                + "\(coordinatorStops) coordinators stopped" + services,
             "\(simulated) simulated in \(time) of one core: "
                 + "\(Int(simulated / time)) times real time",
             "final draws: \(finalDraws.hex)",

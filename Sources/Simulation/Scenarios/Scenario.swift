@@ -36,8 +36,8 @@
 ///     flush 1                its data is on disk, and its log may be cut
 ///     status                 a line for each node
 ///
-/// `World+RegionScenario`, `World+PlacementScenario` and `World+WatchScenario` have further
-/// commands.
+/// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario` and
+/// `World+BackupScenario` have further commands.
 ///
 /// At the end of a scenario all faults heal, the members must converge, and all checkers run.
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
@@ -72,7 +72,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "regions", "distributed", "async", "placement", "watches",
+        "regions", "distributed", "async", "placement", "watches", "backups",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -124,7 +124,8 @@ package struct Scenario {
     private mutating func play(_ verb: String, _ words: [String]) -> Bool {
         switch (verb, world) {
         case ("set", nil): return set(words[0], Int(words[1]) ?? 0)
-        case ("cluster", nil):
+        case ("cluster", _):
+            end()
             shape.nodes = Int(words[0]) ?? 1
             if words.count > 2, words[1] == "spare" { shape.spares = Int(words[2]) ?? 0 }
             begin()
@@ -137,7 +138,8 @@ package struct Scenario {
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
-            return world.playWatches(verb, words) || world.playPlacement(verb, words)
+            return world.playBackups(verb, words) || world.playWatches(verb, words)
+                || world.playPlacement(verb, words)
                 || world.playRegions(verb, words) || play(verb, words, in: world)
         default: return false
         }
@@ -163,6 +165,7 @@ package struct Scenario {
         case "outcomes-kept": shape.placement?.outcomeKept = .milliseconds(value)
         case "balance": shape.placement?.balances = value != 0
         case "history": shape.historyKept = .milliseconds(value)
+        case "cleanup-pause": shape.cleanupPause = .milliseconds(value)
         case "feed-page": shape.watches.limits.pageBytes = value
         case "records-scanned": shape.watches.limits.recordsScanned = value
         case "inherited-bytes": shape.watches.limits.inheritedBytes = value
@@ -181,6 +184,8 @@ package struct Scenario {
         options.script = Array(repeating: [], count: 9)
         options.failpoints = []
         options.clearCrash = clearCrash
+        options.inheritedFiles = self.world?.backups.taken ?? []
+        options.inheritedVersions = self.world?.versioned.named ?? [:]
         let world = World(options)
         world.recorder.begin()
         world.violationSink = sink
@@ -259,6 +264,6 @@ package struct Scenario {
         world.recorder.end()
         world.finishScenario()
         for violation in world.violations { lines.append("  VIOLATION \(violation)") }
-        checkers = Set(world.violations.map(\.checker))
+        checkers.formUnion(world.violations.map(\.checker))
     }
 }

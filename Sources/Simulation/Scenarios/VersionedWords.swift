@@ -39,7 +39,8 @@ enum VersionedWords {
     static func range(_ text: String) -> KeyRange? {
         let bounds = text.components("..")
         guard bounds.count == 2 else { return nil }
-        return KeyRange(start: Key(utf8: bounds[0]), end: bounds[1] == "" ? nil : Key(utf8: bounds[1]))
+        return KeyRange(
+            start: Key(utf8: bounds[0]), end: bounds[1] == "" ? nil : Key(utf8: bounds[1]))
     }
 
     private static func cutEnd(of text: inout String, after word: String) -> String? {

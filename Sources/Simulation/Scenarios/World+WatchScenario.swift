@@ -12,11 +12,12 @@
 ///     quiet 20000           a violation if in this time a region writes an entry that is not due,
 ///                           or one other than region 1 gets a request or sends a message
 ///
-/// `set history 5000` keeps versions for so long, and `set feed-page`,
-/// `set records-scanned` and `set inherited-bytes` change `FeedLimits`. At the end of a scenario every
-/// watch that is not closed reconnects if it has to, and must catch up.
+/// `set history 5000` and `set cleanup-pause 500` are the periods of the cleanup, and
+/// `set feed-page`, `set records-scanned` and `set inherited-bytes` change `FeedLimits`. At the end
+/// of a scenario every watch that is not closed reconnects if it has to, and must catch up.
 internal import API
 internal import Base
+internal import Commands
 internal import Node
 internal import Replication
 internal import Transactions
@@ -48,7 +49,8 @@ extension World {
         return true
     }
 
-    private func watch(_ name: String, _ keys: String, _ words: [String], at node: SimNode) -> Bool {
+    private func watch(_ name: String, _ keys: String, _ words: [String], at node: SimNode) -> Bool
+    {
         var client = Watchers.Client(name: name)
         client.node = node.id
         client.query.range = VersionedWords.range(keys) ?? KeyRange(only: Key(utf8: keys))
@@ -65,12 +67,12 @@ extension World {
                     return false
                 }
                 client.start = .since(version)
+                client.hasLostState = options.inheritedVersions.values.contains(version)
             default: return false
             }
         }
         watchers.clients.append(client)
-        splits.begin()
-        announceLevels()
+        beginServices()
         events.schedule(.watcherActs(watchers.clients.count - 1), after: 1_000_000)
         advance(1_000_000)
         return true
@@ -96,9 +98,9 @@ extension World {
         recorder.beginWait()
         advance(nanoseconds)
         for group in groups.ids {
-            // Region 1 issues a version four times in each period of history, so that a watch
-            // without events can still be resumed.
-            let mayWrite = group == .first && events.now.since(.origin) > shape.historyKept / 4
+            // Region 1 keeps issuing versions, so that a watch without events can be resumed. So
+            // each round of its cleanup has a safe point to record.
+            let mayWrite = group == .first && events.now.since(.origin) > shape.cleanupPause
             if groups.lastCommitTime(of: group) > start, !mayWrite {
                 violate(.watches, "region \(group) is idle, and writes to its log")
             }
@@ -112,7 +114,9 @@ extension World {
     func observeActivity(_ envelope: Envelope) {
         switch envelope.body {
         case .raft(let message): recorder.noteActivity(of: message.group)
-        case .request(let request): recorder.noteActivity(of: request.route.region)
+        case .request(let request):
+            recorder.noteActivity(of: request.route.region)
+            if case .restore(.close)? = request.commands.first { recorder.noteStep("close") }
         default: break
         }
     }

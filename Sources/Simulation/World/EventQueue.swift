@@ -41,6 +41,10 @@ enum WorldEvent: Sendable {
     case watcherLeaves(ExchangeID)
     /// The watches that have every commit are closed.
     case watchersCatchUp
+    case backupActs(Int)
+    case backupLeaves(ExchangeID)
+    /// A client sends the piece of its request for which the gateway has asked.
+    case sendsBody(ExchangeID)
     case clientLeaves(ExchangeID, node: Int, incarnation: Int)
     case fault(Fault)
     case resumes(CorePlace)

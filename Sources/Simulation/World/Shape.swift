@@ -145,6 +145,7 @@ package struct Shape: Sendable {
     package var watches = WatchShape()
     /// Short enough that versions in use reach this age during a simulation.
     var historyKept = Duration.milliseconds(400)
+    var cleanupPause = Duration.milliseconds(100)
     /// nil: every store has every region.
     package var placement: PlacementShape?
 

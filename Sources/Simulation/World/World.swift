@@ -46,6 +46,7 @@ package final class World {
     var bank: Bank
     var versioned: VersionedClients
     var watchers: Watchers
+    var backups: BackupClients
 
     // The faults and the operator.
     var faults: FaultSchedule
@@ -106,14 +107,17 @@ package final class World {
         admin = PlacementOperator(shape: shape, generator: root.split())
         streams = SimStreams(generator: root.split())
         watchers = Watchers(count: shape.watches.clients, generator: root.split())
+        backups = BackupClients(options, generator: root.split())
         splits = SplitSchedule(shape: shape, generator: splitStream)
         time = TimeObserver(nodeCount: shape.nodeCount)
         locks = LockObserver(timeToLive: shape.commits.lockTimeToLive)
-        // A fixed workload runs without random clients.
-        bank = Bank(tellers: options.script == nil ? 3 : 0, generator: bankStream.split())
+        // A fixed workload runs without random clients, and a restore replaces the bank.
+        let hasBank = options.script == nil && options.inheritedFiles.isEmpty
+        bank = Bank(tellers: hasBank ? 3 : 0, generator: bankStream.split())
         versioned = VersionedClients(
             count: options.script == nil ? shape.versionedClients : Self.scenarioClientCount,
             generator: bankStream.split())
+        versioned.inherit(options)
         crossNodeReader = CrossNodeReader(shape: shape)
         // A copy, so that the other streams are not affected.
         var copy = workloadStream
@@ -129,6 +133,7 @@ package final class World {
                 SimNode(
                     id: id, founders: shape.nodes, isSolo: shape.nodeCount == 1, clock: clock,
                     failpoints: table, rules: rules))
+            if !options.inheritedFiles.isEmpty { nodes[id].cluster = "second" }
         }
     }
 
@@ -146,6 +151,7 @@ package final class World {
             events.schedule(.versionedActs(client), after: 2_000_000)
         }
         beginWatches()
+        beginBackups()
         for (fault, _) in shape.faults { scheduleNext(fault) }
         events.schedule(.heals, at: healsAt)
     }
@@ -166,6 +172,7 @@ package final class World {
             events.schedule(.bankActs(0), after: 1_000_000)
             drain()
         }
+        checkRestoredIsOpen()
         checkCleanup()
         checkPlacementRests()
         drain()
@@ -201,7 +208,7 @@ package final class World {
         return clients.areDone && bank.isIdle && !bank.hasLastAudit && versioned.isIdle
             && nodes.allSatisfy { $0.isUp && $0.isIdle } && hasConverged
             && operation.asked == nil && areSplitsDone && regions.closedRangeCount == 0
-            && locks.count == 0 && admin.isIdle && watchers.areClosed
+            && locks.count == 0 && admin.isIdle && watchers.areClosed && backups.isIdle
     }
 
     /// Printed with the hash: equal at the end of two runs that drew equally often.
@@ -255,6 +262,9 @@ package final class World {
         case .readsStream(let exchange, let node): readsStream(exchange, nodes[node])
         case .watcherActs(let client): watcherActs(client)
         case .watcherLeaves(let exchange): watcherLeaves(exchange)
+        case .backupActs(let client): backupActs(client)
+        case .backupLeaves(let exchange): backupLeaves(exchange)
+        case .sendsBody(let exchange): sendsBody(of: exchange)
         case .watchersCatchUp: watchersCatchUp()
         case .clientLeaves(let exchange, let node, let life):
             if nodes[node].incarnation == life, nodes[node].isUp { clientLeaves(exchange, node) }

@@ -29,6 +29,11 @@ package struct WorldOptions: Sendable {
     package var versionedClients: Int?
     /// How many clients follow changes.
     package var watchers = 0
+    /// Whether clients take backups, which another world then restores.
+    package var takesBackups = false
+    /// The files of another cluster, and the versions that a scenario has named in it.
+    var inheritedFiles: [TakenBackup] = []
+    var inheritedVersions: [String: UInt64] = [:]
     /// The most keys that commit in one phase; nil: drawn with the shape.
     package var keysPerPart: Int?
     /// How many splits are attempted; nil: drawn, and none for half of the seeds.
@@ -44,6 +49,15 @@ package struct WorldOptions: Sendable {
     package init(seed: UInt64, duration: Duration = .seconds(2)) {
         self.seed = seed
         self.duration = duration
+    }
+
+    /// The world that restores the files of this one: another cluster, of another size.
+    func restoring(_ files: [TakenBackup]) -> WorldOptions {
+        var next = self
+        (next.seed, next.takesBackups, next.inheritedFiles) = (seed ^ 1 << 63, false, files)
+        next.nodes =
+            hasPlacement ? (nodes == 4 ? 5 : 4) : nodes == 3 ? [1, 2, 5][Int(seed % 3)] : 3
+        return next
     }
 
     /// Completes the options to a shape. Stops of coordinators and splits continue with random
@@ -74,10 +88,11 @@ package struct WorldOptions: Sendable {
             // As in production, a single count must not exceed the limit.
             drawn.readsWaitingLimit = max(drawn.readsWaitingLimit, 2 * Limits.regionsCountedAtOnce)
         }
-        if watchers > 0 {
-            // Not a stream of the world, so that watches leave the rest of the shape as it is.
-            var ofWatches = SeededGenerator(seed: ~seed)
-            drawn.drawWatches(clients: watchers, from: &ofWatches)
+        // Not a stream of the world, so that the other parts keep their draws.
+        var ofServices = SeededGenerator(seed: ~seed)
+        if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
+        if shape == nil, watchers > 0 || takesBackups || !inheritedFiles.isEmpty {
+            drawn.favourCommits(from: &ofServices)
         }
         return (drawn, ofStops, ofSplits)
     }

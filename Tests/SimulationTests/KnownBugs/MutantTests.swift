@@ -23,7 +23,7 @@ import Testing
             "this build has no bugs of the node: `make mutants` builds one that has"),
         arguments: nodeBugs)
     func aBugOfTheNodeIsFound(bug: KnownBug) throws {
-        try expectFound(bug, seeds: bug.isOfPlacement || bug.isOfWatches ? 1...20 : 1...500)
+        try expectFound(bug, seeds: bug.hasSlowWorlds ? 1...20 : 1...500)
     }
 
     /// Over slow links; see `Resends`.

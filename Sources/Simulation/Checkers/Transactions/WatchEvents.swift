@@ -16,12 +16,13 @@ package struct WatchEvents {
     private let versions: [UInt64]
     private let safePoint: UInt64
 
-    package init(calls: [WatchCall], changes: [VersionedChange]) {
+    /// - Parameter hasRestores: a restore ends the history of its range without a safe point.
+    package init(calls: [WatchCall], changes: [VersionedChange], hasRestores: Bool = false) {
         self.calls = calls
         self.changes = changes
         replay = VersionReplay(changes)
         versions = Set(changes.flatMap(\.writes).map(\.version)).sorted()
-        safePoint = changes.compactMap(\.safePoint).max() ?? 0
+        safePoint = hasRestores ? .max : changes.compactMap(\.safePoint).max() ?? 0
     }
 
     /// At most one for each request, because its later events would repeat the first fault.
@@ -55,7 +56,7 @@ package struct WatchEvents {
             case .progress(let reached): (version, received) = (reached, nil)
             case .commit(let reached, let changes): (version, received) = (reached, changes)
             }
-            guard !call.hasLostState else { return "continues after a commit that was lost" }
+            if call.hasLostState, version != position { return "continues after a lost commit" }
             // The first event of a long poll from now may be a commit.
             let before = position ?? (received == nil ? version : version - 1)
             if position == nil, let fault = fault(ofStart: before, call, snapshot) { return fault }

@@ -27,6 +27,23 @@ extension Shape {
         if generator.chance(2, in: 3) { historyKept = .seconds(3) }
         watches.limits.shrink(from: &generator)
     }
+
+    /// Many clusters commit only a few transactions between their outages, which leaves a watch or
+    /// a backup nothing to miss. So three in four keep their faults, and recover from them quickly.
+    mutating func favourCommits(from generator: inout SeededGenerator) {
+        clients = min(clients, 2)
+        guard generator.chance(3, in: 4) else { return }
+        let usual = Shape()
+        syncMicroseconds = min(syncMicroseconds, 3_000)
+        applyMicroseconds = min(applyMicroseconds, 3_000)
+        networkMicroseconds = min(networkMicroseconds, 2_000)
+        electionMilliseconds = min(electionMilliseconds, 150)
+        downMilliseconds = min(downMilliseconds, 300)
+        (lossOfThousand, linkBytesPerSecond) = (lossOfThousand / 10, 0)
+        (unsyncedBytesLimit, uncommittedBytes) = (usual.unsyncedBytesLimit, usual.uncommittedBytes)
+        commits.lockTimeToLive = min(commits.lockTimeToLive, .milliseconds(350))
+        targetedFaultsOfTen = min(targetedFaultsOfTen, 3)
+    }
 }
 
 extension FeedLimits {

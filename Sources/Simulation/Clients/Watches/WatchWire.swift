@@ -17,7 +17,7 @@ struct WatchForm: Hashable, Sendable {
     var waitSeconds = 30
 
     func request(_ query: WatchQuery, from start: WatchStart) -> Request {
-        var parameters = Self.bounds(query.range)
+        var parameters = query.range.boundParameters
         var headers = RequestHeaders()
         switch start {
         case .now: break
@@ -36,26 +36,27 @@ struct WatchForm: Hashable, Sendable {
         let target = parameters.isEmpty ? path : path + "?" + parameters.joined(separator: "&")
         return Request(method: .get, target: Bytes(target.utf8), headers: headers)
     }
+}
 
-    private static func bounds(_ range: KeyRange) -> [String] {
+extension KeyRange {
+    /// The shortest parameters that name this range.
+    var boundParameters: [String] {
         func parameter(_ name: String, _ key: Key) -> String {
             name + "=" + String(decoding: PercentCoding.encode(key.bytes), as: UTF8.self)
         }
-        if range == KeyRange(only: range.start) { return [parameter("key", range.start)] }
-        let start = range.start == .least ? [] : [parameter("start", range.start)]
-        guard let end = range.end else { return start }
-        guard range != KeyRange(prefix: range.start) else {
-            return [parameter("prefix", range.start)]
-        }
-        return start + [parameter("end", end)]
+        if self == KeyRange(only: start) { return [parameter("key", start)] }
+        let first = start == .least ? [] : [parameter("start", start)]
+        guard let end else { return first }
+        guard self != KeyRange(prefix: start) else { return [parameter("prefix", start)] }
+        return first + [parameter("end", end)]
     }
 }
 
 struct WatchReader {
     /// The codes with which a node may refuse or end a correct request.
-    private static let refusals: Set<String> = [
+    static let refusals: Set<String> = [
         "no_leader", "overloaded", "deadline_exceeded", "not_ready", "internal", "store_outdated",
-        "disk_full",
+        "disk_full", "restoring",
     ]
     private static let newline = UInt8(ascii: "\n")
 

@@ -20,11 +20,12 @@ struct Watchers {
         /// The node that it asks; in a random world a new one for each request.
         var node = 0
         var isClosed = false
+        /// Whether it has seen what a recovery has lost, or what another cluster had.
+        var hasLostState = false
         fileprivate(set) var exchange: ExchangeID?
         fileprivate var stream: Int32 = 1
         fileprivate var call = 0
         fileprivate var reader = WatchReader(.events)
-        fileprivate var hasLostState = false
 
         init(name: String) { self.name = name }
 
@@ -78,9 +79,8 @@ struct Watchers {
         clients[client].form.isBase64 = generator.chance(1, in: 4)
         clients[client].form.resumesByHeader = generator.chance(1, in: 2)
         clients[client].form.waitSeconds = generator.pick([0, 1, 30, 30])
-        let slow = SimStreams.Pace(nanoseconds: 100_000_000)
         let pausing = SimStreams.Pace(pausesEvery: 16, pauseNanoseconds: history.wholeNanoseconds)
-        clients[client].pace = generator.pick([.prompt, .prompt, slow, pausing])
+        clients[client].pace = generator.pick([.prompt, .prompt, .slow, pausing])
     }
 
     /// - Parameter newest: the version of the newest commit.

@@ -15,8 +15,7 @@ extension World {
 
     func beginWatches() {
         guard shape.watches.clients > 0 else { return }
-        splits.begin()
-        announceLevels()
+        beginServices()
         let first = shape.watches.firstAfter.wholeNanoseconds
         for client in watchers.clients.indices {
             let delay = watchers.generator.next() % Self.retryNanoseconds
@@ -169,7 +168,7 @@ extension World {
     func watchersCatchUp() {
         // No watch begins while a store has an older program.
         for node in nodes where node.level < .current { upgrade(node) }
-        if bank.isIdle, versioned.isIdle, locks.count == 0 {
+        if bank.isIdle, versioned.isIdle, backups.isIdle, locks.count == 0 {
             for (client, state) in watchers.clients.enumerated() where backlog(of: state) == nil {
                 close(watcher: client)
             }
@@ -179,7 +178,9 @@ extension World {
 
     func checkWatches() -> [Violation] {
         guard !watchers.calls.isEmpty else { return [] }
-        return WatchEvents(calls: watchers.calls, changes: versions.changes).violations()
+        return WatchEvents(
+            calls: watchers.calls, changes: versions.changes, hasRestores: !backups.restores.isEmpty
+        ).violations()
     }
 }
 
