@@ -1503,6 +1503,7 @@ paths:
         - { $ref: '#/components/parameters/EndBase64' }
         - { $ref: '#/components/parameters/At' }
         - { $ref: '#/components/parameters/BackupSince' }
+        - { $ref: '#/components/parameters/BackupWithTokens' }
         - { $ref: '#/components/parameters/BackupCursor' }
       responses:
         '200':
@@ -1534,6 +1535,7 @@ paths:
         - { $ref: '#/components/parameters/Prefix' }
         - { $ref: '#/components/parameters/PrefixBase64' }
         - { $ref: '#/components/parameters/RestoreWithSettings' }
+        - { $ref: '#/components/parameters/RestoreWithTokens' }
         - { $ref: '#/components/parameters/RestoreIgnoreClock' }
         - { $ref: '#/components/parameters/ContinuedRestoreId' }
       requestBody:
@@ -2182,6 +2184,11 @@ components:
       in: query
       description: The `version` of an earlier backup, of any age. Versioned values up to it are left out.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
+    BackupWithTokens:
+      name: with_tokens
+      in: query
+      description: Also save the digests and rights of the tokens. It needs the role `admin`.
+      schema: { type: boolean }
     BackupCursor:
       name: cursor
       in: query
@@ -2206,6 +2213,11 @@ components:
       name: with_settings
       in: query
       description: Also restore `history_seconds`, if the backup has it.
+      schema: { type: boolean }
+    RestoreWithTokens:
+      name: with_tokens
+      in: query
+      description: Also add the tokens of the backup, even those that were revoked since. Existing tokens stay as they are. The cluster must have an admin token already.
       schema: { type: boolean }
     RestoreIgnoreClock:
       name: ignore_clock
@@ -3590,6 +3602,7 @@ components:
         restored: { type: integer, format: int64, description: Keys that this request has written. Equal values are not written. }
         deleted: { type: integer, format: int64, description: Keys that the backup does not have. }
         expired: { type: integer, format: int64, description: Keys of the backup that have expired since. }
+        added_tokens: { type: integer, format: int64, description: 'With `with_tokens`, the tokens that were new.' }
       example: { version: '464200000000000007', restored: 9, deleted: 0, expired: 0 }
     RestoreList:
       type: object

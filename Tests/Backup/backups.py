@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import subprocess
+import zlib
 
 from cluster import PROGRAM, WAIT_SECONDS, require, target
 from read_backup import member, read_backup
@@ -73,6 +74,18 @@ def header(data):
     return json.loads(data[: data.index(b"\n")])
 
 
+def with_header(data, **members):
+    """The same file with other members in its first line, and the checksums of that."""
+    lines = [json.loads(line) for line in data.splitlines()]
+    lines[0] |= members
+    result = b""
+    for line in lines:
+        if "crc32" in line:
+            line["crc32"] = f"{zlib.crc32(result):08x}"
+        result += json.dumps(line).encode() + b"\n"
+    return result
+
+
 def backup(node, **query):
     response = node.send("GET", target("/v1/backup", **query))
     require(response.status == 200, f"the backup has failed: {response}")
@@ -92,12 +105,13 @@ def end_of_block(data, number):
 
 
 @contextlib.contextmanager
-def upload(node, data, **query):
+def upload(node, data, headers=None, **query):
     """Yields a connection that has sent the head of a restore, and none of the file."""
     connection = http.client.HTTPConnection("127.0.0.1", node.port, timeout=WAIT_SECONDS)
     try:
         connection.putrequest("PUT", target("/v1/restore", **query))
-        connection.putheader("Content-Length", str(len(data)))
+        for name, value in {"Content-Length": str(len(data)), **(headers or {})}.items():
+            connection.putheader(name, value)
         connection.endheaders()
         yield connection
     finally:

@@ -4,7 +4,7 @@ import json
 import os
 import pty
 import subprocess
-import zlib
+import time
 from pathlib import Path
 
 import pytest
@@ -21,6 +21,7 @@ from backups import (
     state,
     unfinished,
     upload,
+    with_header,
 )
 from cluster import MIB, wait_for
 
@@ -31,18 +32,6 @@ ODD = {b"\x00": b"", b"\xff\xfe": b"\xff", "é\n".encode(): b'"\\\x01', b"k" * 4
 def fill(node, count=2500):
     for space in ("kv", "raw"):
         put(node, space, numbered(b"a/", count) | numbered(b"b/", 10) | ODD)
-
-
-def with_header(data, **members):
-    """The same file with other members in its first line, and the checksums of that."""
-    lines = [json.loads(line) for line in data.splitlines()]
-    lines[0] |= members
-    result = b""
-    for line in lines:
-        if "crc32" in line:
-            line["crc32"] = f"{zlib.crc32(result):08x}"
-        result += json.dumps(line).encode() + b"\n"
-    return result
 
 
 def test_files_of_format_1_stay_readable(new_node):
@@ -255,3 +244,29 @@ def test_a_damaged_file_changes_nothing(new_node, tmp_path):
     damaged.write_bytes(backup(node).replace(b"2400......", b"2401......", 1))
     said = run([node], "restore", "--replace", damaged, status=65).stderr
     assert b"wrong checksum" in said and not unfinished(node)
+
+
+def test_keys_that_expire_within_a_chain(new_node):
+    """gardener/etcd-backup-restore#1045: an expiry in the base must not lose a later write."""
+    old, new = new_node(), new_node()
+    put(old, "kv", {b"lapsed": b"1", b"renewed": b"2", b"replaced": b"3"}, ttl_seconds=3)
+    full = backup(old)
+    old.succeed("POST", "/v1/touch", {"key": "renewed", "ttl_seconds": 3600})
+    put(old, "kv", {b"replaced": b"4"})
+    incremental = backup(old, since=header(full)["version"])
+    wait_for("the expiry", lambda: len(state(old)) == 2)
+    assert restore(new, full, more="true").json()["expired"] == 3
+    assert restore(new, incremental).status == 200
+    assert state(new) == state(old) == {("kv", b"renewed"): b"2", ("kv", b"replaced"): b"4"}
+
+
+def test_a_restore_outlasts_its_request_timeout(new_node):
+    """hashicorp/consul#3326: a large file must need no larger timeout."""
+    old, new = new_node(), new_node()
+    put(old, "raw", numbered(b"a/", 10))
+    data = backup(old)
+    with upload(new, data, {"Request-Timeout": "1"}) as connection:
+        connection.send(data[: end_of_block(data, 0)])
+        time.sleep(2.5)
+        connection.send(data[end_of_block(data, 0) :])
+        assert connection.getresponse().status == 200

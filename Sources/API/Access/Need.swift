@@ -76,7 +76,7 @@ extension Operation {
         case .commands(let request): request.forEachDemand(visit)
         case .watch(let watch): visit(.range(.read, .versioned, watch.range))
         case .readiness(let verbose): if verbose { visit(.role(.monitor)) }
-        case .backup: break
+        case .backup(let operation): if operation.savesTokens { visit(.role(.admin)) }
         case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,
             .failpoints, .tokens:
             break

@@ -67,10 +67,18 @@ extension Token {
     fileprivate func writeMembers(to json: inout JSONWriter) {
         json.member("name", name)
         json.member("id", String(id))
-        if let role = terms.role { json.member("role", role.rawValue) }
+        terms.writeMembers(to: &json)
+        json.member("created_at", createdAt.rfc3339)
+        if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+    }
+}
+
+extension TokenTerms {
+    func writeMembers(to json: inout JSONWriter) {
+        if let role { json.member("role", role.rawValue) }
         json.name("rights")
         json.beginArray()
-        for right in terms.rights {
+        for right in rights {
             json.beginObject()
             json.member("space", right.space.rawValue)
             json.twin("prefix", "prefix_base64", right.prefix.bytes)
@@ -79,12 +87,10 @@ extension Token {
             json.endObject()
         }
         json.endArray()
-        if let rate = terms.requestsPerSecond { json.member("requests_per_second", rate) }
-        if let rate = terms.bytesPerSecond { json.member("bytes_per_second", rate) }
-        if let streams = terms.streams { json.member("streams", streams) }
-        json.member("audit", terms.isAudited)
-        json.member("created_at", createdAt.rfc3339)
-        if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+        if let rate = requestsPerSecond { json.member("requests_per_second", rate) }
+        if let rate = bytesPerSecond { json.member("bytes_per_second", rate) }
+        if let streams { json.member("streams", streams) }
+        json.member("audit", isAudited)
     }
 }
 

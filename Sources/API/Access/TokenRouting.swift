@@ -105,21 +105,34 @@ extension Router {
         _ name: String, _ request: Request, mustBeNew: Bool
     ) throws(Problem) -> TokenChange {
         try readBody(request, allowed: tokenNames) { (body, fields) throws(Problem) in
-            let digest = try digest(fields)
-            let replacesSecret = try fields.flag(.rotate) == true || digest != nil
-            var action = TokenChange.Action.rotate
-            if fields.names.contains(.role) || fields.names.contains(.rights) {
-                let terms = try terms(body, fields)
-                action = .put(terms, timeToLive: try fields.timeToLive(), mustBeNew: mustBeNew)
-            } else if !replacesSecret || mustBeNew || !secretNames.isSuperset(of: fields.names) {
-                throw fields.mistake(
-                    .invalidArgument, .rights,
-                    "Give a role or rights: a PUT replaces everything but the secret. Only "
-                        + "{\"rotate\":true} and secret_sha256 may stand alone.")
-            }
-            if name == Token.anonymousName { try checkAnonymous(action, replacesSecret, fields) }
-            return TokenChange(action, of: name, digest: digest, replacesSecret: replacesSecret)
+            try put(name, body, fields, mustBeNew: mustBeNew)
         }
+    }
+
+    /// Reads a token of a backup.
+    static func newToken(named name: Bytes, from body: JSONValue) throws(Problem) -> TokenChange {
+        var fields = Fields(.body)
+        try fields.read(body, at: .body, allowed: tokenNames)
+        return try put(try tokenName(name[...]), body, fields, mustBeNew: true)
+    }
+
+    private static func put(
+        _ name: String, _ body: JSONValue, _ fields: Fields, mustBeNew: Bool
+    ) throws(Problem) -> TokenChange {
+        let digest = try digest(fields)
+        let replacesSecret = try fields.flag(.rotate) == true || digest != nil
+        var action = TokenChange.Action.rotate
+        if fields.names.contains(.role) || fields.names.contains(.rights) {
+            let terms = try terms(body, fields)
+            action = .put(terms, timeToLive: try fields.timeToLive(), mustBeNew: mustBeNew)
+        } else if !replacesSecret || mustBeNew || !secretNames.isSuperset(of: fields.names) {
+            throw fields.mistake(
+                .invalidArgument, .rights,
+                "Give a role or rights: a PUT replaces everything but the secret. Only "
+                    + "{\"rotate\":true} and secret_sha256 may stand alone.")
+        }
+        if name == Token.anonymousName { try checkAnonymous(action, replacesSecret, fields) }
+        return TokenChange(action, of: name, digest: digest, replacesSecret: replacesSecret)
     }
 
     private static func checkAnonymous(

@@ -8,7 +8,7 @@ internal import Replication
 internal import Transactions
 
 package struct BackupCursor: Hashable, Sendable {
-    /// Without the settings, which only the first line has.
+    /// Without the settings and tokens, which only the first line has.
     package var header: BackupHeader
     /// The index in `header.spaces` of the next block; their number after the last block.
     var spaceIndex = 0

@@ -34,6 +34,8 @@ package struct BackupHeader: Hashable, Sendable {
     package var spaces = allSpaces
     package var range = KeyRange.all
     package var settings = ClusterSettings()
+    /// nil unless they were asked for.
+    package var tokens: [SavedToken]?
 
     package init() {}
 
@@ -65,6 +67,12 @@ package struct BackupHeader: Hashable, Sendable {
         json.beginObject()
         if let seconds = settings.historySeconds { json.member("history_seconds", seconds) }
         json.endObject()
+        if let tokens {
+            json.name("tokens")
+            json.beginArray()
+            for token in tokens { token.write(to: &json) }
+            json.endArray()
+        }
         json.endObject()
         json.endLine()
     }
@@ -74,6 +82,7 @@ package struct BackupHeader: Hashable, Sendable {
     init(_ line: JSONValue) throws(Problem) {
         var found: (format: UInt64?, cluster: String?, version: Timestamp?)
         var names: [String] = []
+        var tokens: [SavedToken]?
         var (range, since, settings) = (KeyRange.all, nil as Timestamp?, ClusterSettings())
         try line.forEachMember { (name, value) throws(Problem) in
             switch String(decoding: name, as: UTF8.self) {
@@ -84,6 +93,7 @@ package struct BackupHeader: Hashable, Sendable {
             case "since": since = try value.backupVersion(name)
             case "start", "start_base64": range.start = try value.backupBound(name)
             case "end", "end_base64": range.end = try value.backupBound(name)
+            case "tokens": tokens = SavedToken.all(in: value)
             case "spaces":
                 try value.forEachElement { (space) throws(Problem) in
                     names.append(try space.backupText(name))
@@ -108,7 +118,7 @@ package struct BackupHeader: Hashable, Sendable {
             !spaces.isEmpty, spaces.map(\.rawValue) == names
         else { throw .cause("lacks a legal cluster, version, range or list of spaces") }
         (self.cluster, self.version, self.since) = (cluster, version, since)
-        (self.range, self.settings) = (range, settings)
+        (self.range, self.settings, self.tokens) = (range, settings, tokens)
     }
 }
 

@@ -10,6 +10,10 @@ package enum BackupOperation: Hashable, Sendable {
     case list(pretty: Bool)
     case abandon(Timestamp)
 
+    var savesTokens: Bool {
+        if case .backup(let request) = self { request.savesTokens } else { false }
+    }
+
     init(
         _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
     ) throws(Problem) {
@@ -37,11 +41,12 @@ package struct BackupRequest: Hashable, Sendable {
     package var header = BackupHeader()
     package var at: Timestamp?
     package var cursor: BackupCursor?
+    package var savesTokens = false
 
     package init() {}
 
     fileprivate init(query: ArraySlice<UInt8>?) throws(Problem) {
-        let allowed = Fields.boundNames.union(FieldNames(.space, .at, .since, .cursor))
+        let allowed = Fields.boundNames.union(FieldNames(.space, .at, .since, .withTokens, .cursor))
         let fields = try Fields(query: query, allowed: allowed)
         if let text = try fields.text(.cursor, { Bytes($0) }) {
             if let other = fields.names.subtracting(FieldNames(.cursor)).names.first {
@@ -68,6 +73,7 @@ package struct BackupRequest: Hashable, Sendable {
         }
         header.since = try fields.timestamp(.since)
         at = try fields.timestamp(.at)
+        savesTokens = try fields.flag(.withTokens) ?? false
     }
 }
 
@@ -79,6 +85,7 @@ package struct RestoreRequest: Hashable, Sendable {
     package var hasMore = false
     package var isDryRun = false
     package var appliesSettings = false
+    package var addsTokens = false
     package var ignoresClock = false
     /// The unfinished restore that the request may only continue.
     package var id: Timestamp?
@@ -89,14 +96,15 @@ package struct RestoreRequest: Hashable, Sendable {
 
     fileprivate init(_ request: Request, query: ArraySlice<UInt8>?) throws(Problem) {
         let allowed = FieldNames(
-            .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .ignoreClock,
-            .restoreID)
+            .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .withTokens,
+            .ignoreClock, .restoreID)
         let fields = try Fields(query: query, allowed: allowed)
         range = try fields.bounds()?.range ?? .all
         replaces = try fields.flag(.replace) ?? false
         hasMore = try fields.flag(.more) ?? false
         isDryRun = try fields.flag(.dryRun) ?? false
         appliesSettings = try fields.flag(.withSettings) ?? false
+        addsTokens = try fields.flag(.withTokens) ?? false
         ignoresClock = try fields.flag(.ignoreClock) ?? false
         id = try fields.integer(.restoreID, in: 1 ... .max).map { Timestamp(rawValue: $0) }
         try Router.refuseCodings(request)

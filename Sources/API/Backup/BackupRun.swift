@@ -42,6 +42,7 @@ package struct BackupRun: Sendable {
     package init(_ request: BackupRequest, cluster: String) throws(Problem) {
         var header = request.header
         header.cluster = cluster
+        try header.tokens?.checkSize()
         at = request.at
         hasVersion = request.cursor != nil
         written = request.cursor ?? BackupCursor(header)

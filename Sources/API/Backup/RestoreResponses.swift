@@ -10,6 +10,8 @@ package struct RestoreSummary: Hashable, Sendable {
     package var restored = 0
     package var deleted = 0
     package var expired = 0
+    /// nil unless tokens were restored.
+    package var addedTokens: Int?
 
     package init() {}
 
@@ -40,6 +42,7 @@ extension Response {
             json.member("restored", summary.restored)
             json.member("deleted", summary.deleted)
             json.member("expired", summary.expired)
+            if let count = summary.addedTokens { json.member("added_tokens", count) }
             json.endObject()
         }
     }

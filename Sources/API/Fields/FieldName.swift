@@ -53,7 +53,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case age
     case until
     case historySeconds
-    case replace, more, withSettings, ignoreClock, restoreID
+    case replace, more, withSettings, withTokens, ignoreClock, restoreID
     case readVersion, readKeys, readRanges
     case notEqual, notEqualBase64
     case less, atMost, greater, atLeast
@@ -143,6 +143,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .replace: "replace"
         case .more: "more"
         case .withSettings: "with_settings"
+        case .withTokens: "with_tokens"
         case .ignoreClock: "ignore_clock"
         case .restoreID: "restore_id"
         case .readVersion: "read_version"

@@ -41,6 +41,8 @@ struct BackupCommand: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Begin with this key, or the next one.", valueName: "key"))
     var start: String?
     @Option(help: ArgumentHelp("End before this key.", valueName: "key")) var end: String?
+    @Flag(help: "Also save the digests and rights of the tokens; needs an admin.")
+    var withTokens = false
     @OptionGroup var moment: AnyMoment
     @OptionGroup var form: TextForm
     @OptionGroup var connection: ConnectionOptions
@@ -70,7 +72,7 @@ struct BackupCommand: AsyncParsableCommand {
         let query = try await [
             form.parameter("prefix", prefix), form.parameter("start", start),
             form.parameter("end", end), moment.parameter(at: server),
-            space.map { "space=\($0)" } ?? "",
+            space.map { "space=\($0)" } ?? "", withTokens ? "with_tokens=true" : "",
             (base?.header.versionText ?? since).map { "since=\($0)" } ?? "",
         ]
         let output = try BackupOutput(file)

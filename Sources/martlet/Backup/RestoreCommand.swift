@@ -40,6 +40,8 @@ struct RestoreCommand: AsyncParsableCommand {
     @Flag(help: "Keep the range closed, because another incremental backup follows.")
     var more = false
     @Flag(help: "Also restore history_seconds.") var withSettings = false
+    @Flag(help: "Also add the tokens of the last file, even those that were revoked since.")
+    var withTokens = false
     @Flag(help: "Accept a backup that is newer than the cluster's clock.") var ignoreClock = false
     @Flag(help: "List the unfinished restores.") var list = false
     @Option(
@@ -68,11 +70,15 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         let sources = try BackupFile.all(files)
         let headers = try verify(sources)
+        if withTokens, case let last?? = headers.last, last.tokens == nil {
+            throw ValidationError("The last file has no tokens. Leave out --with-tokens.")
+        }
         var failover = Failover(server)
         for (index, file) in sources.enumerated() {
-            let hasMore = more || index + 1 < sources.count
+            let isLast = index + 1 == sources.count
+            let hasMore = more || !isLast
             var transfer = Transfer(
-                file: file, header: headers[index], query: try query(hasMore: hasMore),
+                file: file, header: headers[index], query: try query(isLast: isLast),
                 opensRange: !hasMore && !dryRun, server: server, json: json)
             transfer.start = try form.bytes(prefix ?? "", "the prefix")
             let answer = try await transfer.run(&failover)
@@ -97,10 +103,11 @@ struct RestoreCommand: AsyncParsableCommand {
         return headers
     }
 
-    private func query(hasMore: Bool) throws(CommandFailure) -> [String] {
+    private func query(isLast: Bool) throws(CommandFailure) -> [String] {
         let flags = [
-            ("replace", replace), ("more", hasMore), ("dry_run", dryRun),
-            ("with_settings", withSettings), ("ignore_clock", ignoreClock),
+            ("replace", replace), ("more", more || !isLast), ("dry_run", dryRun),
+            ("with_settings", withSettings), ("with_tokens", withTokens && isLast),
+            ("ignore_clock", ignoreClock),
         ]
         return flags.filter(\.1).map { "\($0.0)=true" } + [try form.parameter("prefix", prefix)]
     }
@@ -111,8 +118,11 @@ struct RestoreCommand: AsyncParsableCommand {
         let end =
             answer.text("version").map { "; the range is open at version \($0)" }
             ?? (dryRun ? "" : "; the range stays closed for the next file")
+        let tokens = answer.number("added_tokens").map {
+            ", \(counted($0, "token", "tokens")) added"
+        }
         return "\(counted(restored))\(verb) restored, \(deleted) deleted, "
-            + "\(answer.number("expired") ?? 0) expired\(end)"
+            + "\(answer.number("expired") ?? 0) expired\(tokens ?? "")\(end)"
     }
 
     private func listRestores(at server: Connection) async throws(CommandFailure) {

@@ -76,6 +76,10 @@ extension Gateway {
             case .token(let question) = exchange.question
         else { return }
         let (change, requestID) = (question.change, exchange.context.requestID)
+        guard exchange.context.route != .restore else {
+            let client = exchange.context.exchange
+            return finishAddition(of: change.name, by: client, result, at: now, into: &effects)
+        }
         let response: Response =
             switch result {
             case .done(let token?, let isNew, let pending):

@@ -38,7 +38,11 @@ extension Gateway {
         for operation: BackupOperation, at now: Now
     ) throws(Problem) -> HostedBackups.Work {
         switch operation {
-        case .backup(let request):
+        case .backup(var request):
+            if request.savesTokens {
+                let live = access.copy?.table.tokens.filter { !$0.hasExpired(at: now.wall) } ?? []
+                request.header.tokens = live.sorted { $0.name < $1.name }.map(SavedToken.init)
+            }
             let run = try BackupRun(request, cluster: info.cluster)
             var preview = run
             if let first = preview.nextRead(),
@@ -48,6 +52,9 @@ extension Gateway {
             }
             return .backup(run, isStarved: false)
         case .restore(let request):
+            if request.addsTokens, access.copy?.table.head.isEnforced != true {
+                throw .restoreLacksAdmin
+            }
             let run = RestoreRun(request, cluster: info.cluster, mutations: rules.mutations)
             return .restore(run, isAbandoning: false)
         case .abandon(let id): return .restore(RestoreRun(abandoning: id), isAbandoning: true)
@@ -125,6 +132,14 @@ extension Gateway {
             case nil: return
             case .call(let command)?: call(command, for: job, at: now, into: &effects)
             case .readBody?: effects.append(.readBody(client))
+            case .add(let token)?:
+                guard let change = token.addition(at: now.wall) else {
+                    backups.note(isTokenAdded: false, by: client)
+                    continue
+                }
+                let question = TokenQuestion(change: change, pretty: false)
+                let ticket = askHost(.token(question), job.context, within: job.timeout, at: now)
+                effects.append(.access(.draw(ticket)))
             case .answer(let result)?:
                 backups.end(client)
                 answer(job.context, job.response(to: result), at: now, into: &effects)
@@ -141,6 +156,23 @@ extension Gateway {
         }
         job.work.receive(piece)
         backups.put(job)
+        continueJob(client, at: now, into: &effects)
+    }
+
+    /// Takes the answer to a token that a restore has added.
+    mutating func finishAddition(
+        of name: String, by client: ExchangeID, _ result: TokenAnswer, at now: Now,
+        into effects: inout Effects
+    ) {
+        switch result {
+        case .done(_, let isNew, _): backups.note(isTokenAdded: isNew, by: client)
+        case .refused(.exists, _), .refused(.secretInUse, _):
+            backups.note(isTokenAdded: false, by: client)
+        case .refused(let refusal, let store):
+            var problem = refusal.problem(of: name, store)
+            problem.detail = "The restore has stopped at the token \(name): \(problem.detail)"
+            return failJob(client, problem, at: now, into: &effects)
+        }
         continueJob(client, at: now, into: &effects)
     }
 
@@ -191,12 +223,21 @@ extension Gateway {
 
     // MARK: Early ends
 
+    /// Also forgets a token that the job waits for, which would end the exchange a second time.
+    private mutating func endEarly(_ client: ExchangeID) -> Job? {
+        guard let job = backups.end(client) else { return nil }
+        if case .scrape(let handle)? = requests.place(of: client) {
+            _ = requests.remove(scrape: handle)
+        }
+        return job
+    }
+
     /// Ends a job with a problem. A backup that has begun is aborted after its last checkpoint.
     mutating func failJob(
         _ client: ExchangeID, _ problem: Problem, failure: String? = nil, at now: Now,
         into effects: inout Effects
     ) {
-        guard let job = backups.end(client) else { return }
+        guard let job = endEarly(client) else { return }
         guard streams[client]?.begunAt == nil else {
             return endStream(
                 client, with: .abort, problem: problem.code, failure: failure, into: &effects)
@@ -210,7 +251,7 @@ extension Gateway {
 
     /// Ends a job whose client has left. A stream that has begun ends like any other.
     mutating func cancelJob(_ client: ExchangeID, into effects: inout Effects) {
-        guard !backups.isEmpty, backups.end(client) != nil, streams[client]?.begunAt == nil else {
+        guard !backups.isEmpty, endEarly(client) != nil, streams[client]?.begunAt == nil else {
             return
         }
         _ = streams.close(client)
@@ -222,6 +263,14 @@ extension Gateway {
     mutating func stopJobs(at now: Now, into effects: inout Effects) {
         let problem = Problem(.notReady, "This node is stopping. Ask another node.")
         for client in backups.exchanges { failJob(client, problem, at: now, into: &effects) }
+    }
+}
+
+extension HostedBackups {
+    fileprivate mutating func note(isTokenAdded: Bool, by client: ExchangeID) {
+        guard var job = take(client) else { return }
+        job.work.withRestore { $0.receive(isTokenAdded: isTokenAdded) }
+        put(job)
     }
 }
 
@@ -246,7 +295,7 @@ extension HostedBackups.Work {
     }
 
     /// The run is its own only owner meanwhile, so that its buffers are not copied.
-    private mutating func withRestore(_ body: (inout RestoreRun) -> Void) {
+    fileprivate mutating func withRestore(_ body: (inout RestoreRun) -> Void) {
         guard case .restore(var run, let isAbandoning) = self else { return }
         self = .list(pretty: false)
         body(&run)

@@ -21,6 +21,8 @@ package struct RestoreRun: Sendable {
         /// Send this to its region, and pass the outcome to `receive`.
         case call(Command)
         case readBody
+        /// Add this token, and call `receive(isTokenAdded:)`.
+        case add(SavedToken)
         case answer(Result<RestoreSummary, Problem>)
     }
 
@@ -49,6 +51,7 @@ package struct RestoreRun: Sendable {
     private var unvisited: [RestoreRecord.Closure] = []
     /// What follows the opening, in place of a success.
     private var afterOpening: AfterOpening?
+    private var tokensLeft: ArraySlice<SavedToken> = []
     private var renewals = 0
     private var reportedAt = Instant.origin
     private var summary = RestoreSummary()
@@ -126,6 +129,7 @@ package struct RestoreRun: Sendable {
         (restore.cluster, restore.version) = (header.cluster, header.version)
         (restore.isForeign, restore.mayWrite) = (header.cluster != cluster, request.replaces)
         guard !restore.range.isEmpty else { throw .prefixOutsideBackup }
+        if request.addsTokens, header.tokens == nil { throw .backupLacksTokens }
         guard request.isDryRun else { return ask(request.replaces ? .begin : .resume) }
         guard header.since == nil else { throw .dryRunOfIncrement }
         phase = .loading
@@ -170,7 +174,25 @@ package struct RestoreRun: Sendable {
         return .transaction(Transaction(then: [.undo(undo)]))
     }
 
-    private mutating func endFile() { ask(request.hasMore ? .endFile : .complete) }
+    private mutating func endFile() {
+        if request.addsTokens {
+            (tokensLeft, summary.addedTokens) = (input.checkedHeader?.tokens?[...] ?? [], 0)
+        }
+        addNextToken()
+    }
+
+    private mutating func addNextToken() {
+        guard let token = tokensLeft.popFirst() else {
+            return ask(request.hasMore ? .endFile : .complete)
+        }
+        phase = .configuring
+        actions.append(.add(token))
+    }
+
+    package mutating func receive(isTokenAdded: Bool) {
+        if isTokenAdded { summary.addedTokens? += 1 }
+        addNextToken()
+    }
 
     // MARK: Outcomes
 

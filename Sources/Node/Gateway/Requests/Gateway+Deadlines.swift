@@ -24,7 +24,12 @@ extension Gateway {
                 if requests[handle]?.isExpired == false { giveUp(handle, at: now, into: &effects) }
             case .scrape(let handle):
                 guard let exchange = requests.remove(scrape: handle) else { continue }
-                refuse(exchange.context, exchange.question.expired, at: now, into: &effects)
+                let (context, problem) = (exchange.context, exchange.question.expired)
+                if context.route == .restore {
+                    failJob(context.exchange, problem, at: now, into: &effects)
+                } else {
+                    refuse(context, problem, at: now, into: &effects)
+                }
             }
         }
     }
