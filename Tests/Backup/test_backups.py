@@ -131,6 +131,7 @@ def test_an_interrupted_restore_stays_closed_and_continues(new_node, new_cluster
             ("GET", "/v1/kv/a/0000001", None),
             ("GET", "/v1/raw/count?consistency=stale&replica=any", None),
             ("GET", "/v1/scan", None),
+            ("GET", "/v1/query?prefix=a/&columns=n:text", None),
             ("GET", "/v1/backup", None),
             ("PUT", "/v1/kv/a/0002400", b"1"),
             ("PUT", "/v1/raw/kv/a/x", b"1"),
