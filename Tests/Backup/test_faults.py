@@ -9,6 +9,7 @@ import threading
 import pytest
 from backups import arguments, contents, header, numbered, put, run, state, unfinished
 from cluster import WAIT_SECONDS, wait_for
+from stores import voters
 
 ACCOUNTS = [f"{side}/{number:02}" for side in ("a", "z") for number in range(10)]
 BALANCE = 100
@@ -124,12 +125,14 @@ def test_the_bank_is_restored_as_it_was_at_the_version(new_cluster, tmp_path, si
 
 def test_closed_keys_stay_closed_on_followers_and_after_moves(new_cluster):
     cluster = new_cluster(4)
+    cluster.configure(balance=False)
     node = cluster.nodes[0]
     put(node, "raw", {b"k": b"1"})
     saved = run([node], "backup").stdout
     run([node], "restore", "-", "--replace", "--more", given=saved)
     cluster.split("j")
-    holders = {each["store_id"] for each in cluster.region_of("k")["replicas"]}
+    cluster.wait_until_settled()
+    holders = voters(cluster.region_of("k"))
     (spare,) = {each.id for each in cluster.nodes} - holders
     cluster.move("k", cluster.region_of("k")["leader_store_id"], spare)
 
