@@ -32,7 +32,7 @@ package enum StartError: Error, Hashable, Sendable {
     /// The device or the file system fails.
     case diskFailed(path: String, reason: String)
     /// No node of the cluster accepted this one.
-    case joinFailed(url: String, reason: String, command: String)
+    case joinFailed(url: String, reason: String, command: String, isDenied: Bool = false)
     /// The directory belongs to another cluster than the one to join.
     /// `command` joins that cluster as a new store.
     case wrongCluster(path: String, own: String, url: String, theirs: String, command: String)
@@ -75,6 +75,7 @@ package enum StartError: Error, Hashable, Sendable {
             .dataRecovering:
             .configuration
         case .certificateUnreadable, .portForbidden, .dataUnwritable: .notAllowed
+        case .joinFailed(_, _, _, isDenied: true): .notAllowed
         case .portInUse, .addressUnavailable, .joinFailed: .unreachable
         case .wrongCluster, .peersUnprovable: .configuration
         case .dataInUse: .tryAgain
@@ -118,7 +119,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .noInodes(let path, _, let free, let needed):
             "the file system of \(path) has \(free) inodes left, a start needs \(needed)"
         case .diskFailed(let path, let reason): "\(path): \(reason)"
-        case .joinFailed(let url, let reason, _): "\(url): \(reason)"
+        case .joinFailed(let url, let reason, _, _): "\(url): \(reason)"
         case .wrongCluster(let path, let own, let url, let theirs, _):
             "\(url) is cluster \(theirs); \(path) belongs to \(own)"
         case .peersUnprovable:
@@ -135,7 +136,7 @@ package enum StartError: Error, Hashable, Sendable {
         case .openWithoutTLS(_, let command), .portInUse(_, _, let command),
             .addressUnavailable(_, _, let command), .portForbidden(_, let command),
             .dataBelongsToOther(_, _, let command), .dataUnwritable(_, _, let command),
-            .dataOlderFormat(_, _, _, let command), .joinFailed(_, _, let command):
+            .dataOlderFormat(_, _, _, let command), .joinFailed(_, _, let command, _):
             command
         case .wrongCluster(_, _, _, _, let command):
             "\(command)   # joins it as a new store; or correct --join"

@@ -41,10 +41,11 @@ struct Announcement {
 
     private var exposure: String {
         let isOpen = addresses.contains { !$0.isLoopback }
-        guard isOpen else { return "Only this machine can reach it, and no password is needed." }
+        let need = started.node.needsTokens ? "requests need a token" : "no password is needed"
+        guard isOpen else { return "Only this machine can reach it, and \(need)." }
         return settings.tls == nil
-            ? "The network can reach it in clear, and no password is needed."
-            : "The network can reach it over TLS, and no password is needed."
+            ? "The network can reach it in clear, and \(need)."
+            : "The network can reach it over TLS, and \(need)."
     }
 
     /// For `systemctl status`.

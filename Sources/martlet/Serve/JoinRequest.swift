@@ -107,13 +107,16 @@ struct JoinRequest {
             }
         }
         throw .joinFailed(
-            url: failure.url, reason: failure.reason, command: failure.command)
+            url: failure.url, reason: failure.reason, command: failure.command,
+            isDenied: failure.isDenied)
     }
 
     private struct Failure: Hashable {
         var url: String
         var reason: String
         var command: String
+        /// Whether the cluster wants another token.
+        var isDenied = false
     }
 
     /// The advice if no node has given a reason.
@@ -318,7 +321,7 @@ struct JoinRequest {
             failure.command = "martlet stores --remove \(absent.id) \(place)"
             return .blocked(failure)
         case .unauthenticated, .permissionDenied:
-            failure.command = tokenAdvice
+            (failure.command, failure.isDenied) = (tokenAdvice, true)
             return .refused(failure)
         case .invalidArgument:
             failure.command = checks.layers.command(
