@@ -59,7 +59,8 @@ struct RawNode {
             return respond(to: rest, with: try rest.commands.map(run), requestID: id)
         case .success(.stores(let command, let pretty)):
             return .cluster(cluster(command), pretty: pretty, requestID: id)
-        case .success(.failpoints), .success(.tokens):
+        case .success(.tokens): return Response(.tokenNotFound("here"), requestID: id)
+        case .success(.failpoints):
             return Response(Problem(.internal, "This router serves none."), requestID: id)
         }
     }

@@ -34,6 +34,8 @@ extension Problem {
                 .noLeader,
                 "No leader has answered for these keys. Continue with the last version as since, "
                     + "on any node. A leader needs more than half of the voters: GET /v1/stores.")
+        // The lock may begin at a key that the token of the watch may not read.
+        case .locked: self.init(Refusal.deadlineExceeded)
         default: self.init(refusal)
         }
     }

@@ -18,6 +18,10 @@ package enum AccessMessage: Hashable, Sendable {
     /// that was revoked meanwhile.
     case ask(number: UInt64, TokenRequest)
     case answer(number: UInt64, TokenAnswer)
+    /// The change is applied, but its leader has stepped down before all stores confirmed it.
+    case unconfirmed(number: UInt64, revision: UInt64, TokenAnswer)
+    /// Asks the next leader to answer when the stores have confirmed that revision.
+    case confirm(number: UInt64, revision: UInt64)
 }
 
 package struct TokenRequest: Hashable, Sendable {
@@ -46,6 +50,11 @@ package enum TokenAnswer: Hashable, Sendable {
         case notFound, exists, lastAdmin, secretInUse, tableFull, unauthorized
         /// The first token needs every store.
         case storeAbsent, storeOutdated
+    }
+
+    func lacking(_ pending: [StoreID]) -> TokenAnswer {
+        guard case .done(let token, let isNew, _) = self else { return self }
+        return .done(token, isNew: isNew, pending: pending)
     }
 }
 

@@ -27,13 +27,20 @@ extension AccessMessage {
             case .answer(let number, let answer):
                 bytes.appendField(7, varint: number)
                 bytes.appendMessage(6, answer.appendFields)
+            case .unconfirmed(let number, let revision, let answer):
+                bytes.appendField(7, varint: number)
+                bytes.appendField(10, varint: revision)
+                bytes.appendMessage(8, answer.appendFields)
+            case .confirm(let number, let revision):
+                bytes.appendField(7, varint: number)
+                bytes.appendField(9, optionalVarint: revision)
             }
         }
     }
 
     package init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
-        var (number, message) = (0 as UInt64, nil as AccessMessage?)
+        var (number, revision, message) = (0 as UInt64, 0 as UInt64, nil as AccessMessage?)
         while let field = try reader.next() {
             switch field.number {
             case 1, 2:
@@ -45,6 +52,11 @@ extension AccessMessage {
             case 5: message = .ask(number: 0, try TokenRequest(reading: reader.message(field)))
             case 6: message = .answer(number: 0, try TokenAnswer(reading: reader.message(field)))
             case 7: number = try reader.varint(field)
+            case 8:
+                message = .unconfirmed(
+                    number: 0, revision: 0, try TokenAnswer(reading: reader.message(field)))
+            case 9: message = .confirm(number: 0, revision: try reader.varint(field))
+            case 10: revision = try reader.varint(field)
             default: try reader.skip(field)
             }
         }
@@ -52,6 +64,9 @@ extension AccessMessage {
         case nil: throw DecodeError(expected: "a message about tokens", offset: reader.end)
         case .ask(_, let request): self = .ask(number: number, request)
         case .answer(_, let answer): self = .answer(number: number, answer)
+        case .unconfirmed(_, _, let answer):
+            self = .unconfirmed(number: number, revision: revision, answer)
+        case .confirm(_, let revision): self = .confirm(number: number, revision: revision)
         case let other?: self = other
         }
     }
@@ -87,6 +102,7 @@ extension TokenRequest {
             bytes.appendField(4, bool: mustBeNew)
         case .rotate: bytes.appendField(5, bool: true)
         case .revoke: bytes.appendField(6, bool: true)
+        case .add(let tokens): for token in tokens { bytes.appendMessage(11, token.appendFields) }
         }
         bytes.appendField(7, bytes: change.digest?.bytes ?? [])
         bytes.appendField(8, bool: change.replacesSecret)
@@ -98,6 +114,7 @@ extension TokenRequest {
         var reader = reader
         var change = TokenChange(.rotate, of: "")
         var (terms, action) = (nil as TokenTerms?, nil as TokenChange.Action?)
+        var added: [Token] = []
         var (timeToLive, mustBeNew) = (nil as UInt64?, false)
         var (caller, secret) = (nil as SecretDigest?, nil as PeerSecret?)
         while let field = try reader.next() {
@@ -112,10 +129,12 @@ extension TokenRequest {
             case 8: change.replacesSecret = try reader.bool(field)
             case 9: caller = try reader.digest(field)
             case 10: secret = try PeerSecret(reading: reader.message(field))
+            case 11: added.append(try Token.read(reader.message(field)))
             default: try reader.skip(field)
             }
         }
         if let terms { action = .put(terms, timeToLive: timeToLive, mustBeNew: mustBeNew) }
+        if !added.isEmpty { action = .add(added) }
         // A token without a name or a digest could be stored, but not read again.
         guard let action, let secret, !change.name.isEmpty,
             action == .revoke || (change.digest == nil) == (change.name == Token.anonymousName)

@@ -81,15 +81,21 @@ extension Shard {
         case .answer(let number, let answer):
             let effect = access.calls.receive(answer, number: number, from: sender, at: now.instant)
             if let effect { execute(effect) }
-        case .report, .offer, .ask:
+        case .unconfirmed(let number, let revision, let answer):
+            _ = access.calls.receive(
+                answer, unconfirmed: revision, number: number, from: sender, at: now.instant)
+        case .report, .offer, .ask, .confirm:
             followFirstRegion(at: now)
             followKeeper(at: now)
             if access.seat == nil { seatKeeper() }
             guard access.seat == nil else {
                 return stepKeeper(.received(message, from: sender), at: now)
             }
-            guard case .ask(let number, _) = message else { break }
-            send(.answer(number: number, .refused(.notLeader)), to: sender)
+            switch message {
+            case .ask(let number, _), .confirm(let number, _):
+                send(.answer(number: number, .refused(.notLeader)), to: sender)
+            default: break
+            }
         }
     }
 
@@ -112,8 +118,12 @@ extension Shard {
         access.deadline = deadline
     }
 
+    /// This store counts from the turn in which it serves, so a single node confirms its copy
+    /// before its port opens.
     private var leaderOfFirst: StoreID? {
-        isPlaced ? placement.contact.target : first.standing.leader?.store
+        guard placement.seat == nil else { return ownStore }
+        let leader = isPlaced ? placement.contact.target : first.standing.leader?.store
+        return leader == ownStore ? nil : leader
     }
 
     /// nil unless the store is connected.

@@ -19,15 +19,26 @@ package struct TokenCalls: Sendable {
         let ticket: ScrapeToken
         let request: TokenRequest
         /// Until then it waits for a leader.
-        let lastTry: Instant
+        var lastTry: Instant
         var dueAt: Instant
         /// The store that has it.
         var receiver: StoreID?
+        /// The answer of a leader that has applied the change, and then stepped down.
+        var applied: TokenAnswer?
+        var revision: UInt64 = 0
+
+        func ending(with answer: TokenAnswer) -> Effect {
+            guard let applied else { return .ended(core: core, ticket, answer) }
+            guard case .done(_, _, let pending) = answer else {
+                return .ended(core: core, ticket, applied)
+            }
+            return .ended(core: core, ticket, applied.lacking(pending))
+        }
     }
 
     private static let retryPause = Duration.milliseconds(50)
-    /// Both steps of a first token may wait for the stores.
-    private static let answerWait = Limits.tokenConfirmation * 2 + Limits.leaderWait
+    /// Each of the three steps of a first token may wait for the stores.
+    private static let answerWait = Limits.tokenConfirmation * 3 + Limits.leaderWait
 
     private var calls: [Call] = []
     package private(set) var nextDeadline = Instant.distantFuture
@@ -48,15 +59,20 @@ package struct TokenCalls: Sendable {
         return true
     }
 
+    /// - Parameter unconfirmed: the revision for which the next leader has to wait.
     package mutating func receive(
-        _ answer: TokenAnswer, number: UInt64, from store: StoreID, at now: Instant
+        _ answer: TokenAnswer, unconfirmed: UInt64? = nil, number: UInt64, from store: StoreID,
+        at now: Instant
     ) -> Effect? {
         guard let place = calls.firstIndex(where: { $0.number == number && $0.receiver == store })
         else { return nil }
         defer { nextDeadline = calls.map(\.dueAt).min() ?? .distantFuture }
-        guard answer == .refused(.notLeader) else {
-            let call = calls.remove(at: place)
-            return .ended(core: call.core, call.ticket, answer)
+        if let unconfirmed, calls[place].applied == nil {
+            calls[place].revision = unconfirmed
+            (calls[place].applied, calls[place].lastTry) = (answer, now + Limits.leaderWait)
+        }
+        guard unconfirmed != nil || answer == .refused(.notLeader) else {
+            return calls.remove(at: place).ending(with: answer)
         }
         (calls[place].receiver, calls[place].dueAt) = (nil, now + Self.retryPause)
         return nil
@@ -81,16 +97,20 @@ package struct TokenCalls: Sendable {
             }
             if call.receiver != nil || call.lastTry <= now {
                 let refusal: TokenAnswer.Refusal = call.receiver == nil ? .notLeader : .unknown
-                effects.append(.ended(core: call.core, call.ticket, .refused(refusal)))
+                effects.append(call.ending(with: .refused(refusal)))
             } else if let leader, leader.level < .services {
                 effects.append(
-                    .ended(core: call.core, call.ticket, .refused(.storeOutdated, leader.store)))
+                    call.ending(with: .refused(.storeOutdated, leader.store)))
             } else {
                 call.receiver = leader?.store
                 call.dueAt = now + (leader == nil ? Self.retryPause : Self.answerWait)
                 waiting.append(call)
                 guard let store = call.receiver else { continue }
-                effects.append(.send(.ask(number: call.number, call.request), to: store))
+                let message: AccessMessage =
+                    call.applied == nil
+                    ? .ask(number: call.number, call.request)
+                    : .confirm(number: call.number, revision: call.revision)
+                effects.append(.send(message, to: store))
             }
         }
         calls = waiting

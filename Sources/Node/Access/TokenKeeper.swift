@@ -1,9 +1,13 @@
 /// The leader of region 1 in its role for tokens. It changes the table, brings the copies of all
 /// stores up to date, and answers a change when they have confirmed it.
 ///
-/// The first token takes two entries. The first has only the peer secret. Each store saves it, and
-/// from then on refuses requests whenever its copy may be outdated. Only when all have confirmed
-/// that, the second entry has the token. So no store can miss it and go on allowing everything.
+/// The first token takes three entries, and every store confirms one before the next is written.
+///
+/// 1. The peer secret. From then on a store refuses requests whenever its copy may be outdated.
+/// 2. Stores demand that secret of each other, which they can do now that all have it.
+/// 3. The token.
+///
+/// So a store that misses the token serves neither clients nor clients that pose as stores.
 ///
 /// A keeper lives for one term. Its replies rest only on applied records, so the next one needs
 /// nothing from it.
@@ -36,7 +40,6 @@ package struct TokenKeeper: Sendable {
     private struct Call: Sendable {
         let store: StoreID
         let number: UInt64
-        let request: TokenRequest
         /// It waits for the stores until then.
         var until: Instant
         var answer = TokenAnswer.refused(.notLeader)
@@ -56,7 +59,7 @@ package struct TokenKeeper: Sendable {
     /// A copy that is newer than the table, and is written next.
     private var offered: TokenTable.Changes?
     private var recent: Deque<TokenTable.Changes> = []
-    private var undecided: [Call] = []
+    private var undecided: [(call: Call, request: TokenRequest)] = []
     private var writing: (changes: TokenTable.Changes, calls: [Call])?
     private var confirming: [Call] = []
     private var confirmed: [StoreID: UInt64] = [:]
@@ -78,6 +81,7 @@ package struct TokenKeeper: Sendable {
     /// Whether a step with this event reads the members, which cost a read of the engine.
     package func needsMembers(for event: Event) -> Bool {
         if case .received(.ask, _) = event { return true }
+        if case .received(.confirm, _) = event { return true }
         return isWaiting || writing != nil
     }
 
@@ -96,11 +100,16 @@ package struct TokenKeeper: Sendable {
             if whole.base == 0, whole.head.revision > newest { offered = whole }
         case .received(.ask(let number, let request), let store):
             let until = now.instant + Limits.tokenConfirmation
-            let call = Call(store: store, number: number, request: request, until: until)
+            let call = Call(store: store, number: number, until: until)
             guard undecided.count + confirming.count < Limits.tokenChangesWaiting else {
                 return send(.refused(.busy), for: call, into: &effects)
             }
-            undecided.append(call)
+            undecided.append((call, request))
+        case .received(.confirm(let number, let revision), let store):
+            var call = Call(
+                store: store, number: number, until: now.instant + Limits.tokenConfirmation)
+            (call.answer, call.revision) = (.done(nil, isNew: false, pending: []), revision)
+            confirming.append(call)
         case .received, .deadlineReached: break
         case .written(isApplied: true): finishWrite(at: now.instant)
         // What is still needed is written again with the next report, not at once.
@@ -128,17 +137,23 @@ package struct TokenKeeper: Sendable {
             self.firstExpiry = draft.table.tokens.compactMap(\.expiresAt).min()
         }
         guard !undecided.isEmpty || draft.changes != nil else { return }
-        let absent = rules.storeThatBlocksFirstToken(unconfirmed(1, among: members))
-        var (decided, waiting): ([Call], [Call]) = ([], [])
-        for var call in undecided {
-            if !draft.table.head.isEnforced, let absent, Self.enforces(call.request, on: draft) {
-                guard call.until <= now.instant else {
-                    waiting.append(call)
-                    continue
-                }
+        let absent = rules.storeThatBlocksFirstToken(unconfirmed(table.revision, among: members))
+        var decided: [Call] = []
+        var waiting: [(call: Call, request: TokenRequest)] = []
+        for (original, request) in undecided {
+            var call = original
+            let isEarly = !draft.table.head.isEnforced && (absent != nil || !table.head.guardsPeers)
+            if !isEarly || !Self.enforces(request, on: draft) {
+                call.answer = Self.carryOut(request, on: &draft)
+            } else if let absent, call.until <= now.instant {
                 call.answer = .refused(.storeAbsent, absent)
             } else {
-                call.answer = Self.carryOut(call.request, on: &draft)
+                if absent == nil {
+                    draft.guardPeers()
+                    call.until = now.instant + Limits.tokenConfirmation
+                }
+                waiting.append((call, request))
+                continue
             }
             decided.append(call)
         }
@@ -150,19 +165,19 @@ package struct TokenKeeper: Sendable {
     /// The first step. It cannot be undone, so it is not taken for a change that will be refused.
     private mutating func prepare(among members: Members, at now: Now, into effects: inout [Effect])
     {
-        while let call = undecided.first {
+        while let request = undecided.first?.request {
             let head = TokenTable.Head(
                 revision: TokenDraft.revision(after: 0, at: now.wall),
-                peerSecret: call.request.peerSecret, isEnforced: false)
+                peerSecret: request.peerSecret, isEnforced: false)
             var trial = TokenDraft(TokenTable(head), at: now.wall)
-            var answer = Self.carryOut(call.request, on: &trial)
+            var answer = Self.carryOut(request, on: &trial)
             if case .done = answer {
                 guard let obstacle = rules.obstacleToFirstStep(Self.obstacle(among: members)) else {
                     return write(TokenTable.Changes(base: 0, head: head), for: [], into: &effects)
                 }
                 answer = obstacle
             }
-            send(answer, for: undecided.removeFirst(), into: &effects)
+            send(answer, for: undecided.removeFirst().call, into: &effects)
         }
     }
 
@@ -198,7 +213,7 @@ package struct TokenKeeper: Sendable {
     }
 
     private mutating func dropWrite(into effects: inout [Effect]) {
-        let calls = (writing.take()?.calls ?? []) + undecided
+        let calls = (writing.take()?.calls ?? []) + undecided.map(\.call)
         for call in calls { send(.refused(.notLeader), for: call, into: &effects) }
         (undecided, firstExpiry) = ([], WallTime(milliseconds: 0))
     }
@@ -271,23 +286,19 @@ package struct TokenKeeper: Sendable {
     }
 
     private mutating func resign(among members: Members, into effects: inout [Effect]) {
-        for call in undecided { send(.refused(.notLeader), for: call, into: &effects) }
+        for (call, _) in undecided { send(.refused(.notLeader), for: call, into: &effects) }
         for call in writing?.calls ?? [] { send(.refused(.unknown), for: call, into: &effects) }
         for call in confirming {
-            let pending = unconfirmed(call.revision, among: members)
-            send(call.answer.lacking(pending), for: call, into: &effects)
+            let answer = call.answer.lacking(unconfirmed(call.revision, among: members))
+            effects.append(
+                .send(
+                    .unconfirmed(number: call.number, revision: call.revision, answer),
+                    to: call.store))
         }
         (undecided, writing, confirming) = ([], nil, [])
     }
 
     private func send(_ answer: TokenAnswer, for call: Call, into effects: inout [Effect]) {
         effects.append(.send(.answer(number: call.number, answer), to: call.store))
-    }
-}
-
-extension TokenAnswer {
-    fileprivate func lacking(_ pending: [StoreID]) -> TokenAnswer {
-        guard case .done(let token, let isNew, _) = self else { return self }
-        return .done(token, isNew: isNew, pending: pending)
     }
 }

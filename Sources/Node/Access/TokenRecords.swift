@@ -98,19 +98,21 @@ extension TokenTable.Head {
         bytes.appendField(2, varint: revision)
         bytes.appendMessage(3, peerSecret.appendFields)
         bytes.appendField(4, bool: isEnforced)
+        bytes.appendField(5, bool: guardsPeers && !isEnforced)
         return bytes
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
         var reader = reader
         var (version, revision, isEnforced) = (0 as UInt64, 0 as UInt64, false)
-        var secret: PeerSecret?
+        var (secret, guardsPeers) = (nil as PeerSecret?, false)
         while let field = try reader.next() {
             switch field.number {
             case 1: version = try reader.varint(field)
             case 2: revision = try reader.varint(field)
             case 3: secret = try PeerSecret(reading: reader.message(field))
             case 4: isEnforced = try reader.bool(field)
+            case 5: guardsPeers = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -120,6 +122,7 @@ extension TokenTable.Head {
                 offset: reader.end)
         }
         self.init(revision: revision, peerSecret: secret, isEnforced: isEnforced)
+        self.guardsPeers = guardsPeers || isEnforced
     }
 }
 

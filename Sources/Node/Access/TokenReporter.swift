@@ -24,6 +24,8 @@ package struct TokenReporter: Sendable {
 
     /// How soon a report without a reply is repeated.
     private static let retryPause = Limits.tokenReportPause / 4
+    /// The same after a start, when the node serves no keys until it has a reply.
+    private static let startPause = Limits.tokenReportPause / 20
 
     package private(set) var copy: AccessCopy?
     /// The revision in the file. Each start writes it once, which also completes a write that a
@@ -72,7 +74,7 @@ package struct TokenReporter: Sendable {
         case .deadlineReached: break
         }
         guard confirmed > before || isDue(for: leader, at: now) else { return }
-        dueAt = now + Self.retryPause
+        dueAt = now + (copy?.confirmedAt == nil ? Self.startPause : Self.retryPause)
         guard let leader else { return }
         asked = leader
         effects.append(.send(report(at: now), to: leader))

@@ -24,9 +24,12 @@ package struct TokenTable: Sendable {
         package var peerSecret: PeerSecret
         /// Whether requests need a token. It is set with the first admin, and never reset.
         package var isEnforced: Bool
+        /// Whether stores have to prove themselves. It is set before `isEnforced`.
+        package var guardsPeers: Bool
 
         package init(revision: UInt64, peerSecret: PeerSecret, isEnforced: Bool) {
-            (self.revision, self.peerSecret, self.isEnforced) = (revision, peerSecret, isEnforced)
+            (self.revision, self.peerSecret) = (revision, peerSecret)
+            (self.isEnforced, guardsPeers) = (isEnforced, isEnforced)
         }
     }
 

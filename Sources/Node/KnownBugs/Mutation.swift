@@ -263,6 +263,18 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case futureBackupIsRestored
     /// An incremental backup is restored after any other file.
     case chainIsNotChecked
+    /// A node that restarts allows everything until region 1 has sent it the tokens.
+    case restartForgetsTokens
+    /// The first token does not wait for stores that are absent or run an earlier program.
+    case firstTokenPassesStores
+    /// All tokens share the names of recorded outcomes.
+    case outcomesAreShared
+    /// A stream is checked only when it begins.
+    case streamsOutliveTokens
+    /// A node that has lost region 1 goes on with its copy of the tokens.
+    case tokenCopiesNeverAge
+    /// Only the first branch of a transaction is checked.
+    case otherwiseIsUnchecked
     /// A delayed message creates a destroyed replica again.
     case destroyedReplicaReturns
     /// A membership from before a replica was added counts as proof of its removal.

@@ -19,8 +19,11 @@ extension PeerHub {
         if before == nil {
             for client in clients.values where client.isOpen { prove(on: client) }
         }
-        guard head.isEnforced, before?.isEnforced != true else { return }
-        logger.notice("requests need a token from now on", metadata: ["event": "tokens_enforced"])
+        if head.isEnforced, before?.isEnforced != true {
+            logger.notice(
+                "requests need a token from now on", metadata: ["event": "tokens_enforced"])
+        }
+        guard head.guardsPeers, before?.guardsPeers != true else { return }
         let proven = Set(inbound.values.filter { isPeerSecret($0.secret) }.map(\.connection))
         for (name, stream) in inbound {
             guard let level = stream.hello?.level,
@@ -41,7 +44,7 @@ extension PeerHub {
     }
 
     func faultAmongTokens(of hello: PeerHello) -> PeerFault? {
-        guard tokens?.isEnforced == true else { return nil }
+        guard tokens?.guardsPeers == true else { return nil }
         return settings.trust.faultAmongTokens(
             hasSecret: isPeerSecret(hello.secret), level: hello.level)
     }

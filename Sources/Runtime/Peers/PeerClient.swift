@@ -135,7 +135,7 @@ final class PeerClient {
         case .opened:
             complaint = nil
             isSought = false
-            if hub.tokens?.isEnforced == false { hub.prove(on: self) }
+            if hub.tokens?.guardsPeers == false { hub.prove(on: self) }
             hub.opened(store, level)
             hub.logger.notice(
                 "connected to another store", metadata: metadata("peer_connected"))

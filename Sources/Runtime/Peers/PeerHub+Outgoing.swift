@@ -71,7 +71,7 @@ extension PeerHub {
         // would store entries whose memberships it misreads.
         var level = table.levelMin >= .placement ? max(body.level, .placement) : body.level
         // A program without tokens would serve its replicas to every client.
-        if tokens?.isEnforced == true { level = max(level, .services) }
+        if tokens?.guardsPeers == true { level = max(level, .services) }
         guard level <= client.level else { return lose(envelope, .outdated) }
         let byteCount = client.collect(body, at: turn.now) {
             let queued = turn.queuedBytes ?? clients.values.reduce(0) { $0 + $1.queuedBytes }

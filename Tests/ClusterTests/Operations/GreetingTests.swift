@@ -193,6 +193,35 @@ import Testing
         }
     }
 
+    @Test func withTokensOnlyThePeerSecretOpensAStream() async throws {
+        try await withNodes(1) { nodes in
+            let list = try await nodes.send(ClientRequest("GET", "/v1/stores"), at: 1)
+            let cluster = try #require(list.text.firstMatch(of: /"cluster_id":"([0-9a-f]+)"/)?.1)
+            let admin = ClientRequest(
+                "PUT", "/v1/tokens/root",
+                headers: [ClientHeader("content-type", "application/json")],
+                body: Bytes(#"{"role":"admin"}"#.utf8))
+            #expect(try await nodes.send(admin, at: 1).status == 201)
+            let file = nodes.folder.appending(path: "n1/PEER_SECRET")
+            let secret = String(try String(contentsOf: file, encoding: .utf8).dropLast())
+            let client = HTTPClient(
+                try Origin.parse(nodes.url(1)).origin, options: ClientOptions(version: .http2))
+            func greet(_ id: Substring, _ secret: String) async throws -> ClientResponse {
+                var hello = PeerHello(
+                    cluster: String(id), store: StoreID(7), addressee: StoreID(1), incarnation: 9,
+                    address: "", wall: WallTime(milliseconds: 0), lane: .urgent, level: .current)
+                hello.secret = secret
+                return try await client.send(
+                    ClientRequest("POST", "/v1/peers/stream", body: .record(hello.encoded)))
+            }
+            let guess = try await greet("guessed", "")
+            #expect(guess.status == 403 && !guess.text.contains(cluster))
+            #expect(try await greet(cluster, "").status == 403)
+            #expect(try await greet(cluster, secret.dropLast() + "x").status == 403)
+            #expect(try await greet(cluster, secret).status == 200)
+        }
+    }
+
     @Test func anotherVersion() async throws {
         try await withNodes(1) { nodes in
             let answer = try await greet(nodes, version: 2)

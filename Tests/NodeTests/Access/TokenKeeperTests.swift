@@ -23,7 +23,8 @@ import Testing
             for effect in effects {
                 switch effect {
                 case .write: writes += 1
-                case .send(.answer(let number, let answer), _):
+                case .send(.answer(let number, let answer), _),
+                    .send(.unconfirmed(let number, _, let answer), _):
                     #expect(answers.updateValue(answer, forKey: number) == nil)
                 case .send(.reply(_, let revision, let changes), _): reply = (revision, changes)
                 case .send(_, let store): nudged.insert(store.number)
@@ -67,7 +68,13 @@ import Testing
         host.report(2, held: 0)
         #expect(host.reply.changes.map(\.head.isEnforced) == [false] && host.writes == 1)
         host.confirm(2)
-        #expect(host.writes == 2)
+        host.step(.written(isApplied: true))
+        host.confirm(1)
+        host.report(2, held: 0)
+        let head = host.reply.changes[0].head
+        #expect(head.guardsPeers && !head.isEnforced && host.writes == 2)
+        host.confirm(2)
+        #expect(host.writes == 3)
         host.step(.written(isApplied: true))
         host.confirm(1)
         #expect(host.answers.isEmpty)
@@ -137,6 +144,15 @@ import Testing
         host.step(.deposed)
         #expect(host.pending(1) == [1, 2])
         #expect(host.answers[2] == .refused(.unknown) && host.answers[3] == .refused(.notLeader))
+    }
+
+    @Test func theNextLeaderWaitsForTheStores() {
+        var host = Host(.of())
+        host.step(.received(.confirm(number: 1, revision: 10), from: StoreID(1)))
+        host.confirm(1)
+        #expect(host.answers.isEmpty && host.nudged == [1, 2])
+        host.confirm(2)
+        #expect(host.pending(1) == [] && host.writes == 0)
     }
 
     @Test func anExpiredTokenIsDeletedAlsoAfterARefusedWrite() {

@@ -100,6 +100,26 @@ import Testing
         #expect(calls.nextDeadline == .distantFuture)
     }
 
+    @Test(arguments: [true, false]) func anAppliedChangeIsOnlyConfirmedAgain(hasLeader: Bool) {
+        var calls = TokenCalls()
+        let (start, next) = (accessTime(0).instant, accessTime(100).instant)
+        let token = Token.named("a", TokenTerms())
+        let applied = TokenAnswer.done(token, isNew: true, pending: [StoreID(3)])
+        _ = calls.add(.put("a", token.terms), number: 7, core: 0, ticket: 1, at: start)
+        _ = calls.takeDue(leader: (StoreID(1), .current), at: start)
+        _ = calls.receive(applied, unconfirmed: 12, number: 7, from: StoreID(1), at: start)
+        guard hasLeader else {
+            let late = calls.takeDue(leader: nil, at: accessTime(3_000).instant)
+            #expect(late == [.ended(core: 0, 1, applied)])
+            return
+        }
+        let sent = calls.takeDue(leader: (StoreID(2), .current), at: next)
+        #expect(sent == [.send(.confirm(number: 7, revision: 12), to: StoreID(2))])
+        let end = calls.receive(
+            .done(nil, isNew: false, pending: []), number: 7, from: StoreID(2), at: next)
+        #expect(end == .ended(core: 0, 1, .done(token, isNew: true, pending: [])))
+    }
+
     @Test func aChangeWithoutAFitLeaderIsRefused() {
         var calls = TokenCalls()
         _ = calls.add(.revoke("a"), number: 1, core: 0, ticket: 1, at: accessTime(0).instant)

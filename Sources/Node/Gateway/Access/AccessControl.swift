@@ -28,6 +28,8 @@ package struct AccessControl: Sendable {
 
     /// nil while the cluster has never been asked for a token.
     package private(set) var copy: AccessCopy?
+    /// What every request reads of the copy, so that it touches no shared reference count for that.
+    private var state: (isEnforced: Bool, outdatedAt: Instant)?
     /// Also from before the first token, oldest first. It may contain streams that have ended.
     private var lasting: [Lasting] = []
     /// The count at which `lasting` is cleared of those.
@@ -42,11 +44,13 @@ package struct AccessControl: Sendable {
     package init(_ table: TokenTable?, mutations: Mutations = Mutations()) {
         rules = AccessRules(mutations: mutations)
         copy = rules.copyAtStart(table).map { AccessCopy($0, confirmedAt: nil) }
+        state = copy.map { ($0.table.head.isEnforced, $0.outdatedAt) }
     }
 
     /// Returns whether the tokens have changed.
     package mutating func adopt(_ new: AccessCopy) -> Bool {
         defer { copy = new }
+        state = (new.table.head.isEnforced, new.outdatedAt)
         nextDeadline = new.confirmedAt == nil ? .distantFuture : new.outdatedAt
         return new.table.revision != copy?.table.revision
     }
@@ -66,7 +70,7 @@ package struct AccessControl: Sendable {
     package func caller(
         _ sender: Sender, of route: Route, _ method: Method, at now: Now
     ) throws(Problem) -> Token? {
-        guard copy != nil else { return nil }
+        guard state != nil else { return nil }
         guard route.need(method) == .nothing else {
             return try copy?.caller(sender, of: route, method, at: now)
         }
@@ -79,7 +83,7 @@ package struct AccessControl: Sendable {
     package func check(
         _ routed: consuming Routed, _ context: ExchangeContext, at now: Now
     ) throws(Problem) -> Permitted {
-        if copy != nil { try check(&routed, context, at: now) }
+        if state != nil { try check(&routed, context, at: now) }
         return Permitted(routed, context)
     }
 
@@ -92,7 +96,8 @@ package struct AccessControl: Sendable {
         try check(context, staleness: operation.staleness, at: now.instant) {
             rules.checkedForm(of: operation).forEachDemand($0)
         }
-        guard let token = context.caller, case .commands(var request) = operation, request.isNamed,
+        guard context.route != .rawValue, let token = context.caller,
+            case .commands(var request) = operation, request.isNamed,
             rules.outcomesBelongToTokens
         else { return }
         try request.assign(to: token)
@@ -102,17 +107,17 @@ package struct AccessControl: Sendable {
     /// - Parameter staleness: the age in milliseconds that a read accepts.
     @inline(__always)
     private func check(
-        _ context: ExchangeContext, staleness: UInt32?, at now: Instant,
+        _ context: ExchangeContext, staleness: @autoclosure () -> UInt32?, at now: Instant,
         demands forEachDemand: ((Demand) -> Void) -> Void
     ) throws(Problem) {
-        guard let outdatedAt = copy?.outdatedAt else { return }
+        guard let (isEnforced, outdatedAt) = state else { return }
         let need = context.route.need(context.method)
-        if outdatedAt <= now, !need.outlastsCopy, let copy,
-            !copy.isYounger(thanMilliseconds: staleness, at: now)
+        if outdatedAt <= now, !need.outlastsCopy, rules.copiesGrowOld, let copy,
+            !copy.isYounger(thanMilliseconds: staleness(), at: now)
         {
             throw copy.outdated(at: now)
         }
-        guard copy?.table.head.isEnforced == true else { return }
+        guard isEnforced else { return }
         guard let token = context.caller else {
             var isOpen = need == .nothing
             forEachDemand { _ in isOpen = false }
@@ -127,7 +132,7 @@ package struct AccessControl: Sendable {
 
     /// Whether the caller may see what that role may.
     package func allows(_ role: TokenRole, to context: ExchangeContext) -> Bool {
-        copy?.table.head.isEnforced != true || context.caller?.has(role) == true
+        state?.isEnforced != true || context.caller?.has(role) == true
     }
 
     // MARK: Requests in progress

@@ -22,7 +22,9 @@ extension Gateway {
             if context.caller != nil || context.route == .token {
                 audit(permitted, from: sender, into: &effects)
             }
-            if case .success(let operation) = permitted.routed.result, operation.isLasting {
+            if context.route != .rawValue, context.route != .value,
+                case .success(let operation) = permitted.routed.result, operation.isLasting
+            {
                 remember(operation, context)
             }
             return permitted
@@ -93,7 +95,7 @@ extension Gateway {
     /// Removes the locks of other transactions, whose keys only operators may see.
     @inline(__always)
     func conceal(_ outcomes: inout [Outcome], from context: ExchangeContext) {
-        guard access.copy != nil, !access.allows(.operator, to: context) else { return }
+        guard !access.allows(.operator, to: context) else { return }
         for place in outcomes.indices where outcomes[place].mayNameLocks {
             outcomes[place] = outcomes[place].withoutLocks
         }
