@@ -14,6 +14,7 @@ struct RunScenarios: ParsableCommand {
     @Option(help: "How many scenarios to generate; only failed ones are printed.") var count:
         UInt64 = 0
     @Flag(help: "Generate scenarios in which regions split.") var splits = false
+    @Flag(help: "Generate scenarios in which tokens are created and revoked.") var tokens = false
     @Flag(help: "Print every event and effect.") var trace = false
     @Argument(help: "A file of scenarios, as in Tests/SimulationTests/Scenarios.") var file: String?
 
@@ -40,7 +41,9 @@ struct RunScenarios: ParsableCommand {
         for seed in drawn..<drawn + max(1, count) {
             CrashMessage.set("generated scenario \(seed): a broken invariant")
             let text =
-                splits ? GeneratedSplits.text(seed: seed) : GeneratedScenario.text(seed: seed)
+                tokens
+                ? GeneratedTokens.text(seed: seed)
+                : splits ? GeneratedSplits.text(seed: seed) : GeneratedScenario.text(seed: seed)
             let played = Scenario.play(text, bug: known, trace: trace ? { print($0) } : nil)
             if !played.checkers.isEmpty { bad += 1 }
             if !played.checkers.isEmpty || count == 0 { print(played.text + "\n") }

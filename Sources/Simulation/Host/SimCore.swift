@@ -37,6 +37,8 @@ final class SimCore {
         var discarded: [(group: GroupID, position: LogPosition)] = []
         var changed: [(id: GroupChangeID, result: GroupChangeResult)] = []
         var placement: [PlacementEffect] = []
+        /// See `TokenClients.concerns`.
+        var ofTokens: [Effect] = []
         var responses: [(exchange: ExchangeID, response: Response)] = []
         var streams: [(exchange: ExchangeID, step: StreamStep)] = []
         var bodyReads: [ExchangeID] = []
@@ -129,9 +131,10 @@ final class SimCore {
     }
 
     private func execute(_ effect: Effect, _ output: inout Output) {
+        guard !TokenClients.concerns(effect) else { return output.ofTokens.append(effect) }
         switch effect {
         case .placement(let effect): output.placement.append(effect)
-        case .access: invariant(false, "a simulated client asks for no token")
+        case .access: break  // taken above
         case .send(let envelope):
             if envelope.to.store == nil, envelope.to.core == index {
                 queue.append((envelope.to.unit, .received(envelope)))

@@ -62,6 +62,8 @@ struct SimDisk {
     private var isBroken = false
     /// The file with the cluster's state, which a crash leaves as it is.
     var cluster: ClusterState?
+    /// The same for the copy of the tokens.
+    var tokens: TokenTable?
     var space = SimSpace()
     /// Makes the next write to this part fail permanently.
     var failsNext: Part?

@@ -34,6 +34,8 @@ final class SimNode {
     private(set) var replicas = [ReplicaWatch(of: .first)]
     /// The level that its program announces.
     var level = ProgramLevel.current
+    /// What its connections to other stores know of the tokens.
+    var tokens: TokenTable.Head?
     /// The number of destructions and erasures in progress.
     var clearingCount = 0
     /// Up to this time compactions drop expired values, in a world with placement.
@@ -130,7 +132,8 @@ final class SimNode {
         if incarnation > 1 { try disk.rules.keepExpiryTimes(in: disk.engine) }
         let recovered = try openStore()
         for found in try disk.log.recover() { try self[found.group].read(found, from: disk.log) }
-        let past = StorePast(recovered, cluster: disk.cluster)
+        var past = StorePast(recovered, cluster: disk.cluster)
+        (past.tokens, tokens) = (disk.tokens, disk.tokens?.head)
         let started = recovered.replicas.map {
             $0.start(
                 raft, logBytesKept: logBytesKept, generator: generator.split(),
@@ -143,6 +146,7 @@ final class SimNode {
         for index in 0..<count {
             let gateway = Gateway(
                 address: UnitAddress(core: index, unit: .gateway), cores: count, info: info,
+                tokens: past.tokens,
                 turnWeightLimit: Self.turnWeightLimit,
                 commitLimits: commitLimits, feedLimits: settings.feed,
                 mutations: settings.mutations,

@@ -21,9 +21,12 @@ extension World {
             return
         }
         let link = Link(from: node.id, to: target)
+        if nodes[target].tokens != nil { checkPeerSecret(of: node, at: nodes[target]) }
         switch envelope.body {
         case .placement(let message): shipPlacement(message, link)
-        case .access(let message): shipToCoordinator(.access(message), link, mayDouble: false)
+        case .access(let message):
+            guard nodes[target].level >= .services else { break }
+            shipToCoordinator(.access(message), link, mayDouble: false)
         case .raft(let message): shipRaft(message, link)
         case .request(let request):
             let timeLeft = request.deadline.since(node.clock.now(at: events.now).instant)

@@ -138,6 +138,7 @@ extension World {
         for wanted in output.snapshots { beginTransfer(wanted, node) }
         for (id, result) in output.changed { changed(id, result) }
         for effect in output.placement { execute(effect, on: node) }
+        execute(tokenEffects: output.ofTokens, of: core, on: node)
         if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
         for read in output.reads {
             node.count(read, by: 1)

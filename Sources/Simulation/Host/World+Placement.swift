@@ -14,6 +14,8 @@ enum HostTask: Sendable {
     case clear(ClearStep)
     /// The state reaches its file.
     case keep(ClusterState)
+    /// The table reaches its file.
+    case saveTokens(TokenTable)
     case measure
 }
 
@@ -42,6 +44,7 @@ extension World {
             }
         case .keep(let state):
             if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
+        case .saveTokens(let table): save(table, on: node)
         case .measure: measure(node)
         }
     }
@@ -51,7 +54,7 @@ extension World {
     }
 
     /// Usually short. Some delays let a whole move pass.
-    private func drawHostDelay() -> UInt64 {
+    func drawHostDelay() -> UInt64 {
         if let fixed = recorder.hostDelay { return fixed }
         let isSlow = options.script == nil && events.now < healsAt && diskStream.chance(1, in: 20)
         return diskStream.next() % (isSlow ? shape.electionNanoseconds : shape.hopNanoseconds)

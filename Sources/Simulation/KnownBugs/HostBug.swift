@@ -65,6 +65,8 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case levelIsAssumed
     /// The log of a removed replica is deleted before the data with its splits is flushed.
     case destructionSkipsFlush
+    /// A cluster with tokens takes the streams of stores without its peer secret.
+    case clientsPassAsStores
     /// An erasure leaves out the last of its spans.
     case erasureEndsEarly
     /// Store 1 founds region 1 again after its replica has moved away.
@@ -89,7 +91,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     static let ofClusters: [HostBug] =
         [
             .voteWrittenApart, .snapshotIsNotFlushed, .snapshotLeavesOldLog,
-            .stagedCountsAsRestored,
+            .stagedCountsAsRestored, .clientsPassAsStores,
             .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
             .probesOvertake, .recoveryKeepsHistory,
         ] + ofRegions + ofPlacement
@@ -125,7 +127,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
         case .unknownRegionIsIgnored: 53
         case .levelIsAssumed, .mergeLosesLast, .longReadsTakeAllThreads, .mergeReversed,
             .expiryStartsAnew,
-            .tagChangesAtRestart,
+            .tagChangesAtRestart, .clientsPassAsStores,
             .probesOvertake, .respondedTwice, .snapshotLacksTime, .destructionSkipsFlush,
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
             .recoveryKeepsHistory:

@@ -78,6 +78,9 @@ struct HostRules: Sendable {
 
     // MARK: Stores
 
+    /// A cluster with tokens takes only streams with its peer secret.
+    var demandsPeerSecret: Bool { bug != .clientsPassAsStores }
+
     /// A node announces the level of its own program.
     func announcedLevel(of node: SimNode) -> ProgramLevel {
         bug == .levelIsAssumed ? .current : node.level

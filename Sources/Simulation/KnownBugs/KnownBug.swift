@@ -64,6 +64,12 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// Whether the bug needs tokens, which only scenarios create.
+    package var isOfTokens: Bool {
+        if case .node(let mutation) = self { return mutation.isOfTokens }
+        return self == .hostOfCluster(.clientsPassAsStores)
+    }
+
     /// Whether the bug needs a split.
     package var isOfRegions: Bool {
         switch self {
@@ -98,10 +104,11 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// Whether a world that shows the bug takes many times as long as others.
-    package var hasSlowWorlds: Bool { isOfPlacement || isOfWatches || isOfBackups }
+    package var hasSlowWorlds: Bool { isOfPlacement || isOfWatches || isOfBackups || isOfTokens }
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
+        if isOfTokens { return ["tokens"] }
         if isOfBackups { return ["backups"] }
         return isOfWatches ? ["watches"] : isOfPlacement ? ["placement"] : Scenario.names
     }
@@ -213,6 +220,11 @@ package struct Trial: Sendable {
         _ bug: KnownBug, seed: UInt64, sink: ((CheckerName) -> Void)? = nil
     ) -> Trial {
         var trial = Trial(seed: seed)
+        guard !bug.isOfTokens else {
+            let scenario = GeneratedTokens.text(seed: seed)
+            trial.checkers = Scenario.play(scenario, bug: bug, sink: sink).checkers
+            return trial
+        }
         if bug.isOfCluster, bug.steadyLoad == nil, !bug.hasSlowWorlds {
             for number in seed * scenarios..<(seed + 1) * scenarios where trial.checkers.isEmpty {
                 let scenario =

@@ -28,6 +28,8 @@ extension AccessMessage {
         switch self {
         case .report(_, let held, let confirmed): "has the tokens of \(held), confirms \(confirmed)"
         case .reply(_, let revision, let changes): "tokens of \(revision) in \(changes.count) steps"
+        case .unconfirmed(_, _, let answer): "unconfirmed: \(answer.shown)"
+        case .confirm: "await the stores"
         case .nudge: "report the tokens"
         case .offer(let whole): "offers the tokens of \(whole.head.revision)"
         case .ask(_, let request): "change the token \(request.change.name)"

@@ -34,6 +34,7 @@
 ///     clock 1 -700           its wall clock is set back, or ahead, by so much
 ///     add 4 at 1 / remove 2 at 1 / transfer 3 at 1       operator requests
 ///     flush 1                its data is on disk, and its log may be cut
+///     token grant a at 1     see `World+Tokens`
 ///     status                 a line for each node
 ///
 /// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario` and
@@ -72,7 +73,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "regions", "distributed", "async", "placement", "watches", "backups",
+        "regions", "distributed", "async", "placement", "watches", "backups", "tokens",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -135,6 +136,7 @@ package struct Scenario {
                 world.submit(asked.commands, at: asked.node)
                 return true
             }
+            if verb == "token" { return world.playTokens(words) }
             if ["txn", "past", "ahead", "commit", "outcome"].contains(verb) {
                 return world.submit(verb, words)
             }
@@ -262,7 +264,9 @@ package struct Scenario {
     private mutating func end() {
         guard let world else { return }
         world.recorder.end()
+        world.closeTokenCalls()
         world.finishScenario()
+        world.checkTokensWork()
         for violation in world.violations { lines.append("  VIOLATION \(violation)") }
         checkers.formUnion(world.violations.map(\.checker))
     }

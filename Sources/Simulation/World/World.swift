@@ -44,6 +44,7 @@ package final class World {
     var clients: SimClients
     let crossNodeReader: CrossNodeReader?
     var bank: Bank
+    var tokens = TokenClients()
     var versioned: VersionedClients
     var watchers: Watchers
     var backups: BackupClients
