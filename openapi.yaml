@@ -1602,6 +1602,51 @@ paths:
               schema: { $ref: '#/components/schemas/MoveList' }
         '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/load:
+    get:
+      operationId: getLoad
+      tags: [Cluster]
+      summary: The busiest regions and keys
+      description: |
+        The reads and writes of the last `seconds` in the whole cluster, the busiest first. The node asks
+        all stores, so it also responds without a majority. Regions without load are omitted. The counts of
+        keys are estimates from samples: a key with 2 % of the load of its core is nearly always listed, and
+        a heavy load that is spread evenly lists none.
+      parameters:
+        - { $ref: '#/components/parameters/BusyKeyLimit' }
+        - { $ref: '#/components/parameters/Pretty' }
+      responses:
+        '200':
+          description: The load that the stores have reported within a second.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Load' }
+        '400': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/sizes:
+    post:
+      operationId: estimateSizes
+      tags: [Cluster]
+      summary: The disk space of key ranges
+      description: |
+        Estimates the size of one copy of each range, without reading it. This includes old versions and
+        deleted keys that are not removed yet. Data in tables counts compressed; recent writes and ranges
+        of a few kilobytes count uncompressed. The request changes nothing.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/SizeQuery' }
+      responses:
+        '200':
+          description: One size for each range, in their order.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/SizeList' }
+        '400': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/regions:
     get:
       operationId: listRegions
@@ -2236,6 +2281,12 @@ components:
       description: The id from listRestores.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
       example: '464200000000000007'
+    BusyKeyLimit:
+      name: limit
+      in: query
+      description: The number of keys; 20 by default.
+      schema: { type: integer, format: int32, minimum: 0, maximum: 100 }
+      example: 5
     RegionLimit:
       name: limit
       in: query
@@ -3715,7 +3766,7 @@ components:
           type: integer
           format: int64
           description: The index of the last log entry that the store that responds has applied.
-        bytes: { type: integer, format: int64, description: 'The estimated size. Present only with `placement_active`.' }
+        bytes: { type: integer, format: int64, description: 'The estimated size of one copy. Present in lists, and with `placement_active`.' }
         replicas: { type: array, items: { $ref: '#/components/schemas/RegionReplica' } }
       example:
         region_id: '1'
@@ -3724,6 +3775,66 @@ components:
         commit_index: 412
         applied_index: 412
         replicas: [{ store_id: '1', role: leader, reachable: true, match_index: 412 }]
+    Load:
+      type: object
+      required: [seconds, regions, keys, missing_stores]
+      properties:
+        seconds: { type: integer, format: int32, description: The period of the counts. }
+        regions: { type: array, items: { $ref: '#/components/schemas/RegionLoad' } }
+        keys: { type: array, items: { $ref: '#/components/schemas/KeyLoad' } }
+        missing_stores:
+          type: array
+          description: The stores whose load is not included, because they are down or run an earlier program.
+          items: { type: string }
+      example:
+        seconds: 5
+        regions: [{ region_id: '2', reads: 6000, writes: 150 }]
+        keys: [{ space: kv, key: users/42, region_id: '2', reads: 4096, writes: 8 }]
+        missing_stores: []
+    RegionLoad:
+      type: object
+      description: A batch counts once for each operation, and a transaction once in each of its regions.
+      required: [region_id, reads, writes]
+      properties:
+        region_id: { type: string }
+        reads: { type: integer, format: int64 }
+        writes: { type: integer, format: int64 }
+      example: { region_id: '2', reads: 6000, writes: 150 }
+    KeyLoad:
+      type: object
+      required: [space, region_id, reads, writes]
+      properties:
+        space: { type: string, description: '`raw` or `kv`.' }
+        key: { type: string }
+        key_base64: { type: string }
+        range: { type: boolean, description: 'True for scans, counts and range deletes that begin at the key.' }
+        region_id: { type: string }
+        reads: { type: integer, format: int64 }
+        writes: { type: integer, format: int64 }
+      example: { space: kv, key: users/42, region_id: '2', reads: 4096, writes: 8 }
+    SizeQuery:
+      type: object
+      required: [ranges]
+      properties:
+        space: { type: string, pattern: '^(raw|kv)$', description: The key space; `raw` by default. }
+        ranges: { type: array, minItems: 1, maxItems: 200, items: { $ref: '#/components/schemas/KvRange' } }
+      additionalProperties: false
+      example: { space: kv, ranges: [{ prefix: users/ }, { prefix: orders/ }] }
+    SizeList:
+      type: object
+      required: [sizes]
+      properties:
+        sizes: { type: array, items: { $ref: '#/components/schemas/RangeSize' } }
+        partial:
+          type: boolean
+          description: True if a region was not measured, or twice, because it has no leader or a new one.
+      example: { sizes: [{ bytes: 1048576 }, { bytes: 0 }] }
+    RangeSize:
+      type: object
+      required: [bytes]
+      properties:
+        bytes: { type: integer, format: int64 }
+      example: { bytes: 1048576 }
     RegionReplica:
       type: object
       required: [store_id, role]

@@ -58,6 +58,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case tokens
     case token
     case ownToken
+    case load
+    case sizes
     case failpoints
     case failpoint
     /// The page with all its files.
@@ -90,6 +92,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .locks: .locks
         case .storedVersions: .storedVersions
         case .backup, .restore, .restores, .restoreByID: nil
+        case .load, .sizes: nil
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
@@ -143,6 +146,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .tokens: "/v1/tokens"
         case .token: "/v1/tokens/{name}"
         case .ownToken: "/v1/token"
+        case .load: "/v1/load"
+        case .sizes: "/v1/sizes"
         case .failpoints: "/v1/debug/failpoints"
         case .failpoint: "/v1/debug/failpoints/{name}"
         case .page: "/ui/"
@@ -170,6 +175,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .watch, .changes: [.get]
         case .stores: [.get, .head, .post]
         case .store: [.delete, .patch]
+        case .load: [.get, .head]
+        case .sizes: [.post]
         case .drain: [.post, .delete]
         case .tokens, .ownToken: [.get, .head]
         case .token: [.get, .head, .put, .delete]
@@ -191,6 +198,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             true
         case .backup, .restore, .restores, .restoreByID: false
+        case .load, .sizes: false
         case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
             .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,

@@ -20,6 +20,7 @@ package struct PeerEnvelope: Sendable {
         case clock(Instant)
         /// The reason why the sender ends the stream after this record, as text for the log.
         case farewell(String)
+        indirect case survey(SurveyMessage)
         indirect case placement(PlacementMessage)
         indirect case access(AccessMessage)
         /// The peer secret, on a connection whose greetings preceded it.
@@ -64,6 +65,7 @@ package struct PeerEnvelope: Sendable {
         case .raft(let message): message.message.body.level
         case .placement: .placement
         case .access, .proof: .services
+        case .survey: .services
         case .reply, .expire, .clock, .farewell: .first
         }
     }
@@ -112,6 +114,7 @@ package struct PeerEnvelope: Sendable {
         case .placement(let message): message.append(10, to: &bytes)
         case .access(let message): message.append(50, to: &bytes)
         case .proof(let secret): bytes.appendField(51, optionalBytes: Bytes(secret.utf8))
+        case .survey(let message): message.append(80, to: &bytes)
         case .expire(let number): bytes.appendField(7, optionalVarint: number)
         case .farewell(let sentence): bytes.appendField(9, bytes: Bytes(sentence.utf8))
         case .clock(let instant):
@@ -143,6 +146,7 @@ package struct PeerEnvelope: Sendable {
             case 10: body = .placement(try PlacementMessage(reading: reader.message(field)))
             case 50: body = .access(try AccessMessage(reading: reader.message(field)))
             case 51: body = .proof(try reader.text(field))
+            case 80: body = .survey(try SurveyMessage(reading: reader.message(field)))
             default: try reader.skip(field)
             }
         }

@@ -74,7 +74,8 @@ struct NodeParts {
         peers.tokens = beginning.past.tokens?.head
         tokens = KeptTokens(in: directory, logger: logger)
         stores = StoreDirectory(
-            identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard)
+            identity: directory.identity, applied: applied, peers: peers, switchboard: switchboard,
+            meter: SizeMeter(engine: engine, thread: threads.sizes, peers: peers))
         splits = SplitChecker(
             regionBytes: settings.regionBytes, isFounder: beginning.placement.founding != nil,
             engine: engine, thread: threads.upkeep, peers: peers)

@@ -20,6 +20,8 @@ struct NodeThreads: Sendable {
     let garbage = NIOThreadPool(numberOfThreads: 1)
     /// Reads outgoing and writes incoming snapshots.
     let snapshots = NIOThreadPool(numberOfThreads: 1)
+    /// Measures key ranges for operators.
+    let sizes = NIOThreadPool(numberOfThreads: 1)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
     let parser = NIOThreadPool(numberOfThreads: 1)
 
@@ -28,6 +30,7 @@ struct NodeThreads: Sendable {
         for pool in [readers, catchUp, log, data, regions, upkeep, garbage, snapshots, parser] {
             pool.start()
         }
+        sizes.start()
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -38,6 +41,7 @@ struct NodeThreads: Sendable {
     /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops
     /// is repeated at the next start.
     func shutDown() async throws {
+        try await sizes.shutdownGracefully()
         for pool in [parser, upkeep, garbage, snapshots, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
         }

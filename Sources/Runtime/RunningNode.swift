@@ -198,6 +198,11 @@ package final class RunningNode: Sendable {
         for core in parts.cores { try await core.loop.submit {}.get() }
     }
 
+    /// The progress of a new store. It ends when the store has its data.
+    package func joinProgress() -> AsyncStream<JoinProgress> {
+        AsyncStream(bufferingPolicy: .bufferingNewest(1)) { parts.stores.watchJoining($0) }
+    }
+
     /// Reads the certificate files again, for new connections. Returns nil without TLS.
     package func reloadCertificate() async -> TLSAcceptor.Reload? {
         guard let tls else { return nil }

@@ -3,14 +3,19 @@ private import Glibc
 
 package struct ProgressLine {
     private let isEnabled: Bool
+    private let ending: String
     private var lastShown: ContinuousClock.Instant?
 
     /// A faster line is unreadable, and slows a remote terminal down.
     private static let pauseMin = Duration.milliseconds(100)
     private static let erase = "\r\u{1B}[K"
 
-    /// - Parameter isWanted: false while the command prints its data to the same terminal.
-    package init(isWanted: Bool = true) {
+    /// - Parameters:
+    ///   - isWanted: false while the command prints its data to the same terminal.
+    ///   - amongLogLines: leaves the cursor at the start, so that a line of the log, which is
+    ///     longer, replaces this one.
+    package init(isWanted: Bool = true, amongLogLines: Bool = false) {
+        ending = amongLogLines ? "\r" : ""
         isEnabled = isWanted && StandardStream.canErase(STDERR_FILENO)
     }
 
@@ -18,7 +23,7 @@ package struct ProgressLine {
         let now = ContinuousClock.now
         guard isEnabled, lastShown.map({ now - $0 >= Self.pauseMin }) ?? true else { return }
         lastShown = now
-        writeAll(Array((Self.erase + text).utf8), to: STDERR_FILENO)
+        writeAll(Array((Self.erase + text + ending).utf8), to: STDERR_FILENO)
     }
 
     /// Removes the line. Call it before anything else is printed.

@@ -11,7 +11,7 @@ package enum StandardStream {
     }
 
     /// Whether the stream is a terminal that understands escape sequences.
-    static func canErase(_ descriptor: Int32) -> Bool {
+    package static func canErase(_ descriptor: Int32) -> Bool {
         isInteractive(descriptor) && text("TERM") != "dumb"
     }
 

@@ -21,6 +21,12 @@ package struct Table: Hashable, Sendable {
 
     package mutating func addPrintable(_ cells: [String]) { rows.append(cells) }
 
+    /// - Parameter cells: returns the new cells of the row with an index.
+    package mutating func append(columns: [String], _ cells: (Int) -> [String]) {
+        header += columns
+        for index in rows.indices { rows[index] += cells(index).map(Table.printable) }
+    }
+
     package func text(aligned: Bool) -> String {
         guard aligned else {
             return rows.map { $0.joined(separator: "\t") + "\n" }.joined()

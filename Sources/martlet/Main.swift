@@ -37,6 +37,7 @@ struct Martlet: AsyncParsableCommand {
             ImportCommand<RawOptions>.self, KvCommand.self,
             TxnCommand.self,
             BackupCommand.self, VerifyCommand.self, RestoreCommand.self,
+            DuCommand.self, TopCommand.self,
             StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
             UndrainCommand.self, MovesCommand.self, SettingsCommand.self, TokenCommand.self,
             RecoverCommand.self,

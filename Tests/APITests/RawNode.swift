@@ -76,6 +76,8 @@ struct RawNode {
         case .regions, .split: return .regions([region], next: nil)
         case .region, .transfer, .move: return .region(region)
         case .moves: return .moves(nil)
+        case .load(let count): return .load(.init(), keyCount: count, missing: [])
+        case .sizes(let query): return .sizes(query.ranges.map { _ in 0 }, isPartial: false)
         case .settings(_, let rest): return .settings(then: rest)
         case .list, .join, .remove, .drain, .undrain, .setEmptying:
             let own = StoreReport(

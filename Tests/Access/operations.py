@@ -125,6 +125,11 @@ OPERATIONS = {
         Case("admin", "/v1/query", {"start": "a/", "aggregates": [{"op": "count"}]}),
     ],
     "GET /v1/ranges": [Case("kv:r", "/v1/ranges?prefix=a/"), Case("admin", "/v1/ranges")],
+    "POST /v1/sizes": [
+        Case("kv:r", "/v1/sizes", {"space": "kv", "ranges": [RANGE]}),
+        Case("raw:r", "/v1/sizes", {"ranges": [RANGE]}),
+        Case("admin", "/v1/sizes", {"space": "kv", "ranges": [RANGE, {"prefix": "z"}]}),
+    ],
     **rows("nothing", "GET /", "GET /livez", "GET /v1/limits"),
     **rows("nothing", "GET /openapi.yaml", "GET /openapi.json"),
     **rows("nothing", "GET /problems/{code}", code="unauthenticated"),
@@ -134,7 +139,7 @@ OPERATIONS = {
         "token", "GET /v1/txns/{txn_id}", "POST /v1/txns/{txn_id}", statuses=INVALID, txn_id="-"
     ),
     **rows("monitor", "GET /metrics", "GET /v1/status", "GET /v1/stores", "GET /v1/settings"),
-    **rows("operator", "GET /v1/regions", "GET /v1/moves", "GET /v1/locks"),
+    **rows("operator", "GET /v1/regions", "GET /v1/moves", "GET /v1/locks", "GET /v1/load"),
     **rows("operator", "GET /v1/regions/{region_id}", region_id=1),
     **rows("operator", "PATCH /v1/settings", body={"history_seconds": 700}),
     **rows(

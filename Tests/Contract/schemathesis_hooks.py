@@ -257,6 +257,11 @@ def broken_rule(case):
             judge_undo(case.body)
         if isinstance(case.body, dict):
             judge_placement(case)
+        if case.path == "/v1/sizes" and isinstance(case.body, dict):
+            for bounds in map(decoded, case.body.get("ranges", [])):
+                judge_range("scan", bounds)
+                if any(len(bound) > KEY_BYTES for bound in bounds.values()):
+                    raise Wrong("bounds are limited in bytes")
         if case.path == "/v1/regions":
             judge_range("scan", query)
             if keys := {name: query[name] for name in query.keys() & {"key", "key_base64"}}:

@@ -55,6 +55,9 @@ extension Route {
         case .backup: .role(.backup)
         case .restores: .role(.monitor)
         case .restore, .restoreByID: .role(.admin)
+        case .sizes: .keys
+        // It names keys.
+        case .load: .role(.operator)
         case .settings: .role(method.isSafe ? .monitor : .operator)
         // A store that joins receives data and the peer secret.
         case .stores: .role(method.isSafe ? .monitor : .admin)
@@ -75,6 +78,8 @@ extension Operation {
         switch self {
         case .commands(let request): request.forEachDemand(visit)
         case .watch(let watch): visit(.range(.read, .versioned, watch.range))
+        case .stores(.sizes(let query), _):
+            for range in query.ranges { visit(.range(.read, query.space, range)) }
         case .readiness(let verbose): if verbose { visit(.role(.monitor)) }
         case .backup(let operation): if operation.savesTokens { visit(.role(.admin)) }
         case .limits, .status, .root, .openAPI, .page, .liveness, .metrics, .problem, .stores,

@@ -30,7 +30,7 @@ package struct RegionReport: Hashable, Sendable {
     package var commit: UInt64
     package var applied: UInt64
     package var replicas: [Replica]
-    /// The size in the map; nil if the map was not read.
+    /// The size in the map or on the local disk; nil if it is unknown.
     package var bytes: UInt64?
 
     package init(
@@ -54,6 +54,9 @@ package enum ClusterReport: Hashable, Sendable {
     case region(RegionReport)
     /// nil while every store has every region.
     case moves(ClusterOverview?)
+    /// `missing` are the stores whose share is lacking.
+    case load(LoadReport, keyCount: Int, missing: [StoreID])
+    case sizes([UInt64], isPartial: Bool)
     /// The gateway continues with this request, whose response has all settings.
     case settings(then: CommandRequest)
 }
@@ -142,6 +145,9 @@ extension Response {
                 if let next { json.member("next_cursor", RegionQuery.cursor(at: next)) }
                 json.endObject()
             case .moves(let overview): json.write(movesOf: overview)
+            case .load(let load, let count, let missing):
+                json.write(load, keyCount: count, missing: missing)
+            case .sizes(let sizes, let isPartial): json.write(sizes: sizes, isPartial: isPartial)
             case .settings: invariant(false, "the settings are answered by their transaction")
             }
         }

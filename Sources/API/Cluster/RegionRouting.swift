@@ -77,7 +77,7 @@ extension Router {
         return Key(Bytes(bytes.dropFirst()))
     }
 
-    private static func space(_ fields: Fields) throws(Problem) -> KeySpace {
+    static func space(_ fields: Fields) throws(Problem) -> KeySpace {
         let name = try fields.text(.space) { String(decoding: $0, as: UTF8.self) }
         guard let found = KeySpace(rawValue: name ?? KeySpace.raw.rawValue) else {
             throw fields.mistake(.invalidArgument, .space, "Must be raw or kv.")

@@ -47,6 +47,8 @@ extension Response {
             json.member("own_token", Route.ownToken.template)
             json.member("backup", Route.backup.template)
             json.member("restores", Route.restores.template)
+            json.member("load", Route.load.template)
+            json.member("sizes", Route.sizes.template)
             json.member("limits", Route.limits.template)
             json.member("status", Route.status.template)
             json.member("liveness", Route.liveness.template)

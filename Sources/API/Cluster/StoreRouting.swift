@@ -22,12 +22,15 @@ package enum StoreCommand: Hashable, Sendable {
     case transfer(region: UInt64, to: StoreID)
     case move(region: UInt64, from: StoreID, to: StoreID)
     case moves
+    /// The reads and writes of all regions, and of so many of the busiest keys.
+    case load(keyCount: Int)
+    case sizes(SizeQuery)
     /// Reads or changes the settings of placement. The request for the other settings follows.
     case settings(PlacementSettings.Change, then: CommandRequest)
 
     package var changes: Bool {
         switch self {
-        case .list, .regions, .region, .moves: false
+        case .list, .regions, .region, .moves, .load, .sizes: false
         case .join, .remove, .drain, .undrain, .setEmptying, .transfer, .split, .move: true
         case .settings(let change, _): !change.isEmpty
         }
@@ -39,6 +42,7 @@ extension Router {
         _ route: Route, _ request: Request, tail: ArraySlice<UInt8>, query: ArraySlice<UInt8>?
     ) throws(Problem) -> Operation {
         guard route != .regions else { return try Self.regions(query) }
+        guard route != .load else { return try Self.load(query) }
         let pretty = try pretty(query)
         return .stores(try Self.command(route, request, tail: tail), pretty: pretty)
     }
@@ -61,6 +65,7 @@ extension Router {
             }
         case (.move, _): return try move(try region(tail), request)
         case (.moves, _): return .moves
+        case (.sizes, _): return .sizes(try sizeQuery(request))
         case (_, .post): return try join(request)
         default: return .list
         }

@@ -35,6 +35,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case nonce
     case role, rights, read, write, requestRate, byteRate, streams, audit, secretDigest, rotate
     case space
+    case ranges
     case consistency
     case stalenessMax
     case replica
@@ -122,6 +123,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .secretDigest: "secret_sha256"
         case .rotate: "rotate"
         case .space: "space"
+        case .ranges: "ranges"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"
         case .replica: "replica"

@@ -51,6 +51,7 @@ extension Route {
     /// Whether the route can be a read. For a batch this depends on its operations.
     private func mayRead(_ method: Method) -> Bool {
         switch self {
+        case .load, .sizes: false
         case .rawScan, .rawCount, .rawBatch: true
         case .rawValue, .rawEntry: method == .get || method == .head
         case .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .watch, .changes: false

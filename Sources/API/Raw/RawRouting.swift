@@ -32,7 +32,7 @@ extension Router {
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
                 .split, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint, .page,
-                .backup, .restore, .restores, .restoreByID, .unknown:
+                .backup, .restore, .restores, .restoreByID, .load, .sizes, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -117,7 +117,7 @@ extension Router {
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
-            .tokens, .token, .ownToken, .failpoints,
+            .tokens, .token, .ownToken, .load, .sizes, .failpoints,
             .failpoint, .page, .unknown:
             return []
         }

@@ -178,11 +178,23 @@ struct Region {
         if isSplit, isServing {
             for command in request.commands { placement.record(command) }
         }
+        if servesItself(request, at: now) {
+            for command in request.commands {
+                shard.traffic.record(command, in: group, slot: slot, at: now.instant)
+            }
+        }
         if request.commands[0].isWrite {
             begin(writes: request, from: requester, at: now, on: &shard)
         } else {
             begin(reads: request, from: requester, at: now, on: &shard)
         }
+    }
+
+    /// False if the request is passed on to core 0 or refused, so that it is counted elsewhere.
+    private func servesItself(_ request: RegionRequest, at now: Now) -> Bool {
+        guard !hasReplica else { return isServing || request.rule != nil }
+        return request.rule == nil && !request.commands[0].isWrite && !request.needsTimestamp
+            && hasLease(at: now.instant)
     }
 
     mutating func handleDeadline(at now: Now, on shard: inout ShardState) {

@@ -42,6 +42,7 @@ struct ShardState {
     /// The feature levels of the other members, checked before a new record type is used.
     var levels = ClusterLevel()
     var counters = ShardCounters()
+    var traffic = Traffic()
 
     /// Whether the store has, or is about to have, more than one region.
     var isSplit = false

@@ -20,6 +20,11 @@ package enum KeySpace: String, CaseIterable, Hashable, Sendable {
         self == .raw ? RawSpace.key(key) : Key(VersionedSpace.prefix(of: key))
     }
 
+    /// Where everything that is stored under these keys stands.
+    package func storedRange(_ keys: KeyRange) -> KeyRange {
+        self == .raw ? RawSpace.range(keys) : VersionedSpace.range(keys)
+    }
+
     /// The space and the user's key of a border.
     package static func position(of border: Key) -> (space: KeySpace, key: Key) {
         if border.bytes.first == VersionedSpace.prefix, let key = VersionedSpace.user(of: border) {

@@ -22,7 +22,7 @@ extension RocksEngine {
 
     /// The bytes of the keys and values that the memtables have in a range of the raw family. It
     /// visits them all, because the error of RocksDB's estimate is a share of the whole memtable.
-    private func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
+    func unflushedBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
         var byteCount = 0
         try database.scanUnflushed(range) { key, value in
             byteCount += key.count + value.count

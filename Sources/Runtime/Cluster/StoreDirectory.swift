@@ -23,6 +23,8 @@ final class StoreDirectory: @unchecked Sendable {
     private let switchboard: Switchboard
     private let planner: AdminCaller
     private let reader: ClusterReader
+    private let meter: SizeMeter
+    private let surveyor: Surveyor
     private var changes = StoreChanges()
     /// The changes that have no answer yet.
     private var pending: [StoreChanges.Asker: StoreCommand] = [:]
@@ -31,12 +33,14 @@ final class StoreDirectory: @unchecked Sendable {
 
     init(
         identity: StoreIdentity, applied: AppliedStores, peers: PeerHub,
-        switchboard: Switchboard
+        switchboard: Switchboard, meter: SizeMeter
     ) {
+        self.meter = meter
         self.peers = peers
         self.switchboard = switchboard
         planner = AdminCaller(peers)
         reader = ClusterReader(identity: identity, applied: applied, peers: peers, planner: planner)
+        surveyor = Surveyor(reader, meter: meter)
     }
 
     private typealias Asker = StoreChanges.Asker
@@ -51,6 +55,10 @@ final class StoreDirectory: @unchecked Sendable {
         peers.loop.execute {
             self.answerFailure(asker) { () throws(Problem) in try self.begin(command, asker) }
         }
+    }
+
+    func watchJoining(_ output: AsyncStream<JoinProgress>.Continuation) {
+        peers.later { [reader] _ in JoinWatch(reader: reader, output: output).look() }
     }
 
     private func answer(_ result: Result<ClusterReport, Problem>, _ asker: Asker) {
@@ -75,9 +83,11 @@ final class StoreDirectory: @unchecked Sendable {
         if command.changes { pending[asker] = command }
         switch command {
         case .list: reader.stores(about: own, reply(to: asker))
-        case .regions(let query): reader.regions(query, reply(to: asker))
+        case .regions(let query): listRegions(query, asker)
         case .region(let region): reader.region(GroupID(region), reply(to: asker))
         case .moves: listMoves(asker)
+        case .load(let count): try surveyor.load(keyCount: count, reply(to: asker))
+        case .sizes(let query): try surveyor.sizes(query, reply(to: asker))
         case .settings(let change, let rest): configure(change, then: rest, asker)
         case .split(let region, let key):
             change(GroupID(region), .split(region: region, border: key), asker)
@@ -107,6 +117,17 @@ final class StoreDirectory: @unchecked Sendable {
         case .setEmptying(let store, let isEmptying):
             if !isActive { try mustBeListed(store) }
             setEmptying(store, isEmptying, asker)
+        }
+    }
+
+    private func listRegions(_ query: RegionQuery, _ asker: Asker) {
+        reader.regions(query) { [self] result in
+            guard case .success(.regions(let reports, let next, let isPartial)) = result else {
+                return answer(result, asker)
+            }
+            meter.complete(reports) {
+                self.answer(.success(.regions($0, next: next, isPartial: isPartial)), asker)
+            }
         }
     }
 

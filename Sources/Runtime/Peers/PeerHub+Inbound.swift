@@ -166,6 +166,9 @@ extension PeerHub {
             }
         case .expire(let number):
             delivery = Envelope(from: gateway, to: shard, body: .expire(number))
+        case .survey(let message):
+            later { $0.surveyor?.receive(message, from: store) }
+            return nil
         case .clock(let theirs): return stream.clock.observe(theirs, at: now)
         case .reply, .farewell: return .malformed("an answer where requests come")
         }

@@ -52,6 +52,8 @@ final class PeerHub: @unchecked Sendable {
     let logger: Logger
     let switchboard: Switchboard
     var counters = PeerCounters()
+    /// Set once, before the hub starts.
+    weak var surveyor: Surveyor?
     /// Whether connections to other stores may be opened: after this one listens and until it
     /// stops.
     private(set) var isStarted = false
@@ -180,7 +182,7 @@ final class PeerHub: @unchecked Sendable {
         for name in table.streams(of: store) { refuse(name, .removed(store)) }
     }
 
-    /// A random id of one snapshot build.
+    /// A random id of one snapshot build or survey.
     func drawOrigin() -> UInt64 { generator.next() }
 
     /// Returns nil if the address is unknown.

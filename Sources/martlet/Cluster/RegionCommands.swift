@@ -109,6 +109,9 @@ struct ListRegionsCommand: AsyncParsableCommand {
         discussion: """
               martlet region list
               martlet region list --key users/42
+
+            The size is that of one copy on disk. Reads and writes are per second, over the
+            last five seconds.
             """)
 
     @Option(help: "Only the region that contains this key.") var key: String?
@@ -138,10 +141,19 @@ struct ListRegionsCommand: AsyncParsableCommand {
             }
             query = page.text("next_cursor").map { "cursor=" + percentEncoded($0) }
         }
-        if !output.isDocument { Self.show(regions, form, output) }
+        guard !output.isDocument else { return }
+        let load = await ClusterLoad.ifAvailable(at: server)
+        let counts = Dictionary(load?.regions.map { ($0.text("region_id"), $0) } ?? []) { $1 }
+        var table = Self.table(regions, form)
+        table.append(columns: ["size", "reads/s", "writes/s"]) { index in
+            let rates = load?.rates(of: counts[regions[index].text("region_id")])
+            return [output.size(regions[index].number("bytes"))] + (rates ?? ["-", "-"])
+        }
+        emit(Bytes(table.text(aligned: output.isAligned).utf8))
+        if output.isAligned { load?.warnOfMissingStores(server) }
     }
 
-    static func show(_ regions: [AnswerObject], _ form: TextForm, _ output: OutputOptions) {
+    static func table(_ regions: [AnswerObject], _ form: TextForm) -> Table {
         var table = Table("region", "start", "end", "leader", "voters")
         for region in regions {
             func bound(_ name: String) -> String {
@@ -153,7 +165,7 @@ struct ListRegionsCommand: AsyncParsableCommand {
                 Table.printable(region.text("leader_store_id") ?? "-"),
                 Table.printable(voters.compactMap { $0.text("store_id") }.joined(separator: ",")))
         }
-        emit(Bytes(table.text(aligned: output.isAligned).utf8))
+        return table
     }
 }
 
@@ -191,7 +203,7 @@ struct SplitRegionCommand: AsyncParsableCommand {
             changes: .regions, connection, output)
         if output.isDocument { return try output.emitDocument(body) }
         let halves = try AnswerObject(body, of: leader.origin).objects("regions")
-        ListRegionsCommand.show(halves, form, output)
+        emit(Bytes(ListRegionsCommand.table(halves, form).text(aligned: output.isAligned).utf8))
     }
 }
 
@@ -247,7 +259,7 @@ struct MoveRegionCommand: AsyncParsableCommand {
 
 extension AnswerObject {
     /// The start or the end of a region, with a mark if it is a versioned key.
-    fileprivate func border(_ name: String, shown: (Bytes) -> Bytes) -> String? {
+    func border(_ name: String, shown: (Bytes) -> Bytes) -> String? {
         guard let key = bytes(name) else { return nil }
         let mark = text(name + "_space") == "kv" ? " (kv)" : ""
         return Table.printable(shown(key)) + mark

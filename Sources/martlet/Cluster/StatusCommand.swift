@@ -13,6 +13,8 @@ struct StatusCommand: AsyncParsableCommand {
         discussion: """
               martlet status
               martlet status https://db1:7171 --output yaml
+
+            On a terminal it prints a summary; --output table lists every field.
             """)
 
     @OptionGroup var output: OutputOptions
@@ -23,13 +25,19 @@ struct StatusCommand: AsyncParsableCommand {
         let response = try await server.call("GET", Bytes("/v1/status".utf8), json: output.isJSON)
         if output.isDocument { return try output.emitDocument(response.body) }
         let answer = try AnswerObject(response.body, of: server.origin)
-        let verdict = await server.clusterVerdict(node.options)
+        let view = await server.clusterView()
+        let verdict = view.map { ClusterVerdict($0, node.options) }
         if let diagnosis = unready(answer, because: verdict?.causeOfUnreadiness) {
             report(diagnosis, format: .text)
         } else {
             verdict?.show()
         }
         await server.reportUnfinishedRestores()
+        if output.isAligned, output.output == nil {
+            let load = await ClusterLoad.ifAvailable(at: server)
+            let screen = StatusScreen(status: answer, origin: server.origin, view: view, load: load)
+            return emit(Bytes(screen.text.utf8))
+        }
         var table = Table("name", "value")
         add(answer.members, under: "", to: &table)
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
@@ -129,12 +137,15 @@ extension ClusterVerdict {
 }
 
 extension Connection {
-    /// Returns nil if `/v1/stores` fails. The command then prints its result without a verdict.
     fileprivate func clusterVerdict(_ options: ConnectionOptions) async -> ClusterVerdict? {
+        await clusterView().map { ClusterVerdict($0, options) }
+    }
+
+    /// Returns nil if `/v1/stores` fails. The command then prints its result without a verdict.
+    fileprivate func clusterView() async -> ClusterView? {
         do throws(CommandFailure) {
             let response = try await call("GET", Bytes("/v1/stores".utf8))
-            let view = try ClusterView(.init(bytes: response.body, origin: origin))
-            return ClusterVerdict(view, options)
+            return try ClusterView(.init(bytes: response.body, origin: origin))
         } catch {
             return nil
         }

@@ -12,12 +12,13 @@ struct KvCommand: ParsableCommand {
 
               martlet kv put greeting hello       # prints the version of the change
               martlet kv get greeting --at 5m     # as it was five minutes ago
+              martlet kv history greeting
               martlet kv undo greeting --to 5m
             """,
         subcommands: [
             GetCommand<VersionedOptions>.self, PutCommand<VersionedOptions>.self,
             DeleteCommand<VersionedOptions>.self, ScanCommand<VersionedOptions>.self,
-            CountCommand<VersionedOptions>.self, QueryCommand.self,
+            CountCommand<VersionedOptions>.self, QueryCommand.self, HistoryCommand.self,
             TouchCommand<VersionedOptions>.self,
             IncrementCommand<VersionedOptions>.self, ExportCommand<VersionedOptions>.self,
             ImportCommand<VersionedOptions>.self, UndoCommand.self, KvTxnCommand.self,

@@ -60,6 +60,10 @@ struct ServeCommand: AsyncParsableCommand {
             report(.notifyFailed(error), format: format)
         }
         notices.ready(started.node, announcement.status)
+        let isJoining = format == .text && !settings.join.isEmpty && started.bytesFound == nil
+        let joining =
+            isJoining ? Task { [node = started.node] in await showJoining(of: node) } : nil
+        defer { joining?.cancel() }
         try await untilStopped(started, signals, notices, start.checks, format)
     }
 

@@ -51,7 +51,8 @@ import Testing
             try await nodes.awaitRegions(3)
             // Store 3 leads both halves, so the balance moves one of them after 30 seconds.
             let listed = try nodes.command("region list --key g", at: 2)
-            #expect(listed.contains(/2\tf\tm\t[123]\t1,2,3\n$/), "\(listed)")
+            #expect(
+                listed.contains(/2\tf\tm\t[123]\t1,2,3\t[-\d]+\t[\d.]+\t[\d.]+\n$/), "\(listed)")
             #expect(try nodes.command("region 2", at: 1).contains("start\tf\nend\tm\n"))
             #expect(try nodes.command("region", at: 1).contains("region\t1\n"))
             try nodes.command("drain 3", at: 1)

@@ -53,6 +53,7 @@ extension Region {
         else { return nil }
         shard.counters.leaseReads += 1
         if isSplit { placement.record(command) }
+        shard.traffic.record(command, in: group, slot: slot, at: now.instant)
         return ShardRead(outcome: outcome, role: servingRole)
     }
 

@@ -1,11 +1,15 @@
 /// What hosts ask the shard of core 0 about placement.
 
+package import Base
 package import Placement
 package import Replication
 
 extension Shard {
     /// The store's copy; nil until it knows that its cluster is active.
     package var clusterState: ClusterState? { placement.contact.state }
+
+    /// What the regions of this core have served. Hosts ask every core for it.
+    package func load(at now: Instant) -> LoadReport { state.traffic.report(at: now) }
 
     /// Whether the leaders were drained from this store.
     package var isDrained: Bool { first.preference.isDrained }

@@ -139,6 +139,6 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         // Watches have clients of their own.
         let ofWatches = ["since", "initial", "previous", "wait_seconds"]
         let unused = Set(AnyRequests.unused(in: 3_000))
-        #expect(unused == others.union(["cursor", "stream"]).union(ofWatches))
+        #expect(unused == others.union(["cursor", "stream", "ranges"]).union(ofWatches))
     }
 }

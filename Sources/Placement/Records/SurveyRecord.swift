@@ -1,0 +1,125 @@
+/// A `SurveyMessage` on the wire. See `placement.proto`.
+
+package import Base
+internal import Replication
+
+extension SurveyMessage {
+    package func append(_ field: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(field) { bytes in
+            bytes.appendField(1, varint: number)
+            switch body {
+            case .question(.load): bytes.appendField(2, bool: true)
+            case .question(.sizes(let ranges)):
+                bytes.appendMessage(3) { bytes in
+                    for range in ranges {
+                        bytes.appendMessage(1) { bytes in
+                            bytes.appendField(1, bytes: range.start.bytes)
+                            bytes.appendField(2, optionalBytes: range.end?.bytes)
+                        }
+                    }
+                }
+            case .answer(let answer?): bytes.appendMessage(4) { answer.appendFields(to: &$0) }
+            case .answer(nil): bytes.appendField(5, bool: true)
+            }
+        }
+    }
+
+    package init(reading reader: WireReader) throws(DecodeError) {
+        var reader = reader
+        var (number, body) = (UInt64(0), Body?.none)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: number = try reader.varint(field)
+            case 2: if try reader.bool(field) { body = .question(.load) }
+            case 3: body = .question(.sizes(try Self.readRanges(reader.message(field))))
+            case 4: body = .answer(try Survey.Answer(reading: reader.message(field)))
+            case 5: if try reader.bool(field) { body = .answer(nil) }
+            default: try reader.skip(field)
+            }
+        }
+        self.init(number: number, try reader.require(body, "a known message of a survey"))
+    }
+
+    private static func readRanges(_ reader: WireReader) throws(DecodeError) -> [KeyRange] {
+        var reader = reader
+        var ranges: [KeyRange] = []
+        while let field = try reader.next() {
+            guard field.number == 1 else {
+                try reader.skip(field)
+                continue
+            }
+            var bounds = try reader.message(field)
+            var range = KeyRange.all
+            while let field = try bounds.next() {
+                switch field.number {
+                case 1: range.start = Key(try bounds.copied(field))
+                case 2: range.end = Key(try bounds.copied(field))
+                default: try bounds.skip(field)
+                }
+            }
+            ranges.append(range)
+        }
+        return ranges
+    }
+}
+
+extension Survey.Answer {
+    fileprivate func appendFields(to bytes: inout Bytes) {
+        func append(_ counts: LoadReport.Counts, of region: GroupID, to bytes: inout Bytes) {
+            bytes.appendField(1, varint: region.number)
+            bytes.appendField(2, varint: counts.reads)
+            bytes.appendField(3, varint: counts.writes)
+        }
+        for (region, counts) in load.busiestRegions {
+            bytes.appendMessage(1) { append(counts, of: region, to: &$0) }
+        }
+        for (target, counts) in load.busiestKeys {
+            bytes.appendMessage(2) { bytes in
+                append(counts, of: target.region, to: &bytes)
+                bytes.appendField(4, bytes: target.key.bytes)
+                bytes.appendField(5, bool: target.space == .versioned)
+                bytes.appendField(6, bool: target.isRange)
+            }
+        }
+        for size in sizes { bytes.appendField(3, optionalVarint: size) }
+        bytes.appendField(4, varint: coverage.checksum)
+    }
+
+    fileprivate init(reading reader: WireReader) throws(DecodeError) {
+        self.init()
+        var reader = reader
+        while let field = try reader.next() {
+            switch field.number {
+            case 1:
+                let (target, counts) = try Self.readCounts(reader.message(field))
+                load.regions[target.region] = counts
+            case 2:
+                let (target, counts) = try Self.readCounts(reader.message(field))
+                load.keys[target] = counts
+            case 3: sizes.append(try reader.varint(field))
+            case 4: coverage.checksum = try reader.varint(field)
+            default: try reader.skip(field)
+            }
+        }
+    }
+
+    private static func readCounts(
+        _ reader: WireReader
+    ) throws(DecodeError) -> (LoadReport.Target, LoadReport.Counts) {
+        var reader = reader
+        var target = LoadReport.Target(.least, in: .raw, of: GroupID(0))
+        var counts = LoadReport.Counts()
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: target.region = GroupID(try reader.varint(field))
+            case 2: counts.reads = try reader.varint(field)
+            case 3: counts.writes = try reader.varint(field)
+            case 4: target.key = Key(try reader.copied(field))
+            case 5: target.space = try reader.bool(field) ? .versioned : .raw
+            case 6: target.isRange = try reader.bool(field)
+            default: try reader.skip(field)
+            }
+        }
+        return (target, counts)
+    }
+}

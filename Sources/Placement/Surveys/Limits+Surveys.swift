@@ -1,0 +1,26 @@
+/// The limits of the questions about load and size, which one store puts to all others.
+package import Base
+
+extension Limits {
+    /// The period that the counts of reads and writes cover. A shorter one makes small rates
+    /// flicker, and a longer one hides changes.
+    package static let trafficSeconds = 5
+    /// The busiest keys that a store reports, and the greatest `limit` of `/v1/load`.
+    package static let busyKeysMax = 100
+    /// The number without `limit`: one screen.
+    package static let busyKeysDefault = 20
+    /// The busiest regions in a report: about 1 MB of JSON.
+    package static let busyRegionsMax = regionsPerStore
+    /// The ranges in one question about sizes. With the longest keys it has 2 MB.
+    package static let rangesPerSizeSurvey = 200
+    /// Surveys that wait at one store. Each takes milliseconds unless a store is silent.
+    package static let surveysMax = 64
+    /// Measurements that wait for a store's disk. Each may take up to `sizeSurveyWait`.
+    package static let measurementsMax = 16
+    /// The time that a connection gets to open before its store counts as missing.
+    package static let surveyConnectWait = Duration.milliseconds(500)
+    /// For the load, which every store has in memory.
+    package static let loadSurveyWait = Duration.seconds(1)
+    /// For sizes, which may need the disk. It is shorter than the default timeout of a command.
+    package static let sizeSurveyWait = Duration.seconds(5)
+}

@@ -1,0 +1,161 @@
+/// Carries out the surveys of `/v1/load` and `/v1/sizes`, and answers those of other stores.
+///
+/// Their messages go from hub to hub and reach no unit, because a survey changes nothing.
+internal import API
+internal import Base
+internal import NIOCore
+internal import Node
+internal import Peers
+internal import Placement
+internal import Raft
+internal import Replication
+
+/// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
+final class Surveyor: @unchecked Sendable {
+    private struct Open {
+        var survey: Survey
+        var timer: Scheduled<Void>
+        var done: @Sendable (Survey) -> Void
+    }
+
+    /// How often a connection that is opening is looked at.
+    private static let connectPause = Duration.milliseconds(10)
+
+    private let reader: ClusterReader
+    private let meter: SizeMeter
+    private var open: [UInt64: Open] = [:]
+    private var peers: PeerHub { reader.peers }
+
+    init(_ reader: ClusterReader, meter: SizeMeter) {
+        self.reader = reader
+        self.meter = meter
+        reader.peers.surveyor = self
+    }
+
+    // MARK: Asking
+
+    func load(keyCount: Int, _ reply: @escaping ClusterReader.Reply) throws(Problem) {
+        try begin(.load, among: stores, wait: Limits.loadSurveyWait) { survey in
+            let missing = survey.missing.sorted()
+            reply(.success(.load(survey.sum.load, keyCount: keyCount, missing: missing)))
+        }
+    }
+
+    func sizes(_ query: SizeQuery, _ reply: @escaping ClusterReader.Reply) throws(Problem) {
+        let asked = reader.state == nil ? [] : stores
+        try begin(.sizes(query.storedRanges), among: asked, wait: Limits.sizeSurveyWait) { survey in
+            reply(.success(.sizes(survey.sum.sizes, isPartial: !survey.isComplete)))
+        }
+    }
+
+    private var stores: [StoreID] {
+        if let state = reader.state { return Array(state.stores.keys) }
+        return peers.switchboard.all.first?.groupStatus?.membership.everyone.map(\.store) ?? []
+    }
+
+    private func begin(
+        _ question: Survey.Question, among stores: [StoreID], wait: Duration,
+        done: @escaping @Sendable (Survey) -> Void
+    ) throws(Problem) {
+        guard open.count < Limits.surveysMax else {
+            throw Problem(
+                .overloaded, "Too many requests for load or sizes are waiting. Try again.")
+        }
+        let (number, own) = (peers.drawOrigin(), reader.own)
+        let timer = peers.loop.schedule(at: Clocks.monotonic() + wait) { self.finish(number) }
+        open[number] = Open(
+            survey: Survey(question, to: Set(stores + [own])), timer: timer, done: done)
+        for store in stores where store != own {
+            send(SurveyMessage(number: number, .question(question)), to: store)
+        }
+        answer(question) { self.take($0, from: own, for: number) }
+    }
+
+    private func take(_ answer: Survey.Answer?, from store: StoreID, for number: UInt64) {
+        open[number]?.survey.take(answer, from: store)
+        if open[number]?.survey.isFinished == true { finish(number) }
+    }
+
+    private func finish(_ number: UInt64) {
+        guard let ended = open.removeValue(forKey: number) else { return }
+        ended.timer.cancel()
+        ended.done(ended.survey)
+    }
+
+    // MARK: Answering
+
+    func receive(_ message: SurveyMessage, from store: StoreID) {
+        switch message.body {
+        case .answer(let answer): take(answer, from: store, for: message.number)
+        case .question(let question):
+            answer(question) {
+                self.send(SurveyMessage(number: message.number, .answer($0)), to: store)
+            }
+        }
+    }
+
+    private func answer(
+        _ question: Survey.Question, done: @escaping @Sendable (Survey.Answer?) -> Void
+    ) {
+        guard let first = peers.switchboard.all.first else { return done(nil) }
+        guard case .sizes(let ranges) = question else {
+            return collectLoad(from: peers.switchboard.all[...], into: Survey.Answer(), done: done)
+        }
+        // While every store has every region, no other store is asked.
+        let isAlone = reader.state == nil
+        let regions = first.inspect { shard in
+            var regions: [RegionDescriptor] = []
+            for region in shard.regions() where isAlone || shard.leads(region.route.region) {
+                regions.append(region)
+            }
+            return regions
+        }
+        meter.measure(ranges, in: regions, done: done)
+    }
+
+    private func collectLoad(
+        from cores: ArraySlice<Core>, into sum: Survey.Answer,
+        done: @escaping @Sendable (Survey.Answer?) -> Void
+    ) {
+        guard let core = cores.first else { return peers.later { _ in done(sum) } }
+        core.inspectLater { shard in
+            var sum = sum
+            sum.load.add(shard.load(at: Clocks.monotonic()))
+            self.collectLoad(from: cores.dropFirst(), into: sum, done: done)
+        }
+    }
+
+    // MARK: Sending
+
+    /// Gives the connection a moment to open, because stores without a common region have none.
+    private func send(_ message: SurveyMessage, to store: StoreID, since start: Instant? = nil) {
+        let now = Clocks.monotonic()
+        let start = start ?? now
+        if let client = peers.client(for: store) {
+            client.use(until: now)
+            client.want()
+            if !client.isOpen, now < start + Limits.surveyConnectWait {
+                _ = peers.loop.schedule(at: now + Self.connectPause) {
+                    self.send(message, to: store, since: start)
+                }
+                return
+            }
+            if peers.send(PeerEnvelope(core: 0, body: .survey(message)), by: client) { return }
+        }
+        if case .question = message.body { take(nil, from: store, for: message.number) }
+    }
+}
+
+extension PeerHub {
+    /// Returns false if the connection is closed or full, or the store runs an earlier program.
+    fileprivate func send(_ envelope: PeerEnvelope, by client: PeerClient) -> Bool {
+        guard client.isOpen, envelope.level <= client.level else { return false }
+        let byteCount = client.collect(envelope, at: Clocks.monotonic()) {
+            clients.values.reduce(0) { $0 + $1.queuedBytes }
+        }
+        guard let byteCount else { return false }
+        counters.bytesSent += UInt64(byteCount)
+        client.flush()
+        return true
+    }
+}

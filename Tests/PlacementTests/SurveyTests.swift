@@ -1,0 +1,78 @@
+/// The sum of the stores' answers, and their records.
+import Base
+import Placement
+import Replication
+import Testing
+
+struct SurveyTests {
+    private static let stores: Set = [StoreID(1), StoreID(2), StoreID(3)]
+    private static let asked = [range("b", "d"), range("k", "x")]
+
+    private static func range(_ start: String, _ end: String?) -> KeyRange {
+        KeyRange(start: Key(utf8: start), end: end.map(Key.init(utf8:)))
+    }
+
+    private static func measured(_ spans: KeyRange...) -> Survey.Answer {
+        var answer = Survey.Answer()
+        (answer.sizes, answer.coverage) = ([1, 10], Coverage(of: spans, around: asked))
+        return answer
+    }
+
+    private static func load(_ keys: Range<Int>) -> Survey.Answer {
+        var answer = Survey.Answer()
+        answer.load.regions[GroupID(4)] = .init(reads: 5, writes: 1)
+        for number in keys {
+            let target = LoadReport.Target(
+                Key(utf8: "\(number)"), in: number % 2 == 0 ? .raw : .versioned, of: GroupID(4),
+                isRange: number % 3 == 0)
+            answer.load.keys[target] = .init(reads: UInt64(number), writes: 1)
+        }
+        return answer
+    }
+
+    @Test func loadsAreAddedOnceAndTheBusiestKeysStay() {
+        var survey = Survey(.load, to: Self.stores)
+        survey.take(Self.load(0..<100), from: StoreID(1))
+        survey.take(Self.load(0..<100), from: StoreID(1))
+        survey.take(Self.load(0..<100), from: StoreID(9))
+        survey.take(Self.load(99..<150), from: StoreID(2))
+        #expect(!survey.isFinished)
+        survey.take(nil, from: StoreID(3))
+        #expect(survey.isFinished && survey.missing == [StoreID(3)])
+        #expect(survey.sum.load.regions == [GroupID(4): .init(reads: 10, writes: 2)])
+        let reads = survey.sum.load.busiestKeys.map(\.value.reads)
+        #expect(reads.count == Limits.busyKeysMax && reads.prefix(2) == [198, 149])
+    }
+
+    @Test func sizesNeedNoStoreThatLeadsOnlyOtherKeys() {
+        var survey = Survey(.sizes(Self.asked), to: Self.stores)
+        survey.take(Self.measured(Self.range("a", "c"), Self.range("m", "y")), from: StoreID(1))
+        #expect(!survey.isFinished)
+        survey.take(Self.measured(Self.range("c", "m")), from: StoreID(2))
+        #expect(survey.isFinished && survey.isComplete && survey.sum.sizes == [2, 20])
+    }
+
+    @Test(arguments: ["l", "n"])
+    func aGapOrAnOverlapIsNoticed(start: String) {
+        var survey = Survey(.sizes(Self.asked), to: [StoreID(1), StoreID(2)])
+        survey.take(Self.measured(Self.range("", "m")), from: StoreID(1))
+        survey.take(Self.measured(Self.range(start, nil)), from: StoreID(2))
+        #expect(survey.isFinished && !survey.isComplete)
+    }
+
+    @Test func messagesSurviveTheWire() throws {
+        var zeros = Self.measured(Self.range("c", "m"))
+        zeros.sizes = [0, 7, 0]
+        let bodies: [SurveyMessage.Body] = [
+            .question(.load), .question(.sizes(Self.asked + [.all, KeyRange(end: .least)])),
+            .answer(nil), .answer(Survey.Answer()), .answer(Self.load(0..<7)), .answer(zeros),
+        ]
+        for message in bodies.map({ SurveyMessage(number: .max, $0) }) {
+            var bytes = Bytes()
+            message.append(80, to: &bytes)
+            var reader = WireReader(bytes)
+            let field = try #require(try reader.next())
+            #expect(try SurveyMessage(reading: reader.message(field)) == message)
+        }
+    }
+}
