@@ -5,11 +5,12 @@ import { capitalised, counted, named, size } from "./format.js";
 /**
  * @typedef {{store_id: string, address: string, role: string, reachable: boolean,
  *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
- *   regions?: number, leaders?: number, bytes?: number}} Store
+ *   regions?: number, leaders?: number, bytes?: number, free_bytes?: number,
+ *   labels?: string[]}} Store
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
  *   regions_lacking_replicas?: number, tolerated_failures?: number}} Placement
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
- *   system?: boolean, term: number, commit_index: number, applied_index: number,
+ *   system?: boolean, term: number, commit_index: number, applied_index: number, bytes?: number,
  *   replicas: {store_id: string, role: string}[]}} Region
  * @typedef {{version: string, revision: string, store_id: string, started_at: string,
  *   uptime_seconds: number, store: {disk_free_bytes: number, disk_capacity_bytes: number},
@@ -206,5 +207,11 @@ export function changesBetween(before, after) {
   report("neutral",
     (r, was) => was && r.leader_store_id && r.leader_store_id !== was.leader_store_id,
     (r) => `Store ${r.leader_store_id} now leads region ${r.region_id}`, "have new leaders");
+  /** @param {Region} region */
+  const voters = (region) =>
+    region.replicas.filter((each) => each.role !== "learner").map((each) => each.store_id);
+  report("neutral",
+    (r, was) => was && after.placement.placement_active && `${voters(r)}` !== `${voters(was)}`,
+    (r) => `Region ${r.region_id} is now on ${named("store", voters(r))}`, "moved");
   return changes;
 }

@@ -1,10 +1,10 @@
 // The key browser: one page of a folder, beside the chosen key. A folder is a prefix up to a slash.
 import { addressOf } from "./address.js";
-import { messageOf, pathIn, read } from "./api.js";
+import { messageOf, pathIn, read, request } from "./api.js";
 import { field, shown, toBase64, typed } from "./bytes.js";
 import { html, redraw, reload } from "./dom.js";
 import { openEditor } from "./edit.js";
-import { clock, counted } from "./format.js";
+import { clock, counted, size } from "./format.js";
 import { KeyView } from "./key.js";
 import { button, choice, empty, icon, note, notice } from "./parts.js";
 import { openUndo } from "./undo.js";
@@ -14,6 +14,8 @@ import { openUndo } from "./undo.js";
 /** @typedef {{name: Bytes, isFolder: boolean}} Row */
 
 const ROWS_PER_PAGE = 100;
+/** Sizes cost the stores more than a list, and change slowly. */
+const SIZES_KEPT_MS = 30000;
 
 /** The list of one folder. */
 class Folder {
@@ -30,6 +32,14 @@ class Folder {
   #failure = "";
   #count = "";
   #loads = 0;
+  /**
+   * The sizes of the folders on the page, and of this one.
+   * @type {Map<Bytes, number>}
+   */
+  #sizes = new Map();
+  #sizesRemark = "";
+  /** The folders of the last measurement, and its time. */
+  #measured = { names: "", time: 0 };
 
   /** @param {Place} place */
   constructor({ space, prefix }) {
@@ -60,9 +70,34 @@ class Folder {
       const folders = rowsOf(page.common_prefixes ?? [], "prefix");
       const rows = [...folders, ...rowsOf(page.entries, "key")];
       [this.#page, this.#failure] = [{ rows, next: page.next_cursor }, ""];
+      this.#measure([this.#prefix, ...folders.map((folder) => folder.name)], isRequested);
     } catch (error) {
       if (number === this.#loads) this.#failure = messageOf(error);
     }
+  }
+
+  /**
+   * The list does not wait for the sizes.
+   * @param {Bytes[]} prefixes @param {boolean} isRequested
+   */
+  async #measure(prefixes, isRequested) {
+    const wanted = { names: prefixes.map(toBase64).join(), time: Date.now() };
+    const isRecent = wanted.time - this.#measured.time < SIZES_KEPT_MS;
+    if (wanted.names === this.#measured.names && isRecent && !isRequested) return;
+    this.#measured = wanted;
+    const ranges = prefixes.map((prefix) => ({ prefix_base64: toBase64(prefix) }));
+    try {
+      const { sizes, partial } =
+        await request("POST", "v1/sizes", {}, { space: this.#space, ranges });
+      if (this.#measured !== wanted) return;
+      this.#sizes = new Map(prefixes.map((prefix, index) => [prefix, sizes[index].bytes]));
+      this.#sizesRemark = partial ? "Some regions could not be measured."
+        : `About ${size(sizes[0].bytes)} on disk, with old versions and deleted keys.`;
+    } catch {
+      // The list reports why the node fails. A token may also lack the right to the whole folder.
+      if (this.#measured === wanted) this.#sizesRemark = "The sizes are not available.";
+    }
+    redraw();
   }
 
   /** A count reads every key of the folder, so it runs only on request. */
@@ -101,6 +136,7 @@ class Folder {
       html("div", { class: "notices" }, this.#failure && notice("bad", this.#failure),
         cursors.length > 0 && note(`Page ${cursors.length + 1}. Only the first follows changes.`)),
       html("div", { class: "listing" }, this.#rows(chosen)),
+      html("p", { class: "note", id: "total" }, this.#sizesRemark),
       html("div", { class: "pager" },
         button("Count keys", () => this.#countKeys()),
         html("span", { class: "count" }, this.#count),
@@ -123,9 +159,11 @@ class Folder {
       const place = isFolder ? { space, prefix: name, key: "" } : { space, prefix, key: name };
       const text = shown(name.slice(prefix.length) || name);
       const isChosen = !isFolder && name === chosen;
+      const bytes = isFolder ? this.#sizes.get(name) : undefined;
       return html("li", {},
         html("a", { href: addressOf(place), title: text, "aria-current": isChosen && "true" },
-          icon(isFolder ? "folder" : "key"), html("code", {}, text)));
+          icon(isFolder ? "folder" : "key"), html("code", {}, text),
+          bytes !== undefined && html("span", { class: "size" }, size(bytes))));
     }));
   }
 }

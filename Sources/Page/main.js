@@ -1,5 +1,6 @@
 // The frame of the page: navigation, the verdict, and the timers. A view has `draw`, which returns
 // its elements from its state, and may have `load`, which fetches data beyond the monitor's.
+import { Access } from "./access.js";
 import { parseAddress } from "./address.js";
 import { hideResult } from "./dialog.js";
 import { html, patch, redraw, svg } from "./dom.js";
@@ -25,6 +26,7 @@ const VIEWS = [
   { name: "keys", title: "Keys", open: (place) => new Keys(place) },
   { name: "regions", title: "Regions", open: () => new Regions() },
   { name: "transactions", title: "Transactions", open: () => new Transactions() },
+  { name: "access", title: "Access", open: () => new Access() },
 ];
 const BIRD = "M2 13C9 5 17 6 20 12L25 10L30 12L25 14C24 18 21 20 17 20C19 24 18 28 14 31" +
   "C15 26 14 23 12 21L3 26L8 20L1 19L12 16C11 13 7 12 2 13z";
@@ -143,6 +145,7 @@ window.addEventListener("hashchange", navigate);
 element("icon").setAttribute("href",
   `data:image/svg+xml,${encodeURIComponent(new XMLSerializer().serializeToString(bird()))}`);
 navigate();
-// The two loops are separate, so that a view that waits for a leader does not delay the verdict.
+// The loops are separate, so that a view that waits for a leader does not delay the verdict.
 repeat(() => monitor.poll().then(redraw))();
+repeat(() => monitor.pollLoad().then(redraw))();
 setTimeout(repeat(() => loadView(false)), INTERVAL_MS);

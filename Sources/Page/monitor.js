@@ -7,14 +7,21 @@ import { parseScrape, pointBetween, total } from "./metrics.js";
 /** @typedef {import("./cluster.js").Cluster} Cluster */
 /** @typedef {import("./cluster.js").Region} Region */
 /** @typedef {import("./metrics.js").Scrape} Scrape */
-/** @typedef {{from: number, to: number, rates: Map<string, number>}} Activity */
+/**
+ * @typedef {{time: number, reads: Map<string, number>, writes: Map<string, number>,
+ *   bytes: Map<string, number>}} Activity
+ * @typedef {{region_id: string, reads: number, writes: number}} Counts
+ * @typedef {Counts & {space: import("./api.js").Space, range?: boolean}} BusyKey
+ * @typedef {{seconds: number, regions: Counts[], keys: BusyKey[], missing_stores: string[]}} Load
+ */
 
 export const INTERVAL_MS = 2000;
 const HISTORY_MS = 3600 * 1000;
 const EVENTS_MAX = 100;
-/** The columns of the heat map, and the rates in all of them together. */
+/** The columns of the heat map, and the values in all of them together. */
 export const ACTIVITY_COLUMNS_MAX = 90;
-const ACTIVITY_RATES_MAX = 200000;
+const ACTIVITY_VALUES_MAX = 400000;
+const BUSY_KEYS_MAX = 100;
 /** The page shows the first 40,000 regions. One store has at most 16,384. */
 const REGIONS_PER_PAGE = 1000;
 const REGION_PAGES_MAX = 40;
@@ -59,11 +66,16 @@ export class Monitor {
    */
   events = [];
   /**
-   * Committed log entries per second by region, without the zeros.
+   * Rates and sizes by region, without the zeros.
    * @type {Activity[]}
    */
   activity = [];
-  #regionsSeenAt = 0;
+  /** @type {Load | undefined} */
+  load;
+  /** Why there is no load; empty if there is one. */
+  loadFailure = "";
+  /** The columns share it until the regions are loaded again. */
+  #sizes = new Map();
   #pollsUntilRegions = 0;
 
   /** @returns {import("./cluster.js").Verdict | undefined} */
@@ -115,27 +127,35 @@ export class Monitor {
     }
     this.points = this.points.filter((point) => point.to > now - HISTORY_MS && point.to <= now);
     if (before?.regions !== cluster.regions) {
-      if (before && isContinued && now > this.#regionsSeenAt) {
-        this.#measure(before.regions, cluster.regions, now);
-      }
-      this.#regionsSeenAt = now;
+      this.#sizes = new Map(cluster.regions.map((region) => [region.region_id, region.bytes ?? 0]));
     }
     [this.cluster, this.scrape, this.seenAt] = [cluster, scrape, now];
   }
 
-  /** @param {Region[]} before @param {Region[]} after @param {number} now */
-  #measure(before, after, now) {
-    const indexes = new Map(before.map((region) => [region.region_id, region.commit_index]));
-    const seconds = (now - this.#regionsSeenAt) / 1000;
-    const rates = new Map();
-    for (const { region_id: id, commit_index: index } of after) {
-      const growth = index - (indexes.get(id) || index);
-      if (growth > 0) rates.set(id, growth / seconds);
+  /** It is separate from `poll`, because it waits for stores that are down. */
+  async pollLoad() {
+    // A node that refuses the other polls would refuse this one too.
+    if (!this.cluster || this.denial) return;
+    /** @type {Load} */
+    let load;
+    try {
+      load = await request("GET", "v1/load", { limit: BUSY_KEYS_MAX });
+    } catch (error) {
+      [this.load, this.loadFailure] = [undefined, messageOf(error)];
+      return;
     }
-    this.activity.push({ from: this.#regionsSeenAt, to: now, rates });
+    [this.load, this.loadFailure] = [load, ""];
+    /** @param {"reads" | "writes"} name */
+    const rates = (name) => new Map(load.regions.filter((region) => region[name] > 0)
+      .map((region) => [region.region_id, region[name] / load.seconds]));
+    this.activity.push(
+      { time: Date.now(), reads: rates("reads"), writes: rates("writes"), bytes: this.#sizes });
     let kept = 0;
     this.activity = this.activity.slice(-ACTIVITY_COLUMNS_MAX).reverse()
-      .filter((column) => (kept += column.rates.size) <= ACTIVITY_RATES_MAX).reverse();
+      .filter(({ reads, writes, bytes }, index, all) => {
+        kept += reads.size + writes.size + (bytes === all[index - 1]?.bytes ? 0 : bytes.size);
+        return kept <= ACTIVITY_VALUES_MAX;
+      }).reverse();
   }
 
   /** @param {import("./cluster.js").Change[]} changes */

@@ -39,8 +39,10 @@ function stateOf(store) {
 
 /** @param {Cluster} cluster @param {boolean} isOutdated */
 function storeTable({ status, stores, regions, placement }, isOutdated) {
-  const sizes = placement.placement_active ? ["#Size"] : [];
-  return table(["Store", "State", "Address", "#Regions", ...sizes, "Leads"], stores.map((store) => {
+  const sizes = placement.placement_active ? ["#Size", "#Free"] : [];
+  const labels = stores.some((store) => store.labels?.length) ? ["Labels"] : [];
+  const titles = ["Store", "State", "Address", ...labels, "#Regions", ...sizes, "Leads"];
+  return table(titles, stores.map((store) => {
     const id = store.store_id;
     const held = store.regions ??
       regions.filter((region) => region.replicas.some((r) => r.store_id === id)).length;
@@ -51,8 +53,10 @@ function storeTable({ status, stores, regions, placement }, isOutdated) {
     return [
       [html("b", {}, id), id === status.store_id && html("span", { class: "tag" }, "this node")],
       isOutdated ? state("neutral", "Unknown") : stateOf(store),
-      html("code", {}, store.address), isUnknown ? "–" : whole(held),
-      ...sizes.map(() => store.bytes === undefined ? "–" : size(store.bytes)),
+      html("code", {}, store.address), ...labels.map(() => store.labels?.join(", ")),
+      isUnknown ? "–" : whole(held),
+      ...[store.bytes, store.free_bytes].slice(0, sizes.length)
+        .map((bytes) => (bytes === undefined ? "–" : size(bytes))),
       isUnknown ? "–" : bar(share || 0, whole(led)),
     ];
   }));

@@ -1,31 +1,24 @@
-// The regions: a heat map of their writes against time, and a table with the same current rates.
+// The regions: a heat map, the busiest keys, the moves, and a table with the newest values.
+import { addressOf, addressOfKey } from "./address.js";
+import { messageOf, request } from "./api.js";
 import { field, shown, typed } from "./bytes.js";
-import { html, redraw, svg } from "./dom.js";
-import { clock, counted, short, whole } from "./format.js";
-import { ACTIVITY_COLUMNS_MAX } from "./monitor.js";
-import { bar, button, card, choice, empty, note, state, table } from "./parts.js";
+import { html, redraw } from "./dom.js";
+import { capitalised, counted, named, short, size } from "./format.js";
+import { HeatMap, MEASURES, bound } from "./heat.js";
+import { bar, button, card, choice, empty, note, notice, state, table } from "./parts.js";
 
 /** @typedef {import("./monitor.js").Monitor} Monitor */
 /** @typedef {import("./cluster.js").Cluster} Cluster */
 /** @typedef {import("./cluster.js").Region} Region */
+/**
+ * @typedef {{moves: {region_id: string, from_store_id?: string, to_store_id?: string,
+ *   step: string, reason: string, bytes: number}[], blocked: {regions: number, reason: string}[],
+ *   repair_paused: boolean}} Moves
+ */
 
-/** With more regions than this, neighbours share a row of the heat map. */
-const BANDS_MAX = 24;
-/** The heat map of a new page has this many columns, which narrow as more arrive. */
-const COLUMNS_MIN = 15;
-/** The number of colours, as in page.css. */
-const SHADES = 6;
 const ROWS_PER_PAGE = 50;
-
-/** @param {Region} region @param {"start" | "end"} side */
-function bound(region, side) {
-  if (region.system) return html("span", { class: "faint" }, side === "start" ? "system" : "–");
-  const space = region[side === "start" ? "start_space" : "end_space"];
-  if (!space) return html("span", { class: "faint" }, side === "start" ? "first key" : "last key");
-  const key = shown(field(region, side));
-  return html("span", { class: "bound", title: key },
-    html("span", { class: "tag" }, space), html("code", {}, key));
-}
+const KEYS_SHOWN = 8;
+const MOVES_SHOWN = 20;
 
 /**
  * All raw keys precede the versioned ones.
@@ -48,126 +41,144 @@ function members(region, away) {
   }));
 }
 
+/** @param {import("./monitor.js").BusyKey} busy */
+function keyLink(busy) {
+  const [space, key] = [busy.space, field(busy, "key")];
+  const href = busy.range ? addressOf({ space, prefix: key, key: "" }) : addressOfKey(space, key);
+  return html("span", { class: "bound wide", title: shown(key) },
+    html("span", { class: "tag" }, space), busy.range && html("span", { class: "tag" }, "range"),
+    html("a", { href }, html("code", {}, shown(key) || "from the first key")));
+}
+
 export class Regions {
+  /** @type {import("./heat.js").Measure | "keys"} */
   #order = "keys";
   #search = "";
   #page = 0;
-  /**
-   * The position of the pointer in the heat map.
-   * @type {{x: number, y: number} | undefined}
-   */
-  #pointer;
+  /** The region whose busiest keys are shown; empty for all. */
+  #chosen = "";
+  #heatMap = new HeatMap();
+  /** @type {Moves | undefined} */
+  #moves;
+  #movesFailure = "";
+
+  async load() {
+    try {
+      [this.#moves, this.#movesFailure] = [await request("GET", "v1/moves"), ""];
+    } catch (error) {
+      [this.#moves, this.#movesFailure] = [undefined, messageOf(error)];
+    }
+  }
 
   /** @param {Monitor} monitor @param {Cluster} cluster */
   draw(monitor, cluster) {
-    // Only a local replica knows the log of its region.
-    const local = cluster.regions.filter((region) => region.commit_index > 0);
-    const remark = local.length < cluster.regions.length
-      ? " Only this store's regions are shown." : "";
-    return [this.#heatMap(monitor.activity, local, remark), this.#table(monitor, cluster)];
+    return [
+      this.#heatMap.draw(monitor.activity, cluster.regions.filter((region) => !region.system)),
+      html("div", { class: cluster.placement.placement_active ? "halves" : "stack" },
+        this.#keys(monitor), cluster.placement.placement_active && this.#moveList()),
+      this.#table(monitor, cluster),
+    ];
   }
 
-  /**
-   * @param {import("./monitor.js").Activity[]} activity @param {Region[]} regions
-   * @param {string} remark
-   */
-  #heatMap(activity, regions, remark) {
-    const perBand = Math.ceil(regions.length / BANDS_MAX);
-    const firsts = regions.filter((_, index) => index % perBand === 0);
-    const bandOf = new Map(regions.map((r, index) => [r.region_id, Math.floor(index / perBand)]));
-    const cells = activity.map(({ rates }) => {
-      const column = firsts.map(() => 0);
-      for (const [id, rate] of rates) {
-        const band = bandOf.get(id);
-        if (band !== undefined) column[band] += rate;
-      }
-      return column;
-    });
-    const most = Math.max(1, ...cells.flat());
-    const width = Math.min(ACTIVITY_COLUMNS_MAX, Math.max(COLUMNS_MIN, cells.length));
-    const offset = width - cells.length;
-    const paths = Array.from({ length: SHADES + 1 }, () => "");
-    cells.forEach((column, x) => column.forEach((rate, y) => {
-      paths[Math.ceil(SHADES * Math.sqrt(rate / most))] += `M${offset + x} ${y + 0.05}h1v.9h-1z`;
-    }));
-    const x = Math.floor((this.#pointer?.x ?? -1) * width) - offset;
-    const y = Math.floor((this.#pointer?.y ?? -1) * firsts.length);
-    const rate = cells[x]?.[y];
-    const picture = svg("svg", {
-      viewBox: `0 0 ${width} ${firsts.length}`, preserveAspectRatio: "none", role: "img",
-      "aria-label": "Log entries per second by region and time. The table has the newest values.",
-      onpointermove: (event) => this.#point(event), onpointerleave: (event) => this.#point(event),
-    }, paths.map((d, shade) => svg("path", { class: `shade-${shade}`, d })),
-    rate !== undefined && svg("path", { class: "cursor", d: `M${offset + x} ${y}h1v1h-1z` }));
-    const swatches = paths.map((_, shade) =>
-      svg("path", { class: `shade-${shade}`, d: `M${shade} 0h1v1h-1z` }));
-    const scale = html("span", { class: "scale" },
-      "0", svg("svg", { viewBox: `0 0 ${SHADES + 1} 1` }, swatches), `${short(most)} entries/s`);
-    const rows = perBand > 1 ? `Each row has ${perBand} regions` : "Each row is a region";
-    return card("heat", "Writes by key range", scale,
-      html("div", { class: firsts.length > 8 ? "heat dense" : "heat" },
-        html("ol", {}, firsts.map((region) => html("li", {}, bound(region, "start")))),
-        html("div", {}, picture), html("span"),
-        html("div", { class: "axis" },
-          html("span", {}, offset === 0 ? clock(activity[0].from) : "earlier"),
-          html("span", {}, activity.length ? clock(activity[activity.length - 1].to) : ""))),
-      note(rate === undefined
-        ? `${rows}. The colour shows committed log entries; under load, many writes share one. ` +
-          `Region 1 also logs the time of the cluster.${remark}`
-        : `${short(rate)} entries/s in region ${firsts[y].region_id}` +
-          `${perBand > 1 ? " and its neighbours" : ""}, ` +
-          `from ${clock(activity[x].from)} to ${clock(activity[x].to)}.`));
+  /** @param {Monitor} monitor */
+  #keys({ load, loadFailure }) {
+    const keys = (load?.keys ?? [])
+      .filter((key) => !this.#chosen || key.region_id === this.#chosen).slice(0, KEYS_SHOWN);
+    const seconds = load?.seconds ?? 1;
+    const rows = keys.map((key) =>
+      [keyLink(key), key.region_id, short(key.reads / seconds), short(key.writes / seconds)]);
+    const missing = load?.missing_stores ?? [];
+    const reason = load?.regions.length ? "No key stands out." : "There are no reads or writes.";
+    return card("busy", this.#chosen ? `Busiest keys of region ${this.#chosen}` : "Busiest keys",
+      this.#chosen && button("All regions", () => this.#choose("")),
+      html("div", { class: "notices" }, loadFailure && notice("bad", loadFailure),
+        missing.length > 0 &&
+          notice("warning", `The load of ${named("store", missing)} is not included.`)),
+      html("div", { class: "steady" }, rows.length
+        ? table(["Key", "#Region", "#Reads/s", "#Writes/s"], rows) : load && empty(reason)));
   }
 
-  /** @param {PointerEvent & {currentTarget: Element}} event */
-  #point(event) {
-    const { left, top, width, height } = event.currentTarget.getBoundingClientRect();
-    this.#pointer = event.type === "pointerleave" ? undefined
-      : { x: (event.clientX - left) / width, y: (event.clientY - top) / height };
+  /** @param {string} region */
+  #choose(region) {
+    this.#chosen = region;
+    document.getElementById("busy")?.scrollIntoView({ block: "nearest" });
     redraw();
   }
 
+  #moveList() {
+    const { moves, blocked, repair_paused: isPaused } = this.#moves ?? { moves: [], blocked: [] };
+    const rows = moves.slice(0, MOVES_SHOWN).map((move) => [
+      move.region_id, move.from_store_id ?? "–", move.to_store_id ?? "–", capitalised(move.step),
+      size(move.bytes), html("span", { class: "prose" }, capitalised(move.reason)),
+    ]);
+    return card("moves", moves.length ? counted(moves.length, "move") : "Moves", null,
+      html("div", { class: "notices" }, this.#movesFailure && notice("bad", this.#movesFailure),
+        isPaused && notice("warning", "Repairs are paused, because many stores are down."),
+        blocked.map(({ regions, reason }) =>
+          notice("warning", `${counted(regions, "region")} cannot move: ${reason}.`))),
+      rows.length ? table(["Region", "From", "To", "Step", "#Size", "Reason"], rows)
+        : this.#moves && empty("No replica is moving."),
+      moves.length > MOVES_SHOWN && note("martlet moves lists all of them."));
+  }
+
   /** @param {Monitor} monitor @param {Cluster} cluster */
-  #table({ activity }, { regions, stores }) {
-    const rates = activity[activity.length - 1]?.rates;
-    /** @param {Region} region */
-    const rateOf = (region) => rates?.get(region.region_id) ?? 0;
-    const most = regions.reduce((high, region) => Math.max(high, rateOf(region)), 1);
+  #table({ activity, load }, { regions, stores }) {
+    const rates = load && activity[activity.length - 1];
+    /** @param {Region} region @param {import("./heat.js").Measure} measure */
+    const valueOf = (region, measure) =>
+      (measure === "bytes" ? region.bytes : rates && (rates[measure].get(region.region_id) ?? 0));
+    /** @param {import("./heat.js").Measure} measure @param {(value: number) => string} text */
+    const bars = (measure, text) => {
+      const most = regions.reduce((high, each) => Math.max(high, valueOf(each, measure) ?? 0), 1);
+      return (/** @type {Region} */ region) => {
+        const value = valueOf(region, measure);
+        return bar((value ?? 0) / most, value === undefined ? "–" : text(value));
+      };
+    };
+    const columns = [bars("bytes", size), bars("reads", short), bars("writes", short)];
     const away = new Set(stores.filter((store) => !store.reachable).map((store) => store.store_id));
-    const key = typed(this.#search);
+    const [key, order] = [typed(this.#search), this.#order];
     const found = regions.filter((region) => !key || contains(region, key));
-    if (this.#order === "writes") found.sort((a, b) => rateOf(b) - rateOf(a));
+    if (order !== "keys") found.sort((a, b) => (valueOf(b, order) ?? 0) - (valueOf(a, order) ?? 0));
     const pages = Math.ceil(found.length / ROWS_PER_PAGE);
     const page = Math.max(0, Math.min(this.#page, pages - 1));
     const rows = found.slice(page * ROWS_PER_PAGE, (page + 1) * ROWS_PER_PAGE).map((region) => [
-      html("b", {}, region.region_id), bound(region, "start"), bound(region, "end"),
+      html("button", {
+        type: "button", class: "link", title: "Show its busiest keys",
+        onclick: () => this.#choose(region.region_id),
+      }, html("b", {}, region.region_id)),
+      bound(region, "start"), bound(region, "end"),
       region.leader_store_id ? `Store ${region.leader_store_id}` : state("bad", "None"),
-      members(region, away), whole(region.term),
-      region.commit_index ? whole(region.commit_index) : "–",
-      bar(rateOf(region) / most, rates && region.commit_index ? short(rateOf(region)) : "–"),
+      members(region, away), ...columns.map((column) => column(region)),
     ]);
-    /** @param {number} to */
-    const turn = (to) => {
-      this.#page = to;
-      redraw();
-    };
-    const tools = html("div", { class: "tools" },
+    const titles = ["Region", "From", "Before", "Leader", "Members", "Size", "Reads/s", "Writes/s"];
+    return card("regions", counted(regions.length, "region"), this.#tools(),
+      rows.length ? table(titles, rows) : empty("No such region is known."),
+      pages > 1 && html("div", { class: "pager" },
+        button("Previous", () => this.#turn(page - 1), { disabled: page === 0 }),
+        `Page ${page + 1} of ${pages}`,
+        button("Next", () => this.#turn(page + 1), { disabled: page === pages - 1 })));
+  }
+
+  /** @param {number} page */
+  #turn(page) {
+    this.#page = page;
+    redraw();
+  }
+
+  #tools() {
+    /** @type {[import("./heat.js").Measure | "keys", string][]} */
+    const orders = [["keys", "By key"], ...MEASURES];
+    return html("div", { class: "tools" },
       html("input", {
         type: "search", placeholder: "Region of a key…", "aria-label": "Find the region of a key",
         spellcheck: "false", oninput: (event) => {
           this.#search = event.target.value;
-          turn(0);
+          this.#turn(0);
         },
       }),
-      choice("Order", [["keys", "By key"], ["writes", "Busiest first"]], this.#order, (order) => {
+      choice("Order", orders, this.#order, (order) => {
         [this.#order, this.#page] = [order, 0];
       }));
-    const titles = ["Region", "From", "Before", "Leader", "Members", "#Term", "#Log index"];
-    return card("regions", counted(regions.length, "region"), tools,
-      rows.length ? table([...titles, "Entries/s"], rows) : empty("No such region is known."),
-      pages > 1 && html("div", { class: "pager" },
-        button("Previous", () => turn(page - 1), { disabled: page === 0 }),
-        `Page ${page + 1} of ${pages}`,
-        button("Next", () => turn(page + 1), { disabled: page === pages - 1 })));
   }
 }

@@ -67,9 +67,15 @@ def test_load_appears_in_the_charts_and_in_its_region(page, start):
     assert page.texts("[data-line=reads] dd") == ["0/s"], "the page charts its own polling"
     page.click("nav a", "Regions")
     page.wait("#heat li", ["first key", "kv<b>", "kvm"])
-    page.wait(f"{ROWS}:nth-child(2) .bar", shows_load)
+    page.wait(f"{ROWS}:nth-child(2) td:last-child", shows_load)
+    page.wait("#busy code", lambda texts: shows_load(texts) and texts == ["hot"])
     cells = "return [...document.querySelectorAll('.heat path:not(.shade-0)')]"
     assert any(" 1.05h" in path for path in page.run(cells + ".map((p) => p.getAttribute('d'))"))
+
+    page.click("#heat button", "Size")
+    page.wait("#heat .scale", "B")
+    page.click(f"{ROWS}:first-child button")
+    page.wait("#busy", lambda texts: shows_load(texts) and "No key stands out" in texts[0])
 
     # The same key in the raw space is in the first region.
     page.type("#regions input", "hot")
@@ -114,6 +120,7 @@ def test_every_view_fits_a_phone_in_the_dark(page, node):
         f"keys?key={key}": "#key pre",
         "regions": ROWS,
         "transactions": "#history",
+        "access": "#tokens .notice",
     }
     page.resize(320, 640)
     page.set_scheme("dark")
@@ -156,7 +163,15 @@ def test_a_node_without_replicas_shows_the_whole_cluster(page, start):
     page.click("nav a", "Regions")
     page.wait(f"{ROWS} .member", ["1", "1"])
     page.wait(f"{ROWS}:last-child", "system")
-    page.wait("#heat", "Only this store's regions are shown")
+    page.wait("#moves", "No replica is moving")
+
+    def shows_the_key(texts):
+        assert call(first.url, "PUT", "/v1/entry", {"key": "<i>/a", "value": "v" * 5000})[0] == 200
+        return texts == ["<i>/a"]
+
+    page.wait("#busy code", shows_the_key)
+    page.click("nav a", "Keys")
+    page.wait(".listing .size", lambda texts: len(texts) == 1 and texts[0].endswith("iB"))
 
     first.kill()
     page.wait(VERDICT, "No majority: this node cannot reach store 1")

@@ -6,7 +6,7 @@ from urllib.parse import quote
 
 from nodes import call, split, until
 
-LIST = ".listing li"
+LIST = ".listing li code"
 VALUE = "#key .value"
 
 

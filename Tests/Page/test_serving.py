@@ -47,7 +47,8 @@ def test_the_playground_has_examples(page, tmp_path):
     try:
         url = until(lambda: re.search(r"page +(\S+)", log.read_text()), "it names its page")[1]
         page.open(f"{url}#/keys")
-        page.wait(".listing li", ["accounts/", "config/", "orders/", "products/", "sessions/"])
+        folders = ["accounts/", "config/", "orders/", "products/", "sessions/"]
+        page.wait(".listing code", folders)
         page.click("nav a", "Regions")
         page.wait("#regions h2", ["6 regions"])
         process.send_signal(signal.SIGINT)

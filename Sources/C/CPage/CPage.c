@@ -4,6 +4,9 @@
 // #embed requires C23; the other C targets of the package use an older standard.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
+static const unsigned char access_js[] = {
+#embed "../../Page/access.js"
+};
 static const unsigned char address_js[] = {
 #embed "../../Page/address.js"
 };
@@ -30,6 +33,9 @@ static const unsigned char edit_js[] = {
 };
 static const unsigned char format_js[] = {
 #embed "../../Page/format.js"
+};
+static const unsigned char heat_js[] = {
+#embed "../../Page/heat.js"
 };
 static const unsigned char index_html[] = {
 #embed "../../Page/index.html"
@@ -75,6 +81,7 @@ static const unsigned char values_js[] = {
 };
 
 static const struct cpage_file files[] = {
+    {"access.js", access_js, sizeof access_js},
     {"address.js", address_js, sizeof address_js},
     {"api.js", api_js, sizeof api_js},
     {"bytes.js", bytes_js, sizeof bytes_js},
@@ -84,6 +91,7 @@ static const struct cpage_file files[] = {
     {"dom.js", dom_js, sizeof dom_js},
     {"edit.js", edit_js, sizeof edit_js},
     {"format.js", format_js, sizeof format_js},
+    {"heat.js", heat_js, sizeof heat_js},
     {"index.html", index_html, sizeof index_html},
     {"key.js", key_js, sizeof key_js},
     {"keys.js", keys_js, sizeof keys_js},
