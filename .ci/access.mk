@@ -6,10 +6,10 @@ test: test-access
 
 ACCESS_PYTEST = MARTLET_PROGRAM=$(PROGRAM) .venv/bin/pytest Tests/Access -q --tb=short
 
-test-access: setup-test build ## test every operation and every client with tokens
+test-access: setup-test build ## test every operation and the commands with tokens
 	$(ACCESS_PYTEST) -m 'not long'
 
-test-access-long: setup-test build ## the same with Prometheus, and a node that is cut off
+test-access-long: setup-test build ## the same with the page, Prometheus, and a node that is cut off
 	$(ACCESS_PYTEST) -m long
 
 bench-access: $(if $(MARTLET_BINARY),,build) ## measure the cost of tokens; OPTIONS=--quick

@@ -8,10 +8,10 @@ test: test-watch
 
 WATCH_PYTEST = MARTLET_PROGRAM=$(PROGRAM) .venv/bin/pytest Tests/Watch -q --tb=short
 
-test-watch: setup-test build ## test watches and locks with curl, nginx, Chromium and the commands
+test-watch: setup-test build ## test watches and locks with curl, nginx and the commands
 	$(WATCH_PYTEST) -m 'not long'
 
-test-watch-long: setup-test build ## the same with more failures, moves and 20,000 watches
+test-watch-long: setup-test build ## the same with Chromium, more failures, moves and 20,000 watches
 	$(WATCH_PYTEST) -m long
 
 bench-watch: $(if $(MARTLET_BINARY),,build) ## compare watches with those of etcd; OPTIONS=--quick

@@ -162,6 +162,7 @@ def test_the_example_for_prometheus(node, admin, programs):
     until(lambda: '"health":"up"' in call(f"http://{address}", "GET", "/api/v1/targets")[1], "up")
 
 
+@pytest.mark.long
 def test_the_page_asks_for_a_token(node, admin, tmp_path):
     admin.send("PUT /v1/kv/a/k", b"a value")
     shop = admin.create("shop", right("kv", "a/"))

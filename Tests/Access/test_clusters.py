@@ -47,6 +47,7 @@ def test_open_watches_end_with_their_right(cluster, programs, change):
     assert "after the change" not in stream.text + poll.text + command.text
 
 
+@pytest.mark.long
 def test_a_node_that_was_down_never_accepts_a_token_that_was_revoked_meanwhile(cluster, programs):
     admin = Admin(cluster[0])
     secret = shop_of(admin)
@@ -93,6 +94,7 @@ def test_a_node_joins_only_with_an_admin_token(node, admin, start, programs):
     assert len(admin.send("GET /v1/stores").json["stores"]) == 2
 
 
+@pytest.mark.long
 def test_a_token_expires(node, admin):
     admin.send("PUT /v1/kv/a/k", b"1")
     secret = admin.create("short", right("kv", "a/"), ttl_seconds=2)

@@ -114,6 +114,7 @@ def test_misuse(programs, words):
     assert "error[" in programs.run("martlet", "kv", "watch", *words.split(), status=64).messages
 
 
+@pytest.mark.long
 def test_it_continues_at_another_node(cluster, programs):
     programs.url = ",".join(node.url for node in cluster)
     db = martlet.Client(programs.url)

@@ -71,6 +71,7 @@ def test_nginx_with_its_defaults_holds_no_event_back(db, node, programs):
     until(lambda: node.metric("martlet_watches_open") == 0, "nginx has closed the watch")
 
 
+@pytest.mark.long
 def test_event_source_resumes_after_a_restart(start, tmp_path):
     node = start()
     db = martlet.Client(node.url)
