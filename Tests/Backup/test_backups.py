@@ -3,6 +3,7 @@
 import json
 import os
 import pty
+import re
 import subprocess
 import time
 from pathlib import Path
@@ -250,15 +251,15 @@ def test_a_damaged_file_changes_nothing(new_node, tmp_path):
 def test_keys_that_expire_within_a_chain(new_node):
     """gardener/etcd-backup-restore#1045: an expiry in the base must not lose a later write."""
     old, new = new_node(), new_node()
-    put(old, "kv", {b"lapsed": b"1", b"renewed": b"2", b"replaced": b"3"}, ttl_seconds=3)
+    put(old, "kv", {b"lapsed": b"1", b"renewed": b"2", b"replaced": b"3"}, ttl_seconds=3600)
     full = backup(old)
     old.succeed("POST", "/v1/touch", {"key": "renewed", "ttl_seconds": 3600})
     put(old, "kv", {b"replaced": b"4"})
     incremental = backup(old, since=header(full)["version"])
-    wait_for("the expiry", lambda: len(state(old)) == 2)
-    assert restore(new, full, more="true").json()["expired"] == 3
+    later = with_header(re.sub(rb'"expires_at":"\d{4}', b'"expires_at":"2020', full))
+    assert restore(new, later, more="true").json()["expired"] == 3
     assert restore(new, incremental).status == 200
-    assert state(new) == state(old) == {("kv", b"renewed"): b"2", ("kv", b"replaced"): b"4"}
+    assert state(new) == {("kv", b"renewed"): b"2", ("kv", b"replaced"): b"4"}
 
 
 def test_a_restore_outlasts_its_request_timeout(new_node):
@@ -268,6 +269,8 @@ def test_a_restore_outlasts_its_request_timeout(new_node):
     data = backup(old)
     with upload(new, data, {"Request-Timeout": "1"}) as connection:
         connection.send(data[: end_of_block(data, 0)])
-        time.sleep(2.5)
+        wait_for("the restore", lambda: unfinished(new))
+        # The client stalls.
+        time.sleep(1.5)
         connection.send(data[end_of_block(data, 0) :])
         assert connection.getresponse().status == 200

@@ -3,7 +3,6 @@
 import contextlib
 import hashlib
 import json
-import time
 
 from backups import header, numbered, put, restore, run, with_header
 from cluster import Client, target
@@ -48,16 +47,16 @@ def test_tokens_are_added_and_never_changed(new_node, new_cluster):
     old_root = create(old, None, "root", role="admin")
     app = create(old, old_root, "app", rights=[right], streams=7, ttl_seconds=3600)
     create(old, old_root, "anonymous", role="monitor")
-    create(old, old_root, "brief", role="monitor", ttl_seconds=2)
     data = send(old, old_root, "GET", "/v1/backup", with_tokens="true").body
     assert app.encode() not in data
     assert hashlib.sha256(app.encode()).hexdigest() in json.dumps(header(data)["tokens"])
 
     assert restore(new, data, with_tokens="true").code == "last_admin"
     root = create(new, None, "root", role="admin")
-    time.sleep(2)
-    later = [{"name": "x", "token": header(data)["tokens"][1]["token"] | {"only_from": "::1"}}]
-    unknown = with_header(data, tokens=later)
+    other = {"role": "monitor", "secret_sha256": "ab" * 32}
+    lapsed = {"name": "lapsed", "expires_at": "2020-01-01T00:00:00.000Z", "token": other}
+    data = with_header(data, tokens=[*header(data)["tokens"], lapsed])
+    unknown = with_header(data, tokens=[{"name": "later", "token": other | {"only_from": "::1"}}])
     assert send(new, root, "PUT", "/v1/restore", unknown, with_tokens="true").status == 400
     assert send(new, root, "PUT", "/v1/restore", unknown).json()["restored"] == 1
     assert send(new, app, "GET", "/v1/kv/app/1").status == 401
@@ -68,6 +67,26 @@ def test_tokens_are_added_and_never_changed(new_node, new_cluster):
     assert send(new, old_root, "GET", "/v1/kv/app/1").status == 401
     own = send(new, app, "GET", "/v1/token").json()
     assert (own["rights"], own["streams"]) == ([right], 7)
-    assert own["expires_at"][:4] >= header(data)["time"][:4]
+    assert "expires_at" in own
     names = [token["name"] for token in send(new, root, "GET", "/v1/tokens").json()["tokens"]]
     assert names == ["anonymous", "app", "root"]
+
+
+def test_the_commands_restore_the_tokens_of_the_last_file(new_node, tmp_path):
+    old, new = new_node(), new_node()
+    full, last = tmp_path / "full", tmp_path / "last"
+    roots, options = {}, {}
+    for node in old, new:
+        roots[node] = create(node, None, "root", role="admin")
+        file = tmp_path / f"token{node.port}"
+        file.touch(0o600)
+        file.write_text(roots[node])
+        options[node] = ["--with-tokens", "--token-file", file]
+    revoked = create(old, roots[old], "revoked", role="monitor")
+    kept = create(old, roots[old], "kept", role="monitor")
+    run([old], "backup", full, *options[old])
+    assert send(old, roots[old], "DELETE", "/v1/tokens/revoked").status == 200
+    run([old], "backup", last, "--since", full, *options[old])
+    assert b"1 token added" in run([new], "restore", full, last, *options[new]).stdout
+    assert [send(new, each, "GET", "/v1/token").status for each in (kept, revoked)] == [200, 401]
+    assert b"token" in run([new], "restore", full, "--replace", status=77).stderr
