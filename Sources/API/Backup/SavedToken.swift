@@ -62,8 +62,12 @@ package struct SavedToken: Hashable, Sendable {
             case "name": found.name = value.text.map { Bytes($0) }
             case "token": found.body = value
             case "expires_at":
-                found.expiresAt = value.text.flatMap { try? WallTime(rfc3339: Bytes($0)) }
-                if found.expiresAt == nil { throw .illegal(name) }
+                guard let text = value.text else { throw .illegal(name) }
+                do throws(DecodeError) {
+                    found.expiresAt = try WallTime(rfc3339: Bytes(text))
+                } catch {
+                    throw .illegal(name)
+                }
             default: throw .illegal(name)
             }
         }
@@ -98,8 +102,8 @@ extension Problem {
         "The backup was taken without with_tokens, or its tokens need a later version of Martlet. "
             + "Nothing was written. Leave it out.")
 
-    /// The first admin of a file would end the restore that adds it, and perhaps nobody has its
-    /// secret any more.
+    /// The first admin of a file would end the restore that adds it, and its secret may be
+    /// lost.
     package static let restoreLacksAdmin = Problem(
         .lastAdmin,
         "Only an admin restores tokens, and this cluster has none. Nothing was written. Create one "
