@@ -18,8 +18,6 @@ package struct TokenChange: Hashable, Sendable {
         /// Replaces only the secret.
         case rotate
         case revoke
-        /// Adds the tokens of a backup whose names and secrets are free. The name is ignored.
-        case add([Token])
     }
 
     package var name: String

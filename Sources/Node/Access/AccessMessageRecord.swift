@@ -102,7 +102,6 @@ extension TokenRequest {
             bytes.appendField(4, bool: mustBeNew)
         case .rotate: bytes.appendField(5, bool: true)
         case .revoke: bytes.appendField(6, bool: true)
-        case .add(let tokens): for token in tokens { bytes.appendMessage(11, token.appendFields) }
         }
         bytes.appendField(7, bytes: change.digest?.bytes ?? [])
         bytes.appendField(8, bool: change.replacesSecret)
@@ -114,7 +113,6 @@ extension TokenRequest {
         var reader = reader
         var change = TokenChange(.rotate, of: "")
         var (terms, action) = (nil as TokenTerms?, nil as TokenChange.Action?)
-        var added: [Token] = []
         var (timeToLive, mustBeNew) = (nil as UInt64?, false)
         var (caller, secret) = (nil as SecretDigest?, nil as PeerSecret?)
         while let field = try reader.next() {
@@ -129,12 +127,10 @@ extension TokenRequest {
             case 8: change.replacesSecret = try reader.bool(field)
             case 9: caller = try reader.digest(field)
             case 10: secret = try PeerSecret(reading: reader.message(field))
-            case 11: added.append(try Token.read(reader.message(field)))
             default: try reader.skip(field)
             }
         }
         if let terms { action = .put(terms, timeToLive: timeToLive, mustBeNew: mustBeNew) }
-        if !added.isEmpty { action = .add(added) }
         // A token without a name or a digest could be stored, but not read again.
         guard let action, let secret, !change.name.isEmpty,
             action == .revoke || (change.digest == nil) == (change.name == Token.anonymousName)

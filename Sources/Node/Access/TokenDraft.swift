@@ -49,10 +49,6 @@ package struct TokenDraft: Sendable {
     ) throws(TokenAnswer.Refusal) -> (token: Token?, isNew: Bool) {
         guard isAuthorized(request.caller) else { throw .unauthorized }
         let change = request.change
-        if case .add(let tokens) = change.action {
-            self = try adding(tokens)
-            return (nil, false)
-        }
         let old = table[change.name]
         let new = try token(after: change, replacing: old)
         if let digest = new?.digest, digest != old?.digest {
@@ -75,32 +71,6 @@ package struct TokenDraft: Sendable {
         return (new, old == nil)
     }
 
-    /// All of them or none. They get new ids, because a backup has no recorded outcomes.
-    private func adding(_ tokens: [Token]) throws(TokenAnswer.Refusal) -> TokenDraft {
-        var draft = self
-        for token in tokens where draft.table[token.name] == nil && !token.hasExpired(at: wall) {
-            let isFree = token.digest.map {
-                draft.table[$0] == nil && $0 != table.head.peerSecret.digest
-            }
-            guard isFree ?? !token.has(.admin) else { continue }
-            let added = Token(
-                id: Self.revision(after: draft.table.revision, at: wall), name: token.name,
-                digest: token.digest, terms: token.terms, createdAt: token.createdAt,
-                expiresAt: token.expiresAt)
-            draft.set(token.name, to: added)
-        }
-        let new = draft.table
-        guard new.count <= max(table.count, Limits.tokens),
-            new.byteCount <= max(table.byteCount, Limits.tokenTableBytes)
-        else { throw .tableFull }
-        if new.lastingAdmins > 0 {
-            (draft.table.head.isEnforced, draft.table.head.guardsPeers) = (true, true)
-        } else if new.tokens.contains(where: { $0.digest != nil }) {
-            throw .lastAdmin
-        }
-        return draft
-    }
-
     private func isAuthorized(_ caller: SecretDigest?) -> Bool {
         guard table.head.isEnforced else { return true }
         guard let caller else { return false }
@@ -111,7 +81,6 @@ package struct TokenDraft: Sendable {
         after change: TokenChange, replacing old: Token?
     ) throws(TokenAnswer.Refusal) -> Token? {
         switch change.action {
-        case .add: return old
         case .revoke:
             guard old != nil else { throw .notFound }
             return nil

@@ -71,26 +71,6 @@ import Testing
         #expect(try draft.carryOut(.put("a", admin)).token?.id != first.token?.id)
     }
 
-    @Test func aBackupAddsTokensAndChangesNone() throws {
-        func add(_ tokens: Token...) -> TokenRequest {
-            TokenRequest(
-                TokenChange(.add(tokens), of: ""), caller: .of("root"), peerSecret: .sample)
-        }
-        let (reader, expired) = (
-            Token.named("a", .keys(.read, "")), Token.named("b", admin, expiresAt: wall)
-        )
-        let thief = Token(id: 1, name: "c", digest: .of("root"), terms: admin, createdAt: wall)
-        var draft = TokenDraft(.of(), at: wall)
-        _ = try draft.carryOut(add(.named("root", TokenTerms()), reader, expired, thief))
-        #expect(draft.changes?.tokens.map(\.name) == ["a"] && draft.table[.of("a")]?.id != 1)
-
-        let empty = TokenTable(.init(revision: 1, peerSecret: .sample, isEnforced: false))
-        #expect(refusal(add(reader, expired), on: empty) == .lastAdmin)
-        draft = TokenDraft(empty, at: wall)
-        _ = try draft.carryOut(add(reader, .named("boss", admin)))
-        #expect(draft.table.head.isEnforced && draft.table.count == 2)
-    }
-
     @Test func aFullTableTakesOnlyARecoveredAdmin() {
         var table = TokenTable.of()
         for number in 1..<Limits.tokens { table["t\(number)"] = .named("t\(number)", TokenTerms()) }

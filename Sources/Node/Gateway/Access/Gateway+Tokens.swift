@@ -11,8 +11,6 @@ package struct TokenQuestion: Sendable {
     let pretty: Bool
     /// The secret that the node has drawn for the token; nil if the client has its own.
     var secret: String?
-    /// The response of a restore, which follows when its tokens have been added.
-    var success: Response?
 }
 
 extension Gateway {
@@ -53,18 +51,6 @@ extension Gateway {
         answer(context, response, at: now, into: &effects)
     }
 
-    /// Adds the tokens of a restored backup, and then responds. Existing tokens stay as they are.
-    mutating func add(
-        _ tokens: [Token], thenAnswer context: ExchangeContext, with success: Response, at now: Now,
-        into effects: inout Effects
-    ) {
-        guard !tokens.isEmpty else { return answer(context, success, at: now, into: &effects) }
-        let change = TokenChange(.add(tokens), of: "(restored)")
-        let question = TokenQuestion(change: change, pretty: false, success: success)
-        let ticket = askHost(.token(question), context, within: Limits.requestTimeoutMax, at: now)
-        effects.append(.access(.draw(ticket)))
-    }
-
     mutating func handle(_ event: AccessEvent, into effects: inout Effects) {
         guard case .drawn(let ticket, let secret, let digest, let peerSecret) = event else {
             return invariant(false, "a gateway saves no tokens")
@@ -102,12 +88,9 @@ extension Gateway {
                     secret: token.digest == change.digest ? question.secret : nil,
                     pending: pending, pretty: question.pretty, requestID: requestID)
             case .done(nil, _, let pending):
-                question.success
-                    ?? .revoked(
-                        change.name, pending: pending, pretty: question.pretty, requestID: requestID
-                    )
-            case .refused(let refusal, let store) where question.success != nil:
-                Response(refusal.problemOfRestore(store), requestID: requestID)
+                .revoked(
+                    change.name, pending: pending, pretty: question.pretty, requestID: requestID
+                )
             case .refused(let refusal, let store):
                 Response(refusal.problem(of: change.name, store), requestID: requestID)
             }
@@ -132,18 +115,6 @@ extension TokenTable {
 }
 
 extension TokenAnswer.Refusal {
-    /// The keys have been written by then, so a client must not repeat the request by itself.
-    fileprivate func problemOfRestore(_ store: StoreID?) -> Problem {
-        var problem = problem(of: "", store)
-        let cause =
-            self == .unknown
-            ? "The leader of region 1 has not answered; GET /v1/tokens shows whether it added them."
-            : problem.detail
-        problem.detail = "The keys are restored. About the tokens: \(cause)"
-        problem.isFinal = true
-        return problem
-    }
-
     func problem(of name: String, _ store: StoreID? = nil) -> Problem {
         let store = store.map { "\($0)" } ?? "?"
         switch self {
