@@ -32,6 +32,9 @@ extension Limits {
     package static let regionsPerRound = 64
     /// Number of groups of watches that one core serves at a time. Others wait for their turn.
     package static let roundsPerCore = 64
+    /// Number of rounds that read full pages at a time, as many as a core has reader threads. More
+    /// rounds share these bytes.
+    package static let roundsWithFullPages = 4
     /// Number of pages that one core reads at a time for the snapshots of its watches.
     package static let snapshotPagesPerCore = 32
 }

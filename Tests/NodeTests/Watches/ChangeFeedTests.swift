@@ -153,6 +153,23 @@ private struct Feeding {
         #expect(feeding.feed.version(of: watch(2)) == at(10))
     }
 
+    @Test func aWatchThatCatchesUpLetsANewOneBegin() {
+        var feeding = Feeding()
+        for number in 1..<Int32(Limits.roundsPerCore) {
+            feeding.follow(100 + number, "q", after: 10)
+        }
+        feeding.follow(1, "a", after: 10)
+        feeding.follow(2, "z", after: 90)
+        feeding.news(90, quiet: 10, .all)
+        feeding.page(change(15, "a"), next: change(16, "a").position)
+        #expect(
+            feeding.steps.last?.step == .poll(.init(range: keys("z"), after: at(90), waits: false)))
+        feeding.step { $0.leave(watch(2), in: &$1) }
+        #expect(
+            feeding.steps.last?.step == .poll(.init(range: keys("a"), after: at(15), waits: false)))
+        #expect(feeding.versions == [1: [15]])
+    }
+
     @Test func aCommitThatIsTooLargeEndsOnlyTheWatchesOfItsKeys() {
         var limits = FeedLimits()
         (limits.roundBytes, limits.commitBytes) = (10, 10)

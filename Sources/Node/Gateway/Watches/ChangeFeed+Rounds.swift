@@ -107,8 +107,11 @@ extension ChangeFeed {
             if groups[number]?.round?.isOversize == true {
                 return divide(number, at: through.successor, in: &turn)
             }
+            if !changes.isEmpty, yieldPlace(of: number, in: &turn) { return }
         }
-        let (map, pageBytes, now) = (turn.map, turn.pageBytes, turn.now)
+        // Many rounds read small pages, so that together they occupy the readers only briefly.
+        let divisor = max(1, running.count / Limits.roundsWithFullPages)
+        let (map, pageBytes, now) = (turn.map, max(1, turn.pageBytes / divisor), turn.now)
         while let query = groups[number]?.round?.nextQuery(by: map, pageBytes: pageBytes, at: now) {
             turn.outputs.append(.send(.changes(query), number))
         }

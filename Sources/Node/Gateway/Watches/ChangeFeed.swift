@@ -162,6 +162,20 @@ package struct ChangeFeed: Sendable {
         }
     }
 
+    /// Gives the place of a group that is catching up to one that waits. It keeps its versions, and
+    /// begins with a poll when its turn comes again. History that this prevents: (1) a hundred
+    /// clients resume from long ago, (2) a new watch waits until they have read all their pages.
+    /// - Returns: false if the group goes on.
+    mutating func yieldPlace(of number: GroupNumber, in turn: inout Turn) -> Bool {
+        guard !queue.isEmpty, groups[number]?.arrivals.isEmpty == false else { return false }
+        groups[number]?.round = nil
+        groups[number]?.checkAt = .distantFuture
+        running.removeAll { $0 == number }
+        queue.append(number)
+        turn.outputs.append(.withdraw(number))
+        return true
+    }
+
     private mutating func closeAdmission(to number: GroupNumber) {
         if let admission = admissionOfGroup.removeValue(forKey: number) {
             admissions[admission] = nil
