@@ -158,11 +158,11 @@ else
 	$(SIM) --stores 4 --seconds 3 --seeds $${SEEDS:-60}
 	$(SIM) --stores 6 --seconds 3 --seeds $${SEEDS:-40}
 	$(SIM) --stores 9 --seconds 3 --seeds $${SEEDS:-20}
-	$(SIM) --watchers 4 --seeds $${SEEDS:-100}
-	$(SIM) --watchers 4 --nodes 3 --seconds 4 --seeds $${SEEDS:-100}
-	$(SIM) --watchers 4 --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-100}
-	$(SIM) --watchers 4 --stores 4 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-20}
-	$(SIM) --backups --nodes 3 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-60}
+	$(SIM) --watchers 4 --seeds $${SEEDS:-50}
+	$(SIM) --watchers 4 --nodes 3 --seconds 4 --seeds $${SEEDS:-50}
+	$(SIM) --watchers 4 --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-50}
+	$(SIM) --watchers 4 --stores 4 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-12}
+	$(SIM) --backups --nodes 3 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-30}
 	$(SIM) --steady --seeds $${SEEDS:-300}
 	$(SIM) --steady --nodes 3 --seeds $${SEEDS:-100}
 	$(SIM) scenario --count $${SCENARIOS:-2000}

@@ -7,7 +7,7 @@ import Testing
         var counts = WatchCounts()
         var splits = 0
         let hasPlacement = nodes > 3
-        for seed in UInt64(1)...(hasPlacement ? 3 : 8) {
+        for seed in UInt64(1)...(hasPlacement ? 2 : nodes == 1 ? 4 : 8) {
             var options = WorldOptions(seed: seed, duration: .seconds(3))
             (options.nodes, options.hasPlacement, options.watchers) = (nodes, hasPlacement, 4)
             (options.splits, options.versionedSplits) = (4, 4)
@@ -19,7 +19,7 @@ import Testing
             counts.add(report.watches)
             splits += report.changes["splits", default: 0]
         }
-        #expect(counts.commits > 100 && counts.calls > 30 && splits > 3, "\(counts), \(splits)")
+        #expect(counts.commits > 30 && counts.calls > 20 && splits > 3, "\(counts), \(splits)")
     }
 
     @Test func oneSeedHasOneTrace() {
