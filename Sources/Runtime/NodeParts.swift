@@ -48,8 +48,7 @@ struct NodeParts {
         self.threads = threads
         group = MultiThreadedEventLoopGroup(numberOfThreads: coreCount)
         let receiver = SnapshotReceiver(
-            directory, engine, thread: threads.snapshots,
-            failpoints: failpoints, logger: logger)
+            directory, engine, thread: threads.snapshots, failpoints: failpoints, logger: logger)
         let switchboard = switchboard
         let applied = AppliedStores(engine)
         cluster = KeptCluster(beginning.past.cluster, in: directory, logger: logger)

@@ -15,7 +15,7 @@ package struct Traffic: Sendable {
     /// With at least half as many left, a key with 2 % of the load is nearly always found.
     private static let samplesMax = 1_024
     private static let sampledKeyBytesMax = 256 << 10
-    /// Of a larger transaction only the first keys are sampled.
+    /// The operations of one transaction whose keys are sampled.
     private static let keysPerCommand = 16
     /// A key with fewer samples may be any key of an even load.
     private static let samplesPerKeyMin = 5

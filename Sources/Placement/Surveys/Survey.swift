@@ -1,7 +1,7 @@
 /// A question that one store puts to all others, and the sum of their answers.
 ///
 /// Surveys use neither the log nor the leader of region 1, so they also work without a majority,
-/// and cost nothing while nobody asks. A lost message is not repeated: its store counts as missing.
+/// and cost nothing until a client asks. The store of a lost message counts as missing.
 package import Base
 package import Replication
 
