@@ -10,7 +10,10 @@
  */
 
 /** The routes that inspect the cluster. They are left out, or the page would chart itself. */
-const INSPECTION = /^\/v1\/(status|stores|regions|limits|settings|locks|debug|peers)/;
+const INSPECTION =
+  /^\/v1\/(status|stores|regions|moves|load|sizes|token|limits|settings|locks|debug|peers)/;
+/** The duration of these requests is no latency. */
+const LASTING = /^\/v1\/(watch|changes|backup|restore)/;
 /** A missing key, a conflict and a failed condition are results that clients expect. */
 const EXPECTED = ["404", "409", "412"];
 
@@ -71,7 +74,7 @@ export function quantile(buckets, share) {
 
 /** @type {Filter} */
 function isForKeys({ route }) {
-  return route.startsWith("/v1/") && !INSPECTION.test(route);
+  return route.startsWith("/v1/") && !INSPECTION.test(route) && !LASTING.test(route);
 }
 
 /**

@@ -30,7 +30,7 @@ def test_folders_are_paged_filtered_and_followed(page, node):
     assert call(node.url, "POST", "/v1/txn", {"then": puts})[0] == 200
     put(node, "paged/!sub/deep", "below")
     page.open(f"{node.url}/ui/#/keys")
-    page.click(f"{LIST} a", "paged/")
+    page.click(LIST, "paged/")
     page.wait(LIST, ["!sub/", *(f"{number:03}" for number in range(99))])
     page.click("button", "Next")
     page.wait(LIST, [f"{number:03}" for number in range(99, 130)])
@@ -44,8 +44,8 @@ def test_folders_are_paged_filtered_and_followed(page, node):
     assert page.run("return document.activeElement.value") == "12"
 
     page.type("#folder input", "!")
-    page.click(f"{LIST} a", "!sub/")
-    page.click(f"{LIST} a", "deep")
+    page.click(LIST, "!sub/")
+    page.click(LIST, "deep")
     page.wait(VALUE, ["below"])
     page.click(".crumbs a", "paged/")
     page.wait(LIST, "000")
@@ -65,7 +65,7 @@ def test_keys_and_values_stay_text(page, node):
         put(node, b"text/" + name, f"{number}{markup}")
     page.open(f"{node.url}/ui/#/keys?prefix=text/")
     for number, name in enumerate(names.values()):
-        page.click(f"{LIST} a", name)
+        page.click(LIST, name)
         page.wait(VALUE, [f"{number}{markup}"])
         assert page.texts("#key h2") == [f"text/{name}"]
     page.click("button", "Undo changes…")
@@ -82,7 +82,7 @@ def test_values_are_shown_unchanged_and_in_bounded_parts(page, node):
     page.click("button", "Hex")
     page.wait(VALUE, "000000  7b 22 69 64")
 
-    page.click(f"{LIST} a", "large")
+    page.click(LIST, "large")
     page.wait(VALUE, ["x" + "é" * 2047])
     page.click("button", "Show more")
     page.wait(VALUE, ["x" + "é" * 65535])
@@ -115,7 +115,7 @@ def test_raw_keys_are_created_edited_and_deleted(page, node):
     put(node, "lines", "a\r\n", "raw/")
     page.open(f"{node.url}/ui/#/keys")
     page.click("button", "/v1/raw")
-    page.click(f"{LIST} a", "lines")
+    page.click(LIST, "lines")
     page.click("button", "Edit")
     assert page.run("return document.querySelector('textarea').value") == "61 0d 0a"
     page.type("textarea", "0")
