@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from .._client import Client
-from .._errors import KeyNotFound
+from .._errors import AccessDenied, KeyNotFound
 from .._values import KeyRange
 from .columns import Column
 from .conditions import Where, find, parse
@@ -35,7 +35,13 @@ class Plan:
 def plan(client: Client, version: int, name: str, schema: Mapping[str, str], invalid: str) -> Plan:
     if invalid not in ("error", "null"):
         raise ValueError(f'invalid must be "error" or "null", not {invalid!r}.')
-    description = describe(client, name, version).document
+    try:
+        description = describe(client, name, version).document
+    except AccessDenied as error:
+        # A token may cover only the rows.
+        if error.code != "permission_denied" or not schema:
+            raise
+        description = None
     if description is None and not schema:
         raise KeyNotFound(
             f"{name!r} is no SQL table at this version. Check the name, or give the types of its "

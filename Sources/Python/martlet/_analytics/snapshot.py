@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from .._client import Client
 from .._errors import MartletError, SnapshotExpired
+from .._values import decode
 from .conditions import Where
 
 if TYPE_CHECKING:
@@ -102,8 +103,19 @@ class Snapshot:
 
 def _hold(client: Client, version: int) -> None:
     # A read of any key holds the version in all regions. The highest keys are in region 1, which
-    # keeps the holds, so this read needs no other region.
-    client.get(b"\xff" * 16, at=version)
+    # keeps the holds, so this read needs no other region unless a token limits it.
+    client.get(_readable_prefix(client) + b"\xff" * 16, at=version)
+
+
+def _readable_prefix(client: Client) -> bytes:
+    try:
+        rights = client._get("/v1/token")["rights"]
+    except MartletError as error:
+        if error.code != "token_not_found":
+            raise
+        return b""
+    readable = (right for right in rights if right["space"] == "kv" and right.get("read"))
+    return min((decode(right, "prefix") for right in readable), key=len, default=b"")
 
 
 def _renew(client: Client, version: int, has_ended: threading.Event) -> None:
