@@ -52,3 +52,26 @@ def test_mistakes_fail_the_job(db, spark):
         spark.read.format("martlet").options(url=db.url, table="s/t", were="x.eq.1").load()
     with pytest.raises(Exception, match='Use mode."append"'):
         frame.write.format("martlet").options(url=db.url, table="s/w").mode("overwrite").save()
+
+
+def test_a_stream_has_the_table_and_then_each_change_once_across_a_restart(db, spark, tmp_path):
+    options = {"url": db.url, "table": "s/t", "schema": json.dumps({"x": "int64"})}
+
+    def follow():
+        """Runs until it has all changes so far, and returns all rows that were ever written."""
+        stream = spark.readStream.format("martlet-changes").options(**options).load()
+        writer = stream.writeStream.option("checkpointLocation", str(tmp_path / "checkpoint"))
+        running = writer.format("parquet").start(str(tmp_path / "rows"))
+        try:
+            running.processAllAvailable()
+        finally:
+            running.stop()
+        return sorted(map(tuple, spark.read.parquet(str(tmp_path / "rows")).collect()), key=str)
+
+    db.put("s/t/a", '{"x":0}')
+    expected = [(1, "s/t/a", db.put("s/t/a", '{"x":1}'), "put")]
+    assert follow() == expected
+    expected.append((2, "s/t/b", db.put("s/t/b", '{"x":2}'), "put"))
+    db.put("s/other", "no row")
+    expected.append((None, "s/t/a", db.delete("s/t/a"), "delete"))
+    assert follow() == expected

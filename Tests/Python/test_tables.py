@@ -15,9 +15,10 @@ import pyarrow as pa
 import pyarrow.dataset as ds
 import pytest
 from martlet._analytics import node_source, snapshot
+from martlet._analytics.changes import changes, newest_change
 from martlet._analytics.row_writer import RowWriter
 from martlet._analytics.values import arrays_of
-from nodes import leader, split, until
+from nodes import call, leader, split, until
 from tables import SCHEMA, comparable, describe, store, store_random_rows
 
 EXACT = {
@@ -210,6 +211,28 @@ def test_a_snapshot_is_renewed_as_long_as_a_frame_needs_it(db, monkeypatch):
     assert holds[4][1] == version
     del frame
     until(lambda: gc.collect() >= 0 and not holds[4][0].is_alive(), "the renewals end")
+
+
+def test_a_token_for_the_rows_is_enough_to_read_a_table(start):
+    node = start()
+    martlet.Client(node.url).put("s/t/1", '{"v":1}')
+    rights = [{"space": "kv", "prefix": "s/t/", "read": True}]
+    for name, terms in ("anonymous", {"rights": rights}), ("admin", {"role": "admin"}):
+        assert call(node.url, "PUT", f"/v1/tokens/{name}", terms)[0] == 201
+    with martlet.snapshot(node.url) as shot:
+        assert shot.table("s/t", {"v": "int64"}).to_table().to_pylist() == [{"v": 1}]
+        with pytest.raises(martlet.AccessDenied, match=".tables"):
+            shot.table("s/t")
+
+
+def test_changes_end_at_the_version_of_their_batch(db):
+    since = db.put("s/t/0", '{"v":0}')
+    last = [db.put(f"s/t/{n}", json.dumps({"v": n, "fill": "x" * (3 << 20)})) for n in (1, 2, 3)]
+    query = martlet.snapshot(db).table("s/t", {"v": "int64"})._plan.query
+    assert [newest_change(db, query, each)[1] for each in (since, last[-1])] == [True, False]
+    db.put("s/t/4", "a later change")
+    rows = pa.Table.from_batches(changes(db, query, since)).to_pylist()
+    assert rows == [{"v": number, "_change": "put"} for number in (1, 2, 3)]
 
 
 def write(db, rows, key=()):

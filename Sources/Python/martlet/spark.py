@@ -1,4 +1,5 @@
-"""The Spark data source `martlet`: it reads one version in parallel, and writes in batches.
+"""The Spark data sources: `martlet` reads one version in parallel and writes in batches, and
+`martlet-changes` follows a table as a stream whose offsets are versions.
 
 The reader has no `pushFilters`. In Spark 4.3 a DataFrame keeps the last filter that was pushed to
 its Python reader, and then returns too few rows for other queries. Filters are an option instead.
@@ -9,6 +10,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import time
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
@@ -18,36 +20,45 @@ from pyspark.sql.datasource import (
     DataSource,
     DataSourceArrowWriter,
     DataSourceReader,
+    DataSourceStreamReader,
     InputPartition,
     WriterCommitMessage,
 )
 from pyspark.sql.pandas.types import from_arrow_schema, to_arrow_schema
 from pyspark.sql.types import StructType
 
+from ._analytics.changes import CHANGE, as_puts, changes, newest_change
 from ._analytics.node_source import NodeSource
 from ._analytics.plans import Plan, plan
-from ._analytics.query import Query
+from ._analytics.query import KEY, VERSION, Query
 from ._analytics.row_writer import RowWriter
 from ._analytics.snapshot import JOB_TIMEOUT_SECONDS
 from ._client import Client
 from ._transport import jitter
+from ._values import Json
 
 __all__ = ["register"]
 
 #: The number of partitions of a read, unless the option or the regions ask for more.
 PARTITIONS_DEFAULT: Final = 8
+#: Without changes, a stream has an empty batch after so many seconds. Otherwise its checkpoint
+#: would fall behind the history, which lasts a minute at least.
+IDLE_SECONDS_MAX: Final = 30
 
 # Spark hides the values of options whose names contain "secret".
 _COMMON_OPTIONS: Final = ("url", "table", "timeout", "tls_ca", "authorization_secret")
 _READ_OPTIONS: Final = ("at", "schema", "columns", "where", "invalid", "partitions")
 _WRITE_OPTIONS: Final = ("key",)
+_STREAM_OPTIONS: Final = ("since", "schema", "columns", "invalid", "partitions")
+_SCHEMA_ADVICE: Final = """Do not call .schema(). Use the option schema='{"id": "int64"}'."""
 
 
 def register(session: SparkSession) -> None:
-    """Makes `format("martlet")` available in a session. `Table.spark` does so too."""
+    """Makes the formats `martlet` and `martlet-changes` available. `Table.spark` does so too."""
     if getattr(session, "_martlet_is_registered", False):
         return
     session.dataSource.register(MartletSource)
+    session.dataSource.register(ChangeSource)
     vars(session)["_martlet_is_registered"] = True
 
 
@@ -86,22 +97,13 @@ class MartletSource(DataSource):
         options = self.options
         client = _client(options, _READ_OPTIONS)
         version = int(options["at"]) if "at" in options else client.version()
-        types, invalid = json.loads(options.get("schema", "{}")), options.get("invalid", "error")
-        columns = _names(options["columns"]) if "columns" in options else None
-        where = options.get("where", "[]")
-        planned = plan(client, version, options["table"], types, invalid)
-        query = planned.narrowed(columns, json.loads(where) if where[:1] == "[" else where).query
-        partitions = int(options.get("partitions", PARTITIONS_DEFAULT))
-        if partitions < 1:
-            raise ValueError("The option partitions must be at least 1.")
-        self._reader = Reader(client, query, partitions)
+        query = _plan(client, version, options).query
+        self._reader = Reader(client, query, _partition_count(options))
         return from_arrow_schema(query.schema)
 
     def reader(self, schema: StructType) -> Reader:
         if self._reader is None:
-            raise ValueError(
-                """Give the types as an option instead of .schema(): schema='{"id": "int64"}'."""
-            )
+            raise ValueError(_SCHEMA_ADVICE)
         return self._reader
 
     def writer(self, schema: StructType, overwrite: bool) -> Writer:
@@ -136,6 +138,88 @@ class Writer(DataSourceArrowWriter):
     def write(self, iterator: Iterator[pa.RecordBatch]) -> WriterCommitMessage:
         self.rows.write(iterator)
         return WriterCommitMessage()
+
+
+class ChangeSource(DataSource):
+    _reader: ChangeReader | None = None
+
+    @classmethod
+    def name(cls) -> str:
+        return "martlet-changes"
+
+    def schema(self) -> StructType:
+        client = _client(self.options, _STREAM_OPTIONS)
+        planned = _plan(client, client.version(), self.options)
+        members = [each.name for each in planned.query.columns if each.name not in (KEY, VERSION)]
+        query = planned.narrowed([*members, KEY, VERSION]).query
+        # There is no "now": Spark asks for the first offset again if it repeats the first batch.
+        since = self.options.get("since", "0")
+        if not since.isdecimal():
+            raise ValueError("The option since must be a version, such as that of Client.version.")
+        self._reader = ChangeReader(client, query, _partition_count(self.options), int(since))
+        return from_arrow_schema(query.schema.append(CHANGE))
+
+    def streamReader(self, schema: StructType) -> ChangeReader:
+        if self._reader is None:
+            raise ValueError(_SCHEMA_ADVICE)
+        return self._reader
+
+
+@dataclasses.dataclass
+class ChangeReader(DataSourceStreamReader):
+    """A batch has the changes after one version and up to another, so a repeated batch has the
+    same rows. The batch after the offset 0 has the whole table instead."""
+
+    client: Client
+    query: Query
+    count: int
+    first: int
+    #: When the last batch began, by `time.monotonic`.
+    advanced_at: float | None = None
+
+    def initialOffset(self) -> Json:
+        return {"version": str(self.first)}
+
+    def latestOffset(self, start: Json, limit: object) -> Json:
+        if since := int(start["version"]):
+            version, has_changed = newest_change(self.client, self.query, since)
+        else:
+            version, has_changed = self.client.version(), True
+        now = time.monotonic()
+        is_due = self.advanced_at is None or now - self.advanced_at > IDLE_SECONDS_MAX
+        if not has_changed and not is_due:
+            return start
+        self.advanced_at = now
+        return {"version": str(version)}
+
+    def partitions(self, start: Json, end: Json) -> list[InputPartition]:
+        since, version = int(start["version"]), int(end["version"])
+        if since >= version:
+            return []
+        query = dataclasses.replace(self.query, version=version)
+        ranges = [query.keys] if since else NodeSource(self.client).ranges(query, self.count)
+        return [InputPartition((since, dataclasses.replace(query, keys=keys))) for keys in ranges]
+
+    def read(self, partition: InputPartition) -> Iterator[pa.RecordBatch]:
+        (since, query), client = partition.value, _shuffled(self.client)
+        if since:
+            return changes(client, query, since)
+        return map(as_puts, NodeSource(client).batches(query))
+
+
+def _plan(client: Client, version: int, options: Mapping[str, str]) -> Plan:
+    types, invalid = json.loads(options.get("schema", "{}")), options.get("invalid", "error")
+    columns = _names(options["columns"]) if "columns" in options else None
+    where = options.get("where", "[]")
+    planned = plan(client, version, options["table"], types, invalid)
+    return planned.narrowed(columns, json.loads(where) if where[:1] == "[" else where)
+
+
+def _partition_count(options: Mapping[str, str]) -> int:
+    count = int(options.get("partitions", PARTITIONS_DEFAULT))
+    if count < 1:
+        raise ValueError("The option partitions must be at least 1.")
+    return count
 
 
 def _client(options: Mapping[str, str], own: tuple[str, ...]) -> Client:
