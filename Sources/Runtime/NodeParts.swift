@@ -43,10 +43,9 @@ struct NodeParts {
         self.engine = engine
         storeMemoryBound = store.memoryBound
         self.logger = logger
-        let coreCount = settings.cores
-        let threads = NodeThreads(cores: coreCount)
+        let threads = NodeThreads(cores: settings.cores)
         self.threads = threads
-        group = MultiThreadedEventLoopGroup(numberOfThreads: coreCount)
+        group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores)
         let receiver = SnapshotReceiver(
             directory, engine, thread: threads.snapshots, failpoints: failpoints, logger: logger)
         let switchboard = switchboard
@@ -82,7 +81,7 @@ struct NodeParts {
             append: workers.append, apply: workers.apply, damaged: workers.fail,
             applyAtOnce: workers.applyAtOnce, refusedForSpace: { engine.noteRefusal() },
             readers: ReaderPool(threads: threads.readers, engine: engine, failpoints: failpoints),
-            parserThread: threads.parser, coreCount: coreCount, clock: clock,
+            parserThread: threads.parser, coreCount: settings.cores, clock: clock,
             failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
             scrape: scraper.scrape, peers: peers, stores: stores, splits: splits,

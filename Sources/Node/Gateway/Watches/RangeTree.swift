@@ -5,15 +5,15 @@
 package import Base
 
 package struct RangeTree: Sendable {
-    private final class Node: Sendable {
+    private final class Fork: Sendable {
         let range: KeyRange
         let priority: UInt64
-        let left: Node?
-        let right: Node?
+        let left: Fork?
+        let right: Fork?
         /// The greatest end of the subtree; nil if a range has none.
         let reach: Key?
 
-        init(_ range: KeyRange, _ priority: UInt64, _ left: Node?, _ right: Node?) {
+        init(_ range: KeyRange, _ priority: UInt64, _ left: Fork?, _ right: Fork?) {
             (self.range, self.priority, self.left, self.right) = (range, priority, left, right)
             var reach = range.end
             if let left { reach = later(reach, left.reach) }
@@ -21,10 +21,10 @@ package struct RangeTree: Sendable {
             self.reach = reach
         }
 
-        func with(_ left: Node?, _ right: Node?) -> Node { Node(range, priority, left, right) }
+        func with(_ left: Fork?, _ right: Fork?) -> Fork { Fork(range, priority, left, right) }
     }
 
-    private var root: Node?
+    private var root: Fork?
     private var priorities = SeededGenerator(seed: 1)
 
     package init() {}
@@ -34,7 +34,7 @@ package struct RangeTree: Sendable {
     /// - Parameter range: is not empty, and not in the set.
     package mutating func insert(_ range: KeyRange) {
         let (lower, upper) = Self.split(root, around: range)
-        root = Self.join(Self.join(lower, Node(range, priorities.next(), nil, nil)), upper)
+        root = Self.join(Self.join(lower, Fork(range, priorities.next(), nil, nil)), upper)
     }
 
     package mutating func remove(_ range: KeyRange) {
@@ -43,7 +43,7 @@ package struct RangeTree: Sendable {
     }
 
     /// The ranges before this one and behind it.
-    private static func split(_ node: Node?, around range: KeyRange) -> (Node?, Node?) {
+    private static func split(_ node: Fork?, around range: KeyRange) -> (Fork?, Fork?) {
         guard let node else { return (nil, nil) }
         guard node.range != range else { return (node.left, node.right) }
         let isBefore =
@@ -54,7 +54,7 @@ package struct RangeTree: Sendable {
             ? (node.with(node.left, lower), upper) : (lower, node.with(upper, node.right))
     }
 
-    private static func join(_ lower: Node?, _ upper: Node?) -> Node? {
+    private static func join(_ lower: Fork?, _ upper: Fork?) -> Fork? {
         guard let lower, let upper else { return lower ?? upper }
         return lower.priority > upper.priority
             ? lower.with(lower.left, join(lower.right, upper))
@@ -79,7 +79,7 @@ package struct RangeTree: Sendable {
 
     /// Visits the ranges that end behind the key, as long as their starts meet the condition.
     private static func visit(
-        _ node: Node?, reaching key: Key, while holds: (Key) -> Bool, _ body: (KeyRange) -> Void
+        _ node: Fork?, reaching key: Key, while holds: (Key) -> Bool, _ body: (KeyRange) -> Void
     ) {
         guard let node, isBefore(key, node.reach) else { return }
         visit(node.left, reaching: key, while: holds, body)
