@@ -10,9 +10,10 @@ import Testing
         ("remove remove", "Did you mean delete?", "delete remove"),
         ("ls users/", "Did you mean scan?", "scan users/"),
         (
-            "backup all.bak --url db1", "and kv export the versioned ones",
+            "dump all.bak --url db1", "and kv export the versioned ones",
             "export --url db1 > raw.ndjson && martlet kv export --url db1 > kv.ndjson"
         ),
+        ("snapshot all.bak", "Did you mean backup?", "backup all.bak"),
         ("help ls", "Did you mean scan?", "help scan"),
         ("doctor --port 80", "'--port'. Did you mean '--listen'?", "doctor --listen 127.0.0.1:80"),
         (
