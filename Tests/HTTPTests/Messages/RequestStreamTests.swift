@@ -80,6 +80,8 @@ extension FrontHarness {
     @Test func theWindowOfHTTP2OpensForWhatTheCoreHasTaken() throws {
         let client = try EmbeddedHTTP2Client()
         let harness = client.harness
+        // A stream's window has 64 KiB until the client has acknowledged the settings.
+        try client.send(Frames.frame(.settings, flags: Frames.ack))
         try client.send(Frames.headers(1, Frames.fields("PUT", "/v1/restore"), end: false))
         let frame = Frames.data(1, Bytes(repeating: 0x78, count: 16 << 10), end: false)
         for _ in 0..<12 { try client.send(frame) }
