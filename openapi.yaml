@@ -704,14 +704,11 @@ paths:
         - { $ref: '#/components/parameters/LastEventId' }
       responses:
         '200':
-          description: The events, until the client leaves or a problem occurs.
+          description: The events, until the client leaves or a problem occurs. The schema is that of the data of one.
           content:
             text/event-stream:
-              schema: { type: string }
-              example: |
-                event: commit
-                id: 471
-                data: {"event":"commit","version":"471","changes":[{"kind":"delete","key":"a"}]}
+              schema: { $ref: '#/components/schemas/WatchEvent' }
+              example: { event: commit, version: '471', changes: [{ kind: delete, key: a }] }
         '410': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
   /v1/changes:

@@ -84,6 +84,7 @@ class Contract:
         for prefix, template in (
                 ("/v1/raw/kv/", "/v1/raw/kv/{key}"), ("/v1/kv/", "/v1/kv/{key}"),
                 ("/v1/txns/", "/v1/txns/{txn_id}"),
+                ("/v1/tokens/", "/v1/tokens/{name}"),
                 ("/v1/restores/", "/v1/restores/{restore_id}"),
                 ("/problems/", "/problems/{code}"),
                 ("/v1/stores/", "/v1/stores/{store_id}"),

@@ -87,6 +87,7 @@ def changes() -> None:
     same((put.kind, put.value_base64, put.previous), ("put", "/w==", None))
     same(kv.list_changes(key="watched/a", since=found.version, wait_seconds=0).commits, [])
     fails(400, "invalid_argument", kv.watch_keys, since=since, initial=True)
+    kv.delete_range(models.RawRangeDeletion(prefix="watched/"))
 
 
 def numbers():

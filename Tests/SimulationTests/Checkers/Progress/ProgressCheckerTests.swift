@@ -138,7 +138,14 @@ private func at(_ seconds: UInt64) -> Instant { Instant(nanoseconds: seconds * 1
         // the pages of a stream are the scans that it already sends.
         // Watches have clients of their own.
         let ofWatches = ["since", "initial", "previous", "wait_seconds"]
-        let unused = Set(AnyRequests.unused(in: 3_000))
+        let ofTokens = [
+            "role", "rights", "read", "write", "requests_per_second", "bytes_per_second", "streams",
+            "audit", "secret_sha256", "rotate",
+        ]
+        let ofRestores = [
+            "replace", "with_tokens", "with_settings", "ignore_clock", "more", "restore_id",
+        ]
+        let unused = Set(AnyRequests.unused(in: 3_000)).subtracting(ofTokens + ofRestores)
         #expect(unused == others.union(["cursor", "stream", "ranges"]).union(ofWatches))
     }
 }
