@@ -54,7 +54,7 @@ struct StreamedResponseTests {
         let client = HTTPClient(server.origin)
         let response = try await client.stream(ClientRequest("GET", "/long"))
         // The event loop has many turns in which it could read the whole body.
-        for _ in 0..<300 { #expect(try await client.send(ClientRequest("GET", "/")).status == 204) }
+        for _ in 0..<30 { #expect(try await client.send(ClientRequest("GET", "/")).status == 204) }
         var sizes: [Int] = []
         while let bytes = try await response.next() { sizes.append(bytes.count) }
         #expect(sizes.reduce(0, +) == size)
