@@ -21,7 +21,16 @@ import Testing
         }
     }
 
+    /// The cleanup reads on the same threads. If one of its reads takes a step of the failpoint,
+    /// the commit does not stop at its last part, and the test begins again with new nodes.
     @Test func locksAreShownWhileReadsWaitForThem() throws {
+        let hasStopped = try (1...4).contains { _ in try checkStoppedCommit() }
+        #expect(hasStopped)
+    }
+
+    /// - Returns: false if the commit has not stopped with two locks.
+    private func checkStoppedCommit() throws -> Bool {
+        var isLocked = false
         try withFailpointNode { leader, folder in
             try #require(try leader.ask("PUT", "/v1/kv/k/10001", "-d", "old")?.status == 200)
             try withFollower(of: leader) { follower in
@@ -31,10 +40,10 @@ import Testing
                 let client = try follower.curl("POST", "/v1/txn", puts).start()
                 defer { client.kill() }
                 try leader.waitForHit(of: "read.begin")
-                let isLocked = try poll(.seconds(15)) {
+                isLocked = try poll(.seconds(15)) {
                     try (leader.ask("GET", "/v1/locks")?.member("locks") as? [Any])?.count == 2
                 }
-                try #require(isLocked)
+                guard isLocked else { return }
                 let reader = try follower.curl("GET", "/v1/count").start()
                 defer { reader.kill() }
                 let isWaiting = try poll(.seconds(15)) {
@@ -57,6 +66,7 @@ import Testing
                 #expect(key?.member("pending_write") as? Bool == false)
             }
         }
+        return isLocked
     }
 
     private func sizes(in answer: FaultyNode.Answer?) -> [Int]? {
