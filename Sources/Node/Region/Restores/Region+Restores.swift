@@ -184,6 +184,10 @@ extension Region {
             let changed = try table.apply(rules.checked(change, after: found), at: version)
             proposals.put(RestoreTable.key, table.encoded)
             recordBound(for: version)
+            // A watch of the lost cluster has to ask its region, even if no block wrote its keys.
+            for restore in changed where restore.isForeign && restore.spaces.contains(.versioned) {
+                noteIssued(version...version, for: [restore.range])
+            }
             joinNext(write, .restore(.table(changed)), at: now, on: &shard)
         } catch {
             answerUnchanged(write, .restore(.rejected(error, found)), at: now, on: &shard)
