@@ -150,6 +150,8 @@ import Testing
             try subject.rocks.write([.put(.raw, key(index), value)].batch, sync: false)
         }
         try subject.rocks.flush()
+        // A compaction beside the scans would leave the blocks of replaced tables in the cache.
+        subject.rocks.compact(.raw, .all)
         try subject.reopen()
         for reverse in [false, true] {
             var seen: [Bytes] = []
