@@ -87,7 +87,7 @@ def test_a_node_joins_only_with_an_admin_token(node, admin, start, programs):
     serve = ["martlet", "serve", "--listen", address, "--join", node.url, "--data-dir"]
     for words in (["without"], ["weak", "--token-file", "operator"]):
         refused = programs.start(*serve, *words)
-        assert refused.wait() != 0 and "role admin" in refused.messages
+        assert refused.wait() == 77 and "role admin" in refused.messages
     joined = start("--join", node.url, "--token-file", admin.file)
     assert send(joined, None, READ).status in (401, 503)
     await_status(joined, secret, READ, 200)
