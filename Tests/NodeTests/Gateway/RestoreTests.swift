@@ -154,6 +154,10 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         gateway.restart()
         gateway.holds = { _ in false }
         #expect(try gateway.write("new").first == 200)
+        for body in [String(file().dropLast(20)), file().replacing(#""t","v"#, with: #""u","v"#)] {
+            #expect(try gateway.restore(body, "replace=true") == .backupInvalid)
+            #expect(try gateway.hasUnfinished)
+        }
         #expect(try gateway.restore(file(), "replace=true") == nil)
         #expect(try gateway.values(["k"]) == ["new", "saved"] && !gateway.hasUnfinished)
     }

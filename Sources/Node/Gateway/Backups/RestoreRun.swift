@@ -5,7 +5,7 @@
 ///
 /// No block is loaded before all regions are closed for this attempt, so no block of an earlier
 /// attempt can follow it. No region opens before region 1 has recorded the end, so a repeated
-/// request never loads blocks over the writes of clients: it only opens the rest.
+/// request never loads blocks over the writes of clients: it checks its file, and opens the rest.
 ///
 /// The run stores nothing. If it ends early the range stays closed, and the next request compares
 /// all blocks again and writes those that are missing.
@@ -33,6 +33,8 @@ package struct RestoreRun: Sendable {
         case asking(RestoreChange.Action)
         /// Looks for a key in the range. The first look spares a range in use from being closed.
         case probing(isClosed: Bool)
+        /// Reads the rest of a file that this earlier restore has loaded completely.
+        case verifying(Restore)
         case closing, loading, configuring, opening, ended
     }
 
@@ -84,6 +86,7 @@ package struct RestoreRun: Sendable {
             do throws(Problem) {
                 if phase == .reading { try begin() }
                 if phase == .loading { try load(at: now) }
+                if case .verifying(let loaded) = phase { try verify(before: loaded) }
             } catch {
                 end(.failure(error))
             }
@@ -161,6 +164,14 @@ package struct RestoreRun: Sendable {
         }
         phase = .configuring
         call(.transaction(Transaction(then: [.configure(settings)])))
+    }
+
+    /// The restore stays listed meanwhile. History otherwise: (1) it is opened and removed, (2) the
+    /// body is cut, (3) the client sends the file again, which overwrites what others have written.
+    private mutating func verify(before loaded: Restore) throws(Problem) {
+        while try input.nextBlock() != nil {}
+        guard input.isComplete else { return readBody() }
+        openRest(of: loaded)
     }
 
     private func command(
@@ -264,14 +275,22 @@ package struct RestoreRun: Sendable {
             let hasLoadedFile =
                 other.hasKeys(of: restore) && other.cluster == restore.cluster
                 && other.loaded == restore.version && other.version == restore.version
-            afterOpening = hasLoadedFile && !request.hasMore ? nil : .begin
-            (restore, summary.restore) = (other, other)
-            walk(.opening)
+            if hasLoadedFile, !request.hasMore {
+                phase = .verifying(other)
+            } else {
+                afterOpening = .begin
+                openRest(of: other)
+            }
         default: throw problem(rejection, other)
         }
     }
 
     // MARK: Walks over the regions
+
+    private mutating func openRest(of earlier: Restore) {
+        (restore, summary.restore) = (earlier, earlier)
+        walk(.opening)
+    }
 
     private mutating func walk(_ next: Phase) {
         phase = next

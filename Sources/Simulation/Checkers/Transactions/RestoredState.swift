@@ -42,11 +42,7 @@ package struct RestoredState {
 
     private func fault(of restore: RestoreCall, _ commits: [UInt64]) -> String? {
         guard let end = restore.version else { return nil }
-        // A request that follows one which has loaded the whole file only opens the range.
-        let mayBeLoaded = restores.contains {
-            !$0.isCut && $0.fileVersion == restore.fileVersion && $0.version == nil
-        }
-        if restore.isCut, !mayBeLoaded { return "a file without its end was restored" }
+        if restore.isCut { return "a file without its end was restored" }
         guard end >= restore.fileVersion || restore.ignoresClock else {
             return "a file of version \(restore.fileVersion) was restored at \(end)"
         }
