@@ -20,6 +20,8 @@ package struct PendingRequest: Sendable {
     var time: ReadTime?
     /// The timestamp that region 1 has granted for reads in another region.
     var granted: Timestamp?
+    /// `Region.restoreMark` when a read without a view went to a reader thread.
+    var restoreMark: UInt64?
     /// The log index that the outcomes so far reflect.
     var version: LogIndex = 0
     var ageMilliseconds: UInt32?

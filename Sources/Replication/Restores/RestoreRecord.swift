@@ -46,7 +46,7 @@ package struct RestoreRecord: Hashable, Sendable {
     /// Oldest first.
     package private(set) var gaps: [Gap] = []
     /// The latest attempt that has opened keys. No attempt up to this one closes any again.
-    private var opened = Timestamp.zero
+    package private(set) var opened = Timestamp.zero
 
     package init() {}
 

@@ -4,6 +4,7 @@ import API
 import Base
 import Commands
 import Node
+import Raw
 import Replication
 import Testing
 import Transactions
@@ -160,6 +161,21 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         }
         #expect(try gateway.restore(file(), "replace=true") == nil)
         #expect(try gateway.values(["k"]) == ["new", "saved"] && !gateway.hasUnfinished)
+    }
+
+    @Test func aReadThatOutlastsARestoreIsRepeated() throws {
+        let cluster = try RegionCluster(1)
+        let store = cluster[1]
+        store.holdsReads = true
+        let number = store.send(.raw(.count(.all)), by: .first)
+        try cluster.settle()
+        let closure = RestoreRecord.Closure(.all, in: .raw, attempt: Timestamp(rawValue: 7))
+        for step in [RestoreStep.close(closure), .open(closure, unreadable: .zero ..< .zero)] {
+            _ = try cluster.run(.restore(step), at: "a")
+        }
+        store.holdsReads = false
+        #expect(try cluster.run(.raw(.count(.all)), at: "a").outcomes == [.raw(.counted(0))])
+        #expect(store.outcome(number) == .refused(.rangeClosed))
     }
 
     @Test(arguments: correct(and: .childForgetsRestore))

@@ -37,6 +37,8 @@ package struct Standing: Sendable {
 
     /// On a core without the replica: whether a `serving` message has arrived.
     package private(set) var hasHeardOfLease = false
+    /// How many of these messages have forbidden reads.
+    private(set) var withdrawalCount: UInt64 = 0
     private let core: Int
     private var readersMayRead: Bool?
     private var lastTold: UInt64 = 0
@@ -140,6 +142,7 @@ package struct Standing: Sendable {
     /// On a core without the replica: takes a `serving` message.
     package mutating func hearOfLease(_ mayRead: Bool) {
         hasHeardOfLease = true
+        if !mayRead { withdrawalCount += 1 }
         leaseEnd = mayRead ? .distantFuture : .origin
     }
 }

@@ -139,6 +139,10 @@ extension Region {
         var view = given
         // Border marks describe the state that the other reads of the request see.
         if view == nil, case .rangeDeletion? = request.commands.last { view = shard.engine.view() }
+        // The entries that a follower is applying may close keys and load a block at once.
+        if view == nil, hasReplica, !hasLeadership, replica?.status.isSettled == false {
+            view = shard.engine.view()
+        }
         let time = readTime(of: handle, at: now, on: shard)
         for (index, command) in request.commands.enumerated() {
             let place = CommandPlace(request: handle, index: index)
@@ -155,6 +159,7 @@ extension Region {
             {
                 view = shard.engine.view()
             }
+            shard.requests[handle]?.restoreMark = view == nil ? restoreMark : nil
             readElsewhere(
                 command.read, of: view, .answer(place, command), at: now, on: &shard)
         }
@@ -248,8 +253,7 @@ extension Region {
         case (.answer(let place, _), .success(.expiryUnrecorded)):
             complete(place, .expiryUnrecorded, on: &shard)
         case (.answer(let place, let command), .success(let outcome)):
-            // The reader thread may have taken its view after a restore had begun.
-            if let refusal = refusalOfRestore(ofRead: command, on: &shard) {
+            if let refusal = refusalOfRestore(afterRead: command, of: place.request, on: &shard) {
                 return complete(place, shard.refuse(command, refusal), on: &shard)
             }
             if case .transaction(let read) = outcome, read.hasNextPage {

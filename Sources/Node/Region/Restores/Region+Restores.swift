@@ -51,6 +51,23 @@ extension Region {
         return restores.closes(command) ? .restoring : nil
     }
 
+    /// Differs between two moments if a restore has begun after the first and ended by the second.
+    /// A core without the replica only knows that its permission to read was withdrawn.
+    var restoreMark: UInt64 {
+        hasReplica ? restores.record.opened.rawValue : standing.withdrawalCount
+    }
+
+    /// Refuses the result of a reader thread that may have seen a part of a restore. History: (1) a
+    /// scan waits for a thread, (2) a restore closes the keys and loads a block, (3) the thread
+    /// takes its view, (4) the restore ends before the scan does. The gateway repeats such a read.
+    mutating func refusalOfRestore(
+        afterRead command: Command, of request: PendingRequest.Handle, on shard: inout ShardState
+    ) -> Refusal? {
+        if let refusal = refusalOfRestore(ofRead: command, on: &shard) { return refusal }
+        guard let mark = shard.requests[request]?.restoreMark else { return nil }
+        return mark == restoreMark ? nil : .rangeClosed
+    }
+
     /// Refuses a read of closed keys, or of a version that a restore has made unreadable. A read
     /// of the newest state that has such a version is repeated by its gateway.
     func refusalOfRestore(ofRead read: Transaction, at version: Timestamp) -> Refusal? {
