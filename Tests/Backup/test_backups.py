@@ -199,6 +199,22 @@ def test_versions_of_a_lost_cluster_and_of_the_future_are_refused(new_node):
     assert goal.send("GET", f"/v1/changes?since={lost}&wait_seconds=0").code == "history_lost"
 
 
+def test_a_watch_of_a_lost_cluster_does_not_pass_the_restore(new_node):
+    source, goal = new_node(), new_node()
+    put(source, "kv", {b"a": b"1"})
+    saved = backup(source)
+    lost = source.succeed("PUT", "/v1/kv/lost", b"2")["version"]
+    put(goal, "kv", {b"b": b"3"})
+    changes = "/v1/changes?key=lost&wait_seconds=0&since="
+    reached = goal.succeed("GET", changes + lost)["version"]
+    assert restore(goal, saved, replace="true", more="true").status == 200
+    assert goal.send("GET", changes + reached).code == "restoring"
+    end = restore(goal, saved, replace="true").json()["version"]
+    for version in (reached, str(int(end) - 1)):
+        assert goal.send("GET", changes + version).code == "history_lost"
+    assert goal.succeed("GET", changes + end)["commits"] == []
+
+
 def test_a_cursor_continues_the_same_file(new_node):
     node = new_node()
     fill(node)

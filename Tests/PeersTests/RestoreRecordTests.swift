@@ -36,8 +36,10 @@ import Transactions
         (change.since, change.ignoresClock) = (.zero, true)
         var undo = Transaction.Undo(range: Self.keys)
         undo.source = source
+        var foreign = closure
+        foreign.isForeign = true
         let commands: [Command] = [
-            .restore(.table(change)), .restore(.close(closure)),
+            .restore(.table(change)), .restore(.close(foreign)),
             .restore(.open(closure, unreadable: versions)),
             .restore(.load(Self.keys, source, dryRun: true)),
             .transaction(Transaction(then: [.undo(undo)])),

@@ -24,6 +24,8 @@ package struct RestoreRecord: Hashable, Sendable {
         package var space: KeySpace
         package var keys: KeyRange
         package var attempt: Timestamp
+        /// Whether the files are of another cluster, so that no watch may pass the restore.
+        package var isForeign = false
 
         package init(_ keys: KeyRange, in space: KeySpace, attempt: Timestamp) {
             self.space = space
@@ -54,6 +56,10 @@ package struct RestoreRecord: Hashable, Sendable {
 
     package func closes(_ keys: KeyRange, in space: KeySpace) -> Bool {
         closures.contains { $0.space == space && $0.keys.overlaps(keys) }
+    }
+
+    package func stopsWatches(of keys: KeyRange) -> Bool {
+        closures.contains { $0.isForeign && $0.space == .versioned && $0.keys.overlaps(keys) }
     }
 
     /// Whether the attempt may load a block from this key on.
@@ -153,6 +159,7 @@ extension RestoreRecord.Closure {
             bytes.appendField(1, range: keys)
             bytes.appendField(2, varint: space.number)
             bytes.appendField(3, varint: attempt.rawValue)
+            bytes.appendField(4, bool: isForeign)
         }
     }
 
@@ -164,6 +171,7 @@ extension RestoreRecord.Closure {
             case 1: keys = try reader.range(field)
             case 2: space = try KeySpace(number: reader.varint(field), at: reader.offset)
             case 3: attempt = try reader.version(field)
+            case 4: isForeign = try reader.bool(field)
             default: try reader.skip(field)
             }
         }

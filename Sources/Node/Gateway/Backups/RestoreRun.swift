@@ -295,7 +295,9 @@ package struct RestoreRun: Sendable {
     private mutating func walk(_ next: Phase) {
         phase = next
         unvisited = restore.spaces.reversed().map {
-            RestoreRecord.Closure(restore.range, in: $0, attempt: restore.attempt)
+            var closure = RestoreRecord.Closure(restore.range, in: $0, attempt: restore.attempt)
+            closure.isForeign = restore.isForeign
+            return closure
         }
         visitNext()
     }

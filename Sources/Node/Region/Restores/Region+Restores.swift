@@ -79,10 +79,15 @@ extension Region {
     /// A watch sees the blocks of a restore as commits, but cannot continue from another cluster.
     /// History otherwise: (1) a cache has seen `k` at 500, (2) a backup from 400 is restored into a
     /// new cluster, (3) the cache continues from 500, and keeps `k` for ever.
+    ///
+    /// That cache may have come back at any time, and followed this cluster since. So no watch gets
+    /// past the version at which such a restore ends. Region 1 names the range at that version, and
+    /// by then the keys are closed, or have their gap.
     func refusalOfRestore(ofChanges query: ChangeQuery) -> Refusal? {
-        guard restores.isActive, rules.refusesLostVersions,
-            let lost = restores.record.gap(of: query.range, at: .zero)?.versions,
-            lost.contains(query.from.version)
+        guard restores.isActive, rules.refusesLostVersions else { return nil }
+        if restores.record.stopsWatches(of: query.range) { return .restoring }
+        guard let lost = restores.record.gap(of: query.range, at: .zero)?.versions,
+            lost.contains(query.from.version.predecessor)
         else { return nil }
         return .versionExpired(oldest: lost.upperBound.rawValue)
     }

@@ -3,7 +3,9 @@
 /// Its commits are those of the logs after its start, in the order of their versions, each once and
 /// whole, with deletions and expiries. A `progress` follows every commit up to its version. A
 /// snapshot is the state at the version from which the watch continues. Only a watch below a safe
-/// point gets `history_lost`, and one that has seen what a recovery has lost gets nothing else.
+/// point gets `history_lost`, and one that has seen what a recovery has lost gets nothing else. A
+/// client of another cluster does not get past the end of the restore, of which this one may know
+/// nothing when the client arrives.
 package import Base
 
 package struct WatchEvents {
@@ -15,14 +17,19 @@ package struct WatchEvents {
     /// The version of every commit, ascending.
     private let versions: [UInt64]
     private let safePoint: UInt64
+    /// A client with a lost state may not move to this version or beyond.
+    private let lossKnownAt: UInt64
 
-    /// - Parameter hasRestores: a restore ends the history of its range without a safe point.
-    package init(calls: [WatchCall], changes: [VersionedChange], hasRestores: Bool = false) {
+    /// - Parameter restores: they end the history of their range without a safe point.
+    package init(calls: [WatchCall], changes: [VersionedChange], restores: [RestoreCall] = []) {
         self.calls = calls
         self.changes = changes
         replay = VersionReplay(changes)
         versions = Set(changes.flatMap(\.writes).map(\.version)).sorted()
-        safePoint = hasRestores ? .max : changes.compactMap(\.safePoint).max() ?? 0
+        safePoint = restores.isEmpty ? changes.compactMap(\.safePoint).max() ?? 0 : .max
+        let foreign = restores.filter(\.isOfOtherCluster)
+        let end = foreign.filter { !$0.hasMore }.compactMap(\.version).min()
+        lossKnownAt = foreign.isEmpty ? 0 : end ?? .max
     }
 
     /// At most one for each request, because its later events would repeat the first fault.
@@ -56,7 +63,9 @@ package struct WatchEvents {
             case .progress(let reached): (version, received) = (reached, nil)
             case .commit(let reached, let changes): (version, received) = (reached, changes)
             }
-            if call.hasLostState, version != position { return "continues after a lost commit" }
+            if call.hasLostState, version != position, version >= lossKnownAt {
+                return "continues after a lost commit"
+            }
             // The first event of a long poll from now may be a commit.
             let before = position ?? (received == nil ? version : version - 1)
             if position == nil, let fault = fault(ofStart: before, call, snapshot) { return fault }

@@ -179,7 +179,7 @@ extension World {
     func checkWatches() -> [Violation] {
         guard !watchers.calls.isEmpty else { return [] }
         return WatchEvents(
-            calls: watchers.calls, changes: versions.changes, hasRestores: !backups.restores.isEmpty
+            calls: watchers.calls, changes: versions.changes, restores: backups.restores
         ).violations()
     }
 }

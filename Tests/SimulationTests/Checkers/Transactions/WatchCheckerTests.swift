@@ -121,6 +121,16 @@ import Testing
         #expect(faults(call) == [])
     }
 
+    @Test(arguments: [(UInt64(8), 0), (9, 1)])
+    func aClientOfAnotherClusterStopsBeforeTheEndOfTheRestore(reached: UInt64, count: Int) {
+        var restore = RestoreCall(.all, fileVersion: 1, state: [])
+        (restore.isOfOtherCluster, restore.version) = (true, 9)
+        let call = WatchCall(
+            Self.query, from: .since(4), hasLostState: true, [.progress(version: reached)])
+        let checker = WatchEvents(calls: [call], changes: [], restores: [restore])
+        #expect(checker.violations().count == count)
+    }
+
     @Test func aValueIsRemovedOnlyAfterItsExpiryRecord() {
         let call = WatchCall(Self.query, from: .now)
         let removal = VersionedChange(removals: [VersionedChange.Removal(Self.b, version: 10)])
