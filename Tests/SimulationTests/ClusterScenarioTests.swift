@@ -89,6 +89,7 @@ import Testing
             ("cleanupPassesExpiry", "watches"), ("watchIgnoresSafePoint", "watches"),
             ("changesPassGrant", "watches"), ("changesPassLocks", "watches"),
             ("cluster.recoveryKeepsHistory", "watches"),
+            ("cluster.survivorsPlanAlone", "placement"),
             ("cutBackupIsRestored", "backups"), ("restoreClosesNothing", "backups"),
             ("childForgetsRestore", "backups"), ("lateBlockIsLoaded", "backups"),
             ("lostVersionsAreRead", "backups"), ("futureBackupIsRestored", "backups"),

@@ -75,11 +75,13 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case expiryIsNotSuspended
     /// A recovery keeps the safe point, so a watch continues after a commit that is lost.
     case recoveryKeepsHistory
+    /// Each survivor of a lost majority recovers by its own description alone.
+    case survivorsPlanAlone
 
     /// The bugs that need a replica to move.
     static let ofPlacement: [HostBug] = [
         .destructionSkipsFlush, .erasureEndsEarly, .firstRegionIsFoundedAgain,
-        .expiryIsNotSuspended,
+        .expiryIsNotSuspended, .survivorsPlanAlone,
     ]
 
     /// The bugs that need several nodes and a split.
@@ -130,7 +132,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .tagChangesAtRestart, .clientsPassAsStores,
             .probesOvertake, .respondedTwice, .snapshotLacksTime, .destructionSkipsFlush,
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
-            .recoveryKeepsHistory:
+            .recoveryKeepsHistory, .survivorsPlanAlone:
             nil
         }
     }

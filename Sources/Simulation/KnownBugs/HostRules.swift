@@ -7,6 +7,7 @@ internal import API
 internal import Base
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 
@@ -88,6 +89,11 @@ struct HostRules: Sendable {
 
     /// A recovery raises the safe point to the present.
     var recoveryEndsHistory: Bool { bug != .recoveryKeepsHistory }
+
+    /// Each survivor computes the plan of a recovery from the descriptions of all.
+    func descriptions(_ all: [Survivor], for own: Survivor) -> [Survivor] {
+        bug == .survivorsPlanAlone ? [own] : all
+    }
 
     /// A store that has lost its disk returns with an unused id (docs/bugs.md row 34).
     func storeAfterWipe(of old: StoreID, unused: StoreID) -> StoreID {

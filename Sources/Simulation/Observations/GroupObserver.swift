@@ -68,6 +68,12 @@ struct GroupObserver {
         groups[new].split = groups[old].committed.records[groups[old].taken].map { ($0, parent) }
     }
 
+    /// The log of a region begins after this index, by the plan of a recovery.
+    mutating func begin(_ id: GroupID, after index: LogIndex) {
+        let place = notice(id)
+        groups[place].taken = index
+    }
+
     /// A recovery continues the group after this entry, and may use terms again. Returns the
     /// committed entries that are lost.
     mutating func forget(after last: LogIndex, of id: GroupID) -> [(record: Bytes, index: LogIndex)]

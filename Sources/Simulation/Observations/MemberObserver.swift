@@ -25,6 +25,11 @@ package struct MemberObserver {
 
     package mutating func found(_ membership: Membership) { regions = [(.first, membership)] }
 
+    /// The plan of a recovery has made these regions. The tombstones still hold.
+    mutating func replace(by planned: [(group: GroupID, membership: Membership)]) {
+        regions = planned
+    }
+
     package mutating func noteSplit(of parent: GroupID, child: GroupID) {
         if let membership = membership(of: parent) { regions.append((child, membership)) }
     }

@@ -28,6 +28,9 @@ struct RegionObserver {
     /// Whether a range delete across regions is removing this raw key.
     func isDeleting(_ key: Key) -> Bool { intents.isDeleting(key) }
 
+    /// The plan of a recovery has made these regions.
+    mutating func replace(by regions: [RegionDescriptor]) { coverage = RegionCoverage(regions) }
+
     // MARK: The log
 
     /// The descriptors that an entry writes; none unless it is a split.

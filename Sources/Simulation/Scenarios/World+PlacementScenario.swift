@@ -9,6 +9,7 @@
 ///     await members of a    until that region commits its next membership
 ///     empty 2 / leave 2     the operator empties or removes store 2
 ///     lose 2                machine 2 stops, and its disk is gone
+///     recover all           stops the machines that have a disk, and applies one plan to them
 ///     await step tombstone 2    until node 2 has done a `flush`, `tombstone`, `deletion` or
 ///                           `metadata` step of a destruction or erasure
 ///     await step snapshot 2     until node 2 has installed a snapshot
@@ -45,6 +46,7 @@ extension World {
         case ("empty", _?): admin.add(.setEmptying(StoreID(numbers[0]), true))
         case ("leave", _?): admin.add(.remove(StoreID(numbers[0])))
         case ("lose", let node?): retire(node)
+        case ("recover", _) where words == ["all"]: recoverSurvivors()
         case ("slow-host", _) where numbers.count == 1:
             recorder.hostDelay = numbers[0] == 0 ? nil : UInt64(numbers[0]) * 1_000_000
         case ("compact", let node?): compact(node)

@@ -6,9 +6,9 @@ package import Storage
 
 package struct RegionCoverage {
     /// The regions after all committed splits, in key order.
-    private(set) var current = [RegionDescriptor.whole]
+    private(set) var current: [RegionDescriptor]
 
-    package init() {}
+    package init(_ regions: [RegionDescriptor] = [.whole]) { current = regions }
 
     /// Records the descriptors in a committed entry of `group`. Returns a violation, or nil.
     package mutating func split(_ group: GroupID, into halves: [RegionDescriptor]) -> String? {
