@@ -6,8 +6,10 @@
 
 SHELL := /bin/sh
 .DELETE_ON_ERROR:
-# Tests that run at the same time would disturb each other's timeouts.
+# Builds and the Swift tests use all cores by themselves.
+ifndef SIDE_BY_SIDE
 .NOTPARALLEL:
+endif
 .PHONY: help run build install deb test test-swift test-engines tidy lint fix sim soak mutants \
     bench fuzz openapi man docker ci setup setup-test test-three-nodes endurance
 
@@ -36,6 +38,7 @@ PACKAGES := ca-certificates git g++ pkg-config \
 TEST_PACKAGES := curl nghttp2-client openssl prometheus default-jdk-headless python3-venv \
     protobuf-compiler nftables dpkg-dev jq libfaketime shellcheck golang-go nodejs node-typescript
 BENCH_PACKAGES := python3 wrk etcd-server redis-server webdis nghttp2-server nghttp2-client
+COMPONENT_TESTS :=
 
 help: ## show this list
 	@sed -n 's/^\([a-z-]*\):[^#]*## /\1\t/p' $(MAKEFILE_LIST) | expand -t 18
@@ -110,7 +113,10 @@ deb: $(PROGRAM) ## make a Debian package
 	    ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
 	.ci/deb $(VERSION) .build/deb $(DEB)
 
+# The suites of the components wait more than they compute, so two run at a time.
 test: test-swift test-three-nodes ## run all tests, and list the failures again at the end
+	@$(MAKE) --no-print-directory --jobs 2 --output-sync --keep-going SIDE_BY_SIDE=1 \
+	    $(addprefix --old-file ,setup setup-test setup-postgres build) $(COMPONENT_TESTS)
 
 test-engines: ## run the long suites with other engines as clients
 
@@ -207,6 +213,6 @@ docker: ## build the container image, martlet:latest
 
 ci: tidy test sim mutants ## run all checks of a change
 
-# A component with tools of its own has a file there. It adds its packages to TEST_PACKAGES, and its
-# targets to the prerequisites of test, test-engines, lint and tidy.
+# A component with tools of its own has a file there. It adds its packages to TEST_PACKAGES, its
+# short suite to COMPONENT_TESTS, and other targets to the prerequisites of test-engines and lint.
 include $(sort $(wildcard .ci/*.mk))

@@ -2,7 +2,7 @@
 
 .PHONY: test-access test-access-long bench-access
 
-test: test-access
+COMPONENT_TESTS += test-access
 
 ACCESS_PYTEST = MARTLET_PROGRAM=$(PROGRAM) .venv/bin/pytest Tests/Access -q --tb=short
 

@@ -3,7 +3,7 @@
 
 .PHONY: test-backup test-backup-faults bench-backup
 
-test: test-backup
+COMPONENT_TESTS += test-backup
 
 test-backup: setup-test $(if $(MARTLET_BINARY),,build)
 	.venv/bin/pytest --quiet Tests/Backup --ignore Tests/Backup/test_faults.py

@@ -5,7 +5,7 @@
 TEST_PACKAGES += chromium chromium-driver fonts-dejavu-core eslint
 
 lint: lint-page
-test: test-page
+COMPONENT_TESTS += test-page
 
 # NODE_PATH lets Debian's eslint find its modules with a Node.js from elsewhere too. Its default
 # format needs a package that it only recommends.

@@ -76,7 +76,7 @@ deb-postgres: ## make a Debian package of the extension
 sql: build postgres ## open psql on a temporary node and PostgreSQL
 	@.ci/sql $(PROGRAM) $(PG_CONFIG) psql
 
-test: test-postgres
+COMPONENT_TESTS += test-postgres
 test-engines: test-postgres-engines
 
 # The timeouts allow for a busy machine.

@@ -18,7 +18,8 @@ $(PYTHON_VENV)/installed $(TPCH_VENV)/installed: | setup-test
 $(TPCH_VENV)/data/queries.json: Tests/Python/generate_tpch.py $(TPCH_VENV)/installed
 	$(TPCH_VENV)/bin/python $< $(@D)
 
-test: test-python
+# The longest suite begins first.
+COMPONENT_TESTS := test-python $(COMPONENT_TESTS)
 test-engines: test-python-engines
 
 # The linters check the package without the engines, so mypy checks it here with their types.

@@ -3,7 +3,7 @@
 
 .PHONY: test-kubernetes test-scaling bench-scaling
 
-test: test-kubernetes
+COMPONENT_TESTS += test-kubernetes
 
 test-kubernetes: setup-test $(if $(MARTLET_BINARY),,build)
 	.venv/bin/pytest --quiet Tests/Scaling/test_kubernetes.py

@@ -4,7 +4,7 @@
 
 TEST_PACKAGES += nginx-light
 
-test: test-watch
+COMPONENT_TESTS += test-watch
 
 WATCH_PYTEST = MARTLET_PROGRAM=$(PROGRAM) .venv/bin/pytest Tests/Watch -q --tb=short
 
