@@ -15,6 +15,8 @@ struct MemberTable {
     private var slots: [Slot]
     private var names = Bytes()
     private let shift: Int
+    /// The bits of all names (`bit(of:)`). Most members are not used, and this saves their hash.
+    private var bits: UInt64 = 0
 
     init(_ members: [(name: Bytes, column: Int)]) {
         let bitCount = Int.bitWidth - members.count.leadingZeroBitCount + 2
@@ -27,7 +29,16 @@ struct MemberTable {
             let name = names.count..<names.count + member.name.count
             slots[place] = Slot(hash: hash, column: member.column, name: name)
             names += member.name
+            bits |= member.name.withUnsafeBytes { Self.bit(of: $0) }
         }
+    }
+
+    @inline(__always)
+    func mayHave(_ name: UnsafeRawBufferPointer) -> Bool { bits & Self.bit(of: name) != 0 }
+
+    @inline(__always)
+    private static func bit(of name: UnsafeRawBufferPointer) -> UInt64 {
+        1 &<< UInt64(truncatingIfNeeded: name.count &* 5 &+ Int(name.last ?? 0))
     }
 
     @inline(__always)

@@ -41,18 +41,27 @@ struct RowReader {
         row += 1
         guard needsMembers else { return }
         let isObject = JSONScanner(value)?.forEachMember { name, token in
-            let content = UnsafeRawBufferPointer(rebasing: value[name.start + 1..<name.end - 1])
-            guard
-                let column = name.hasEscapes
-                    ? column(escaped: content) : members.column(named: content)
-            else { return }
-            // The last of equal members counts.
-            slots[column].token = token
-            slots[column].row = row
+            let content = UnsafeRawBufferPointer(
+                start: value.baseAddress?.advanced(by: name.start &+ 1),
+                count: name.end &- name.start &- 2)
+            guard name.hasEscapes || members.mayHave(content) else { return }
+            note(token, named: content, hasEscapes: name.hasEscapes)
         }
         guard isObject != true else { return }
         guard isInvalidNull else { throw .mismatch(Key(Bytes(key)), column: nil, shown: []) }
         row += 1
+    }
+
+    @inline(never)
+    private mutating func note(
+        _ token: JSONScanner.Token, named name: UnsafeRawBufferPointer, hasEscapes: Bool
+    ) {
+        guard let column = hasEscapes ? column(escaped: name) : members.column(named: name) else {
+            return
+        }
+        // The last of equal members counts.
+        slots[column].token = token
+        slots[column].row = row
     }
 
     private func column(escaped name: UnsafeRawBufferPointer) -> Int? {
