@@ -80,7 +80,7 @@ struct NodeParts {
         let services = Core.Services(
             append: workers.append, apply: workers.apply, damaged: workers.fail,
             applyAtOnce: workers.applyAtOnce, refusedForSpace: { engine.noteRefusal() },
-            readers: ReaderPool(threads: threads.readers, engine: engine, failpoints: failpoints),
+            readers: ReaderPool(threads: threads, engine: engine, failpoints: failpoints),
             parserThread: threads.parser, coreCount: settings.cores, clock: clock,
             failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,

@@ -6,6 +6,8 @@ internal import RocksStorage
 struct NodeThreads: Sendable {
     /// Long scans and cold reads.
     let readers: NIOThreadPool
+    /// The steps of queries, which yield the processor to requests.
+    let queries: NIOThreadPool
     /// Reads log entries for slow followers. It has one thread, because appends keep their order.
     /// History: with two threads (1) the later append arrived first and was refused, (2) all
     /// appends after it were sent again.
@@ -27,10 +29,11 @@ struct NodeThreads: Sendable {
 
     init(cores: Int) {
         readers = NIOThreadPool(numberOfThreads: ReaderPool.threadCount(cores: cores))
+        queries = NIOThreadPool(numberOfThreads: readers.numberOfThreads / 2)
         for pool in [readers, catchUp, log, data, regions, upkeep, garbage, snapshots, parser] {
             pool.start()
         }
-        sizes.start()
+        for pool in [sizes, queries] { pool.start() }
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
@@ -41,7 +44,7 @@ struct NodeThreads: Sendable {
     /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops
     /// is repeated at the next start.
     func shutDown() async throws {
-        try await sizes.shutdownGracefully()
+        for pool in [sizes, queries] { try await pool.shutdownGracefully() }
         for pool in [parser, upkeep, garbage, snapshots, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
         }

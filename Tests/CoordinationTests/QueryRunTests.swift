@@ -77,7 +77,7 @@ private struct Cluster {
         var limits = RuleLimits()
         limits.versionsPerQueryStep = 70
         let engineRead = EngineRead.atVersion(read, Self.version)
-        #expect(engineRead.isKnownToBeLong == (read.asOf == .version(Self.version)))
+        #expect(engineRead.isQueryStep == (read.asOf == .version(Self.version)))
         stepCount += 1
         return try #require(try engineRead.run(on: engine, at: .never, tier: .disk, limits: limits))
     }

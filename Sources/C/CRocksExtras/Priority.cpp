@@ -12,9 +12,12 @@
 #include <thread>
 
 int crocks_lower_priority(int steps) {
-    // On Linux the value belongs to the thread. -1 is also a legal result.
-    errno = 0;
-    return nice(steps) == -1 ? errno : 0;
+    static thread_local const int failure = [steps] {
+        // On Linux the value belongs to the thread. -1 is also a legal result.
+        errno = 0;
+        return nice(steps) == -1 ? errno : 0;
+    }();
+    return failure;
 }
 
 int crocks_start_compaction_threads(int count, int steps) {

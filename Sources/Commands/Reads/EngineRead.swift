@@ -31,9 +31,9 @@ package enum EngineRead: Hashable, Sendable {
     /// The stored locks with anchors in this range.
     case locks(KeyRange)
 
-    /// Whether the read needs a place of `LongReads` before it begins. The steps of a query are
-    /// short, but there are so many that they would keep all threads busy.
-    package var isKnownToBeLong: Bool {
+    /// Such a read needs a place of `LongReads` before it begins. The steps of a query are short,
+    /// but there are so many that they would keep all threads busy.
+    package var isQueryStep: Bool {
         if case .atVersion(let transaction, _) = self { transaction.query != nil } else { false }
     }
 

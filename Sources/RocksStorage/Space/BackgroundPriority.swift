@@ -1,6 +1,6 @@
-/// Lets compactions and snapshots yield the processor to the threads that serve requests.
+/// Lets compactions, snapshots and queries yield the processor to the threads that serve requests.
 ///
-/// Both compute for seconds without a pause. Threads that can make a write wait keep the usual
+/// They compute for seconds without a pause. Threads that can make a write wait keep the usual
 /// priority: those of flushes, and the one that installs snapshots. Lowering them as well made the
 /// p99 during moves worse than lowering none.
 private import CRocksExtras
@@ -10,6 +10,7 @@ package enum BackgroundPriority {
     /// never starved.
     private static let steps: Int32 = 10
 
+    /// Further calls on the same thread change nothing.
     /// - Returns: false if the system has refused, which only costs latency.
     package static func lowerThisThread() -> Bool { crocks_lower_priority(steps) == 0 }
 

@@ -1,7 +1,8 @@
 /// Threads that may wait for the disk: reads of uncached data, long scans and counts.
 ///
 /// The shard limits the number of concurrent reads, and the pool runs them in order. Long reads get
-/// half of the threads (`LongReads`). A cancelled read stops at its next check.
+/// half of the threads (`LongReads`). The steps of queries take such places too, but run on threads
+/// of lower priority. A cancelled read stops at its next check.
 internal import Base
 internal import Commands
 internal import Failpoints
@@ -35,16 +36,18 @@ final class ReaderPool: Sendable {
     private static func longCount(cores: Int) -> Int { max(2, cores) }
     static func threadCount(cores: Int) -> Int { 2 * longCount(cores: cores) }
 
-    private let threads: NIOThreadPool
+    private let readers: NIOThreadPool
+    private let queries: NIOThreadPool
     private let engine: any KeyValueEngine
     private let failpoints: FailpointRegistry
     private let long: Mutex<LongReads<Job>>
 
-    init(threads: NIOThreadPool, engine: any KeyValueEngine, failpoints: FailpointRegistry) {
-        self.threads = threads
+    init(threads: NodeThreads, engine: any KeyValueEngine, failpoints: FailpointRegistry) {
+        readers = threads.readers
+        queries = threads.queries
         self.engine = engine
         self.failpoints = failpoints
-        long = Mutex(LongReads(limit: threads.numberOfThreads / 2))
+        long = Mutex(LongReads(limit: readers.numberOfThreads / 2))
     }
 
     func run(
@@ -52,7 +55,7 @@ final class ReaderPool: Sendable {
         _ done: @escaping @Sendable (Result<Outcome, StorageError>) -> Void
     ) {
         let job = Job(read: read, view: view, time: time, stop: stop, done: done)
-        guard read.isKnownToBeLong else { return submit(job, isLong: false) }
+        guard read.isQueryStep else { return submit(job, isLong: false) }
         if let job = long.withLock({ $0.wait(job) }) { submit(job, isLong: true) }
     }
 
@@ -64,7 +67,10 @@ final class ReaderPool: Sendable {
     }
 
     private func submit(_ job: Job, isLong: Bool) {
-        threads.submit { [self] state in
+        let isQuery = job.read.isQueryStep
+        (isQuery ? queries : readers).submit { [self] state in
+            // A refusal was already logged for the threads of the compactions.
+            if isQuery, state == .active { _ = BackgroundPriority.lowerThisThread() }
             var isLong = isLong
             let stopping = Result<Outcome, StorageError>.failure(
                 .unreadable("the node is stopping"))

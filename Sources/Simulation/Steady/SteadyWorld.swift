@@ -243,7 +243,7 @@ final class SteadyWorld {
             let isFinish = if case .finish? = step { true } else { false }
             let isShort =
                 work.seeks + work.visits <= SimReaders.workOfShortRead
-                && !job.read.read.isKnownToBeLong
+                && !job.read.read.isQueryStep
             guard isShort || isFinish || readers[node.id].mayContinue(&job) else {
                 schedule(.readEnds(job, nil), after: shape.visitTime * SimReaders.workOfShortRead)
                 continue

@@ -41,7 +41,7 @@ bool crocks_tolerate_log_failures(rocksdb_options_t *options);
 /// would also change other hard links to the file, which could then not be ingested again.
 void crocks_leave_tables_unchanged(rocksdb_ingestexternalfileoptions_t *options);
 
-/// Raises the nice value of the calling thread. Returns 0, or the value of errno.
+/// Raises the nice value of the calling thread, once. Returns 0, or the value of errno.
 int crocks_lower_priority(int steps);
 
 /// Starts the threads of all automatic compactions in this process with a raised nice value. Call
