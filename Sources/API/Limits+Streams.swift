@@ -7,7 +7,9 @@ extension Limits {
     /// Bytes of JSON from which on a part of a streamed scan is complete. Longer values are cut
     /// into pieces of this size, because escapes can make 24 MiB of one value.
     package static let scanPartBytes = 256 << 10
-    /// Maximum number of streamed scans on one core. Each holds a page, so together they hold at
-    /// most 128 MiB of keys and values.
+    /// Bytes of keys and values up to which a full page is held beside the next one.
+    package static let readAheadPageBytes = 2 << 20
+    /// Maximum number of streamed scans on one core. Each holds one or two pages, so together they
+    /// hold at most 192 MiB of keys and values.
     package static let scanStreamsPerCore = 32
 }

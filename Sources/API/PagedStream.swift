@@ -6,6 +6,8 @@ package protocol PagedStream: Sendable {
     var timeout: Duration { get }
     /// Whether the stream has to continue before it can be interrupted.
     var isWithinLine: Bool { get }
+    /// Whether a page is being read that the stream does not need yet.
+    var isReadingAhead: Bool { get }
 
     /// Takes a page that was read successfully.
     mutating func receive(_ outcome: Outcome)
@@ -13,6 +15,10 @@ package protocol PagedStream: Sendable {
     mutating func interrupt()
     /// What follows the parts so far. The first page must have been received.
     mutating func next() -> ScanStream.Step
+    /// The request for the next page, if it should be read while the present one is written.
+    mutating func readAhead() -> CommandRequest?
+    /// That request has failed.
+    mutating func failAhead()
 }
 
 extension CommandRequest {

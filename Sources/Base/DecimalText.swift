@@ -2,6 +2,7 @@
 /// hexadecimal digits, for random names and checksums.
 extension UInt64 {
     /// Accepts only digits: no sign, space, fraction or leading zero, except for `0` itself.
+    @inlinable
     package init?(decimal text: some Collection<UInt8>) {
         guard let first = text.first, first != UInt8(ascii: "0") || text.count == 1 else {
             return nil
@@ -43,13 +44,16 @@ extension Bytes {
             append(UInt8(ascii: "0") + UInt8(value))
             return
         }
-        let start = count
-        var rest = value
-        while rest > 0 {
-            append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: rest % 10))
-            rest /= 10
+        // Hot path: the version of every entry of a page. The longest number has 20 digits.
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+            var (rest, start) = (value, digits.count)
+            while rest > 0 {
+                start -= 1
+                digits[start] = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: rest % 10)
+                rest /= 10
+            }
+            append(contentsOf: UnsafeBufferPointer(rebasing: digits[start...]))
         }
-        self[start...].reverse()
     }
 
     package mutating func appendDecimal(_ value: Int) {

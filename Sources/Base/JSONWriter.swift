@@ -114,6 +114,15 @@ package struct JSONWriter: Sendable {
         integer(value)
     }
 
+    /// Writes a number as a string, because JavaScript rounds numbers above 2^53.
+    package mutating func member(_ name: StaticString, quoted value: UInt64) {
+        self.name(name)
+        startValue()
+        bytes.append(UInt8(ascii: "\""))
+        bytes.appendDecimal(value)
+        bytes.append(UInt8(ascii: "\""))
+    }
+
     package mutating func member(_ name: StaticString, _ value: Bool) {
         self.name(name)
         boolean(value)

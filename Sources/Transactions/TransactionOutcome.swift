@@ -43,6 +43,14 @@ package struct VersionedPage: Hashable, Sendable {
                 expiresAt: expiresAt))
     }
 
+    /// Reserves memory for this many entries of the average size so far, and an eighth more.
+    mutating func reserve(entryCount: Int, byteLimit: Int) {
+        let entryBytes = arena.count / max(1, entries.count) + 1
+        let count = min(entryCount, byteLimit / entryBytes + 1)
+        entries.reserveCapacity(count)
+        arena.reserveCapacity(count * entryBytes / 8 * 9)
+    }
+
     package mutating func append(commonPrefix: Key) {
         commonPrefixes.append(commonPrefix)
         prefixBytes += commonPrefix.bytes.count

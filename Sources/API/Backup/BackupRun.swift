@@ -179,7 +179,7 @@ package struct BackupRun: Sendable {
                 value.count > Limits.bytesPerBlock
                 && TextScan.plainPrefix(value, isASCIIOnly: false) < value.count
             json.twin("value", "value_base64", value, alwaysBase64: needsBase64)
-            if space == .versioned { json.member("version", String(entry.version.rawValue)) }
+            if space == .versioned { json.member("version", quoted: entry.version.rawValue) }
             if let expiresAt = entry.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         }
         json.endObject()

@@ -79,7 +79,7 @@ extension JSONWriter {
         member("state", state)
         write(restore.spaces, showsBounds ? restore.range : .all)
         member("backup_cluster", restore.cluster)
-        member("backup_version", String(restore.version.rawValue))
+        member("backup_version", quoted: restore.version.rawValue)
         member("keys", restore.keyCount)
         member("started_at", restore.id.wall.rfc3339)
         member("updated_at", restore.changedAt.wall.rfc3339)

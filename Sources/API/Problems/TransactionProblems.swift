@@ -100,7 +100,7 @@ func outcomeResponse(
         let identity = request.transaction?.identity
         if let identity { json.member("txn_id", identity.id) }
         json.member("state", outcome.isCommitted ? "committed" : "not_committed")
-        if outcome.isCommitted { json.member("version", String(outcome.version.rawValue)) }
+        if outcome.isCommitted { json.member("version", quoted: outcome.version.rawValue) }
         if !outcome.isCommitted, identity?.subject == nil {
             json.member(
                 "hint",

@@ -43,6 +43,11 @@ package struct QueryStream: PagedStream {
     /// An aborted stream may end anywhere.
     package var isWithinLine: Bool { false }
 
+    /// The reader threads write the rows, so the gateway has no work to overlap with a read.
+    package var isReadingAhead: Bool { false }
+    package func readAhead() -> CommandRequest? { nil }
+    package func failAhead() {}
+
     package mutating func next() -> ScanStream.Step {
         if unsent.isEmpty, step == nil { return .complete([]) }
         if isInterrupted { return .interrupted([]) }

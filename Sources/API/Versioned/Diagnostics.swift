@@ -45,7 +45,7 @@ extension VersionedWriter {
 
     private func write(_ stored: InspectionReport.Version, to json: inout JSONWriter) {
         json.beginObject()
-        json.member("version", String(stored.version.rawValue))
+        json.member("version", quoted: stored.version.rawValue)
         json.member("time", stored.version.wall.rfc3339)
         json.member("change", stored.change.name)
         if stored.change == .put { json.member("value_bytes", stored.valueBytes) }

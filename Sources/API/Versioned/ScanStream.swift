@@ -1,9 +1,12 @@
 /// The progress of `GET /v1/scan?stream=true`: which page is read next, and its lines of JSON.
 ///
-/// The first page fixes the version of all others. One page is held at a time and is written in
-/// parts, so the memory depends neither on the range nor on the escapes in a value. Entries and
-/// common prefixes are written in the order of their keys. Therefore a cursor can continue after
-/// any line, and not only after a page.
+/// The first page fixes the version of all others. A page is written in parts, so the memory
+/// depends neither on the range nor on the escapes in a value. Entries and common prefixes are
+/// written in the order of their keys. Therefore a cursor can continue after any line, and not only
+/// after a page.
+///
+/// Writing many small entries takes as long as reading them, so the next page is read meanwhile.
+/// If that read fails, it is repeated when its page is needed.
 package import Base
 package import Commands
 internal import Raw
@@ -15,6 +18,8 @@ package struct ScanStream: PagedStream {
         case part(Bytes)
         /// The request for the next page, whose outcome goes to `receive`.
         case read(CommandRequest)
+        /// The next page is being read.
+        case wait
         /// The last line of a complete scan, with its version and its count.
         case complete(Bytes)
         /// The last line of an interrupted scan, with its cursor.
@@ -28,6 +33,15 @@ package struct ScanStream: PagedStream {
         var rest: Range<Int>
     }
 
+    private enum NextPage: Sendable {
+        case unread
+        /// It is being read, and the stream has nothing else to write.
+        case awaited
+        case readingAhead
+        case read(VersionedPage)
+        case failedAhead
+    }
+
     /// The time for each page.
     package let timeout: Duration
     private let format: AnswerFormat
@@ -35,9 +49,11 @@ package struct ScanStream: PagedStream {
     /// Its range begins with `page`, or with the next page if there is none.
     private var cursor: ScanCursor
     private var page = VersionedPage()
+    private var nextPage = NextPage.awaited
     private var nextEntry = 0
     private var nextPrefix = 0
     private var longValue: LongValue?
+    private var hasLongValue = false
     private var hasLastPage = false
     private var isInterrupted = false
     /// The number of entries and common prefixes in the pages so far.
@@ -55,16 +71,27 @@ package struct ScanStream: PagedStream {
         format = request.answer
     }
 
-    /// Takes a page that was read successfully.
     package mutating func receive(_ outcome: Outcome) {
         guard case .transaction(let read) = outcome, case .page(let page)? = read.results.first
         else { return invariant(false, "the outcome of a scan is a page") }
-        invariant(isPageWritten, "a page is read after the previous one is written")
-        self.page = page
         cursor.version = read.version
-        hasLastPage = page.rest == nil
-        count += page.count
+        if isReadingAhead { nextPage = .read(page) } else { begin(page) }
     }
+
+    package var isReadingAhead: Bool { if case .readingAhead = nextPage { true } else { false } }
+
+    package mutating func readAhead() -> CommandRequest? {
+        guard case .unread = nextPage, !isInterrupted, let rest = page.rest,
+            let version = cursor.version, page.count >= Limits.entriesPerPage,
+            page.contentBytes <= Limits.readAheadPageBytes,
+            // An interrupted stream has to complete a long line, and no read may be open then.
+            !hasLongValue
+        else { return nil }
+        nextPage = .readingAhead
+        return request(for: rest, at: version)
+    }
+
+    package mutating func failAhead() { nextPage = .failedAhead }
 
     /// Makes the scan end with a cursor as soon as its current line is complete.
     package mutating func interrupt() { isInterrupted = true }
@@ -82,7 +109,7 @@ package struct ScanStream: PagedStream {
         if isPageWritten, hasLastPage {
             return .complete(
                 Self.line {
-                    $0.member("version", String(version.rawValue))
+                    $0.member("version", quoted: version.rawValue)
                     $0.member("count", count)
                 })
         }
@@ -92,12 +119,32 @@ package struct ScanStream: PagedStream {
             return .interrupted(Self.line { $0.member("next_cursor", rest.text) })
         }
         guard isPageWritten else { return .part(writeLines(at: version)) }
-        let scan = Transaction.Scan(cursor.scan(limit: Limits.entriesPerPage))
-        let read = Transaction(then: [.scan(scan)], asOf: .version(version))
-        return .read(CommandRequest(commands: [.transaction(read)], answer: format))
+        switch exchange(&nextPage, with: .awaited) {
+        case .unread, .failedAhead: return .read(request(for: cursor.rest, at: version))
+        case .awaited, .readingAhead: return .wait
+        case .read(let page):
+            begin(page)
+            return next()
+        }
     }
 
     // MARK: The position
+
+    private func request(for range: KeyRange, at version: Timestamp) -> CommandRequest {
+        let rest = cursor.continued(at: range, version: version)
+        let scan = Transaction.Scan(rest.scan(limit: Limits.entriesPerPage))
+        let read = Transaction(then: [.scan(scan)], asOf: .version(version))
+        return CommandRequest(commands: [.transaction(read)], answer: format)
+    }
+
+    private mutating func begin(_ page: VersionedPage) {
+        invariant(isPageWritten, "a page begins after the previous one is written")
+        self.page = page
+        nextPage = .unread
+        hasLastPage = page.rest == nil
+        hasLongValue = page.entries.contains { $0.value.count > partBytes }
+        count += page.count
+    }
 
     private var isPageWritten: Bool { nextEntry + nextPrefix == page.count }
 
@@ -194,7 +241,7 @@ package struct ScanStream: PagedStream {
         longValue = nil
         nextEntry += 1
         let members = Self.line { json in
-            json.member("version", String(entry.version.rawValue))
+            json.member("version", quoted: entry.version.rawValue)
             if let expiresAt = entry.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
         }
         return unquoted + [Self.quote, UInt8(ascii: ",")] + members.dropFirst()

@@ -195,7 +195,7 @@ private func batchResponse(
                 if let operation = command.transaction?.then.first {
                     writer.writeResult(outcome.results[0], of: operation, to: &json)
                 }
-                json.member("version", String(outcome.version.rawValue))
+                json.member("version", quoted: outcome.version.rawValue)
             case .success(let outcome):
                 failed += 1
                 let mismatch = outcome.mismatch ?? .init(index: 0, actual: nil)

@@ -43,7 +43,7 @@ struct VersionedWriter {
             // An entry has the version at which it was written. The other two have none.
             if kind == .entry || kind == .settings || kind == .inspection { return }
         }
-        json.member("version", String(version.rawValue))
+        json.member("version", quoted: version.rawValue)
     }
 
     private mutating func noteExpiry(
@@ -123,7 +123,7 @@ struct VersionedWriter {
     ) {
         json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
         json.twin("value", "value_base64", value.value, alwaysBase64: answer.forcesBase64)
-        json.member("version", String(value.version.rawValue))
+        json.member("version", quoted: value.version.rawValue)
         if let expiresAt = value.expiresAt ?? ownExpiries[key] {
             json.member("expires_at", expiresAt.rfc3339)
         }
@@ -138,7 +138,7 @@ struct VersionedWriter {
         if !keysOnly {
             json.twin("value", "value_base64", entry.value, alwaysBase64: answer.forcesBase64)
         }
-        json.member("version", String(entry.version.rawValue))
+        json.member("version", quoted: entry.version.rawValue)
         let isOwn = entry.version == version && !ownExpiries.isEmpty
         let expiresAt = isOwn ? ownExpiries[Key(Bytes(entry.key))] : entry.expiresAt
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }

@@ -108,7 +108,7 @@ package struct WatchFormat: Hashable, Sendable {
                 }
                 byteCount += commit.reduce(0) { $0 + $1.byteCount }
                 json.beginObject()
-                json.member("version", String(version.rawValue))
+                json.member("version", quoted: version.rawValue)
                 write(commit, to: &json)
                 json.endObject()
             }
@@ -143,7 +143,7 @@ package struct WatchFormat: Hashable, Sendable {
                 json.name("previous")
                 json.beginObject()
                 write(previous.value, until: previous.expiresAt, to: &json)
-                json.member("version", String(previous.version.rawValue))
+                json.member("version", quoted: previous.version.rawValue)
                 json.endObject()
             }
             json.endObject()

@@ -274,8 +274,10 @@ struct Evaluation {
         let ending: VersionReader.Ending
         do throws(StorageError) {
             ending = try reader.scan(range, reverse: reverse) { key, entry in
-                guard own.visitThose(before: key, body) == .more else { return .stop }
-                if own.replaces(key) { return own.visitFirst(body) }
+                if !written.isEmpty {
+                    guard own.visitThose(before: key, body) == .more else { return .stop }
+                    if own.replaces(key) { return own.visitFirst(body) }
+                }
                 if let expiresAt = entry.expiresAt {
                     firstExpiry = min(firstExpiry ?? expiresAt, expiresAt)
                 }

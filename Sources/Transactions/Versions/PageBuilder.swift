@@ -15,6 +15,10 @@ struct PageBuilder {
     /// has taken it.
     private var stop: (keys: KeyRange, isTaken: Bool)?
 
+    /// The entries after which a page is expected to become full. Doubling its memory step by step
+    /// would copy it once more, and leave twice its size to the allocator.
+    private static let entriesOfSample = 256
+
     init(_ scan: Transaction.Scan, byteLimit: Int = Limits.bytesPerPage) {
         self.scan = scan
         self.byteLimit = byteLimit
@@ -37,6 +41,9 @@ struct PageBuilder {
         let isTaken = hasRoom(for: key.count + value.count)
         if isTaken {
             page.append(key: key, value: value, version: entry.version, expiresAt: entry.expiresAt)
+            if page.entries.count == Self.entriesOfSample {
+                page.reserve(entryCount: scan.limit, byteLimit: byteLimit)
+            }
             guard page.count >= scan.limit else { return .more }
         }
         stop = (KeyRange(only: Key(Bytes(key))), isTaken)

@@ -116,7 +116,8 @@ package enum VersionedSpace {
             guard padding <= groupCount, isLast == (padding > 0) else {
                 throw DecodeError(expected: "a group's marker", offset: offset + groupCount)
             }
-            user.append(contentsOf: prefix[offset..<offset + groupCount - padding])
+            let group = prefix[offset..<offset + groupCount - padding]
+            user.append(contentsOf: UnsafeRawBufferPointer(rebasing: group))
             offset += groupCount + 1
         }
     }

@@ -16,17 +16,31 @@ private struct Scanning: ~Copyable {
         host.ask(method, "/v1/scan?stream=true" + query)
     }
 
-    /// Answers the last request with a page of one entry.
-    mutating func answer(_ key: String, valueBytes: Int = 1, isLast: Bool = false) {
+    /// Answers the last request with a page of equal entries.
+    mutating func answer(_ key: String, valueBytes: Int = 1, count: Int = 1, isLast: Bool = false) {
         var page = VersionedPage()
+        let version = Timestamp(rawValue: 5)
         Bytes(key.utf8).withUnsafeBytes { name in
             Bytes(repeating: 0x76, count: valueBytes).withUnsafeBytes { value in
-                page.append(key: name, value: value, version: .init(rawValue: 5), expiresAt: nil)
+                for _ in 0..<count {
+                    page.append(key: name, value: value, version: version, expiresAt: nil)
+                }
             }
         }
         page.rest = isLast ? nil : KeyRange(start: Key(utf8: key).successor)
         let read = TransactionOutcome(version: Timestamp(rawValue: 77), results: [.page(page)])
         host.answer(.transaction(read))
+    }
+
+    /// The page was asked to expire, and its reply may still be a success.
+    mutating func answerWithdrawnPage() {
+        let (sentCount, pages) = (host.sent.count, pages)
+        #expect(sentCount == pages.count + 1)
+        let read = TransactionOutcome(version: .newest, results: [.page(VersionedPage())])
+        let reply = RegionReply(
+            number: pages[pages.count - 1].number, outcomes: [.transaction(read)])
+        let from = NodeHost.shardAddress
+        host.step(.received(Envelope(from: from, to: NodeHost.gatewayAddress, body: .reply(reply))))
     }
 
     mutating func writable(_ times: Int = 1) {
@@ -73,6 +87,43 @@ private struct Scanning: ~Copyable {
         scan.writable()
         #expect(scan.story == ["begin", "key", "key", "version", "end"])
         #expect(scan.statuses == [])
+        #expect(scan.isIdle == true)
+    }
+
+    /// A full page of the smallest entries takes two parts.
+    @Test(arguments: [false, true], [false, true])
+    func onePageIsReadAhead(isEarly: Bool, fails: Bool) {
+        var scan = Scanning()
+        scan.answer("a", count: Limits.entriesPerPage)
+        scan.writable(isEarly ? 1 : 3)
+        #expect(scan.pages.count == 2)
+        if fails {
+            scan.host.answer(.refused(.storageFailed("unreadable")))
+        } else {
+            scan.answer("b", isLast: true)
+        }
+        if isEarly {
+            #expect(scan.story == ["begin", "key"] && scan.pages.count == 2)
+            scan.writable(2)
+        }
+        if fails, isEarly {
+            #expect(scan.pages.count == 3 && scan.pages[2].commands == scan.pages[1].commands)
+            scan.answer("b", isLast: true)
+        }
+        scan.writable()
+        let end = fails && !isEarly ? ["next_cursor", "abort"] : ["key", "version", "end"]
+        #expect(scan.story == ["begin", "key", "key"] + end)
+        #expect(scan.isIdle == true)
+    }
+
+    @Test(arguments: [false, true])
+    func aStreamEndsWhileItReadsAhead(isStopping: Bool) {
+        var scan = Scanning()
+        scan.answer("a", count: Limits.entriesPerPage)
+        scan.writable()
+        scan.host.step(isStopping ? .stopping : .cancelled(Scanning.client))
+        scan.answerWithdrawnPage()
+        #expect(scan.story == ["begin", "key"] + (isStopping ? ["next_cursor"] : []) + ["abort"])
         #expect(scan.isIdle == true)
     }
 
@@ -123,16 +174,7 @@ private struct Scanning: ~Copyable {
         scan.writable(max(0, progress - 1))
         let before = scan.story
         scan.host.step(isStopping ? .stopping : .cancelled(Scanning.client))
-        if progress == 0 || progress == 3 {
-            // The page was asked to expire, and its reply may still be a success.
-            #expect(scan.host.sent.count == scan.pages.count + 1)
-            let request = scan.pages[scan.pages.count - 1]
-            let read = TransactionOutcome(version: .newest, results: [.page(VersionedPage())])
-            let reply = RegionReply(number: request.number, outcomes: [.transaction(read)])
-            let from = NodeHost.shardAddress
-            scan.host.step(
-                .received(Envelope(from: from, to: NodeHost.gatewayAddress, body: .reply(reply))))
-        }
+        if progress == 0 || progress == 3 { scan.answerWithdrawnPage() }
         scan.writable()
         let end = progress == 0 ? [] : isStopping ? ["next_cursor", "abort"] : ["abort"]
         #expect(scan.story == before + end)

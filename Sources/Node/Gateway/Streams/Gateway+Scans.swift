@@ -1,7 +1,7 @@
 /// Feeds a stream with the pages of a scan or a query (`PagedStream`).
 ///
 /// Each page is a request of its own with a new deadline, so it crosses regions and waits for a
-/// leader like any other. The next page is requested only after the previous one is nearly sent.
+/// leader like any other. At most one page is read before the client has taken the previous one.
 internal import API
 internal import Base
 internal import Commands
@@ -30,6 +30,14 @@ extension Gateway {
         let response = API.respond(
             to: page.request, with: [outcome], served: page.reads.served,
             requestID: context.requestID)
+        if scans[exchange]?.isReadingAhead == true {
+            if response.problem == nil {
+                scans[exchange]?.receive(outcome)
+            } else {
+                scans[exchange]?.failAhead()
+            }
+            return
+        }
         let hasBegun = streams[exchange]?.begunAt != nil
         switch (response.problem, hasBegun) {
         case (nil, false) where context.method == .head:
@@ -58,18 +66,18 @@ extension Gateway {
         _ exchange: ExchangeID, problem: ProblemCode = .notReady, failure: String? = nil,
         at now: Now, into effects: inout Effects
     ) {
-        guard let context = streams[exchange]?.context, let timeout = scans[exchange]?.timeout,
-            let step = scans[exchange]?.next()
+        guard let context = streams[exchange]?.context, let step = scans[exchange]?.next()
         else { return invariant(false, "an open stream has a producer") }
         switch step {
         case .part(let lines):
             turn.spend(answerBytes: lines.count)
             charge(context, byteCount: lines.count, at: now.instant)
+            if let request = scans[exchange]?.readAhead() {
+                readPage(request, context, at: now, into: &effects)
+            }
             streams.send(lines, on: exchange, into: &effects)
-        case .read(let request):
-            let question = CommandQuestion(
-                context: context, request: request, deadline: deadline(timeout, at: now))
-            ask(question, at: now, into: &effects)
+        case .read(let request): readPage(request, context, at: now, into: &effects)
+        case .wait: break
         case .complete(let line):
             scans[exchange] = nil
             if !line.isEmpty { streams.send(line, on: exchange, into: &effects) }
@@ -79,6 +87,16 @@ extension Gateway {
             if !line.isEmpty { streams.send(line, on: exchange, into: &effects) }
             endStream(exchange, with: .abort, problem: problem, failure: failure, into: &effects)
         }
+    }
+
+    private mutating func readPage(
+        _ request: CommandRequest, _ context: ExchangeContext, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard let timeout = scans[context.exchange]?.timeout else { return }
+        let question = CommandQuestion(
+            context: context, request: request, deadline: deadline(timeout, at: now))
+        ask(question, at: now, into: &effects)
     }
 
     /// Ends a scan without waiting for its page or for room for its cursor.
