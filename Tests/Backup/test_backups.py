@@ -6,6 +6,7 @@ import pty
 import re
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -173,6 +174,32 @@ def test_a_paused_restore_overwrites_nothing_after_another_has_ended(new_node):
         assert json.load(paused.getresponse())["code"] == "restore_conflict"
     assert restore(goal, saved, replace="true", restore_id=restore_id).code == "restore_not_found"
     assert state(goal) == contents(saved) | {("kv", b"a/0001500"): b"newer"}
+
+
+def test_a_read_that_outlasts_a_restore_sees_no_part_of_it(new_node):
+    source, goal = new_node(), new_node("--enable-failpoints")
+    put(source, "raw", {b"a": b"1"})
+    monday = backup(source, space="raw")
+    put(source, "raw", {b"b": b"2"})
+    tuesday = backup(source, space="raw", since=header(monday)["version"])
+    begin, end = (f"/v1/debug/failpoints/read.{step}" for step in ("begin", "end"))
+
+    def hold_next_reader(failpoint):
+        """Returns a function that tells whether one has arrived."""
+        hits = goal.succeed("PUT", failpoint, {"actions": "1*pause"})["hits"]
+        return lambda: goal.succeed("GET", failpoint)["hits"] > hits
+
+    with ThreadPoolExecutor() as pool:
+        is_held = hold_next_reader(begin)
+        counted = pool.submit(goal.send, "GET", "/v1/raw/count")
+        wait_for("a reader", is_held)
+        assert restore(goal, monday, more="true").status == 200
+        is_held = hold_next_reader(end)
+        goal.send("DELETE", begin)
+        wait_for("its count", is_held)
+        assert restore(goal, tuesday).status == 200
+        goal.send("DELETE", end)
+        assert counted.result().json()["count"] == 2
 
 
 def test_an_abandoned_restore_opens_its_range(new_node):
