@@ -86,7 +86,8 @@ struct RegionTable {
         let old = entries[slot].summary
         let (used, summary) = Self.read(&regions[slot]) { ($0.usage, $0.summary(after: old)) }
         if slot != Self.firstSlot {
-            deadlines.set(regions[slot].nextDeadline(hasFailed: hasFailed), of: slot)
+            let deadline = Self.read(&regions[slot]) { $0.nextDeadline(hasFailed: hasFailed) }
+            deadlines.set(deadline, of: slot)
         }
         usage = usage + used - entries[slot].usage
         entries[slot].usage = used
