@@ -45,6 +45,7 @@ package final class Cluster {
     private var current = 0
     /// The newest version of a write that this session has read.
     var seenVersion: UInt64 = 0
+    var descriptions = KnownDescriptions()
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)

@@ -134,7 +134,8 @@ package struct ReplyParser: Sendable {
     package init() {}
 
     /// Returns the responses that these bytes complete.
-    package mutating func feed(_ bytes: some Collection<UInt8>) throws(NotHTTP) -> [Reply] {
+    // Hot path: twice for each lookup of a row.
+    package mutating func feed(_ bytes: ArraySlice<UInt8>) throws(NotHTTP) -> [Reply] {
         input += bytes
         var (replies, start) = ([Reply](), 0)
         while start < input.count || head != nil {
@@ -159,8 +160,10 @@ package struct ReplyParser: Sendable {
     private static let headBytes = 64 << 10
 
     private func endOfHead(from start: Int) -> Int? {
-        input.indices.dropFirst(start + 3).first {
-            input[$0] == 0x0A && input[$0 - 2] == 0x0A && input[$0 - 1] == 0x0D
+        input.withUnsafeBufferPointer { input in
+            input.indices.dropFirst(start + 3).first {
+                input[$0] == 0x0A && input[$0 - 2] == 0x0A && input[$0 - 1] == 0x0D
+            }
         }.map { $0 + 1 }
     }
 
@@ -168,9 +171,10 @@ package struct ReplyParser: Sendable {
         _ head: ArraySlice<UInt8>
     ) throws(NotHTTP) -> (status: Int, length: Int) {
         let name = "content-length:".utf8
-        let field = head.split(separator: 0x0A).first {
-            $0.lazy.map { $0 | 0x20 }.starts(with: name)
+        let start = head.indices.first {
+            head[$0] == 0x0A && head[($0 + 1)...].lazy.map { $0 | 0x20 }.starts(with: name)
         }
+        let field = start.map { head[($0 + 1)...].prefix { $0 != 0x0A } }
         guard head.starts(with: "HTTP/1.".utf8),
             let status = UInt64(decimal: head.dropFirst(9).prefix(3)),
             let digits = field?.dropFirst(name.count).filter({ $0 > 0x20 }),

@@ -5,6 +5,21 @@
 /// together. They may be answered in either order.
 internal import Base
 
+/// The last reply with each table's description.
+struct KnownDescriptions {
+    private var known: [Key: (reply: Reply, text: Bytes, version: UInt64)] = [:]
+
+    func version(of table: Table, in reply: Reply) -> UInt64? {
+        guard let last = known[table.descriptionKey] else { return nil }
+        return last.reply == reply && last.text == table.text ? last.version : nil
+    }
+
+    mutating func remember(_ reply: Reply, of table: Table, version: UInt64) {
+        if known.count == Limits.sqlKnownDescriptions { known = [:] }
+        known[table.descriptionKey] = (reply, table.text, version)
+    }
+}
+
 extension SQLTransaction {
     func canReadLatest(_ key: Key, of table: Table) -> Bool {
         isolation == .readCommitted && unversioned.count < Limits.sqlUnversionedReads
@@ -17,26 +32,35 @@ extension SQLTransaction {
     /// more, unless both were written before this lookup began.
     /// - Parameter isWritten: the transaction writes or locks the row, so its commit finds that.
     func latest(_ key: Key, of table: Table, isWritten: Bool) throws(SQLError) -> StoredRow? {
-        let found = try entries([table.descriptionKey, key])
-        guard let description = found[0], description.value == table.text else {
-            throw .stale(table)
-        }
+        let replies = try entries([table.descriptionKey, key])
+        let described = try version(of: table, in: replies[0])
         unversioned.insert(key)
-        guard let row = found[1] else { return nil }
-        let written = max(description.version ?? .max, row.version ?? .max)
+        guard let row = try Self.row(in: replies[1]) else { return nil }
+        let written = max(described, row.version ?? .max)
         if written > cluster.seenVersion, !isWritten {
-            guard try entries([table.descriptionKey]) == [description] else { throw .stale(table) }
+            let again = try version(of: table, in: try entries([table.descriptionKey])[0])
+            guard again == described else { throw .stale(table) }
         }
         cluster.seenVersion = max(cluster.seenVersion, written)
         return row
     }
 
-    private func entries(_ keys: [Key]) throws(SQLError) -> [StoredRow?] {
-        var rows: [StoredRow?] = []
-        for reply in try cluster.exchange(keys.map { .get("/v1/entry", [("key", $0.bytes)]) }) {
-            rows.append(
-                Self.isMissing(reply) ? nil : try StoredRow(entry: try Cluster.body(of: reply)))
-        }
-        return rows
+    /// The version of the description in a reply, which has to be that of the table. Nearly always
+    /// the reply is the same as before, and need not be parsed.
+    private func version(of table: Table, in reply: Reply) throws(SQLError) -> UInt64 {
+        if let version = cluster.descriptions.version(of: table, in: reply) { return version }
+        guard let description = try Self.row(in: reply), description.value == table.text,
+            let version = description.version
+        else { throw .stale(table) }
+        cluster.descriptions.remember(reply, of: table, version: version)
+        return version
+    }
+
+    private func entries(_ keys: [Key]) throws(SQLError) -> [Reply] {
+        try cluster.exchange(keys.map { .get("/v1/entry", [("key", $0.bytes)]) })
+    }
+
+    private static func row(in reply: Reply) throws(SQLError) -> StoredRow? {
+        isMissing(reply) ? nil : try StoredRow(entry: try Cluster.body(of: reply))
     }
 }

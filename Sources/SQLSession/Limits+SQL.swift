@@ -51,4 +51,6 @@ extension Limits {
     static let sqlTokenFileBytes = 1 << 10
     /// Differences that a check of a table reports. More would not change the remedy.
     static let sqlReportedDifferences = 10_000
+    /// Tables whose last description a session remembers. Each takes a few KiB.
+    static let sqlKnownDescriptions = 256
 }
