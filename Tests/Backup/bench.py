@@ -56,8 +56,9 @@ def p99_during(work, node, *request):
     return sorted(durations)[len(durations) * 99 // 100] * 1000
 
 
-def resident(pid, name="VmRSS"):
-    found = re.search(rf"{name}:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())
+def resident(pid):
+    """The memory of a process without its mapped files, in MiB."""
+    found = re.search(r"RssAnon:\s+(\d+)", Path(f"/proc/{pid}/status").read_text())
     return int(found[1]) * 1024 / MIB if found else 0
 
 
@@ -72,7 +73,7 @@ def watched(node, *words):
             while not ended.wait(0.02):
                 # The command may have ended since the last look.
                 with contextlib.suppress(OSError):
-                    peaks[0] = max(peaks[0], resident(command.pid, "VmHWM"))
+                    peaks[0] = max(peaks[0], resident(command.pid))
                 peaks[1] = max(peaks[1], resident(node.process.pid))
 
         watcher = threading.Thread(target=watch)
