@@ -116,6 +116,17 @@ private struct Scanning: ~Copyable {
         #expect(scan.isIdle == true)
     }
 
+    @Test func theReadAfterAnAwaitedPageBeginsBeforeItsLines() {
+        var scan = Scanning()
+        scan.answer("a")
+        scan.writable(2)
+        scan.answer("b", count: Limits.entriesPerPage)
+        #expect(scan.pages.count == 3)
+        scan.host.step(.turnEnded)
+        scan.host.step(.deadlineReached)
+        #expect(scan.story == ["begin", "key", "key"])
+    }
+
     @Test(arguments: [false, true])
     func aStreamEndsWhileItReadsAhead(isStopping: Bool) {
         var scan = Scanning()

@@ -49,7 +49,12 @@ extension Gateway {
             streams.begin(exchange, with: response, at: now.instant, into: &effects)
         case (nil, true):
             scans[exchange]?.receive(outcome)
-            resumeStream(exchange, at: now, into: &effects)
+            guard let request = scans[exchange]?.readAhead() else {
+                return resumeStream(exchange, at: now, into: &effects)
+            }
+            // The lines follow in the next turn, so that the read begins before they are written.
+            streams.markReady(exchange, at: now.instant)
+            readPage(request, context, at: now, into: &effects)
         case (_?, false):
             forgetScan(exchange)
             answer(context, response, failure: outcome.failure, at: now, into: &effects)
