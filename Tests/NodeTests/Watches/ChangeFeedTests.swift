@@ -170,6 +170,19 @@ private struct Feeding {
         #expect(feeding.versions == [1: [15]])
     }
 
+    @Test(arguments: [Refusal.restoring, .versionExpired(oldest: 15)])
+    func aRestoreEndsOnlyTheWatchesOfItsKeys(refusal: Refusal) {
+        var feeding = Feeding.merged()
+        for _ in 0..<2 {
+            feeding.news(20, quiet: 10, .all)
+            feeding.answer(.refused(refusal))
+        }
+        #expect(feeding.failures == [2: .refused(refusal)])
+        feeding.news(20, quiet: 10, .all)
+        feeding.page(change(12, "a"))
+        #expect(feeding.versions == [1: [12]] && feeding.feed.groupCount == 1)
+    }
+
     @Test func aCommitThatIsTooLargeEndsOnlyTheWatchesOfItsKeys() {
         var limits = FeedLimits()
         (limits.roundBytes, limits.commitBytes) = (10, 10)

@@ -105,7 +105,9 @@ extension ChangeFeed {
             groups[number]?.members.advance(to: through)
             if groups[number]?.round?.isDone == true { return endRound(of: number, in: &turn) }
             if groups[number]?.round?.isOversize == true {
-                return divide(number, at: through.successor, in: &turn)
+                if halve(number, in: &turn) { return }
+                let version = through.successor
+                return fail(number, below: version, .commitTooLarge(version), in: &turn)
             }
             if !changes.isEmpty, yieldPlace(of: number, in: &turn) { return }
         }
@@ -130,6 +132,11 @@ extension ChangeFeed {
         _ query: ChangeQuery, _ refusal: Refusal, _ number: GroupNumber, in turn: inout Turn
     ) {
         guard let since = groups[number]?.round?.waitBegan(for: query) else { return }
+        // A restore refuses some keys of a region, and one query covers those of several watches.
+        switch refusal {
+        case .restoring, .versionExpired: if halve(number, in: &turn) { return }
+        default: break
+        }
         if case .versionExpired(let oldest) = refusal {
             return fail(number, below: Timestamp(rawValue: oldest), .refused(refusal), in: &turn)
         }
@@ -146,16 +153,16 @@ extension ChangeFeed {
         continueRound(of: number, in: &turn)
     }
 
-    /// A commit is too large for the group. Halving it finds the ranges for which that is true.
-    private mutating func divide(_ number: GroupNumber, at version: Timestamp, in turn: inout Turn)
-    {
-        guard let members = groups[number]?.members else { return }
+    /// Repeats a failed round in two groups, which finds the ranges that the failure concerns.
+    /// - Returns: false if all members have the same range.
+    private mutating func halve(_ number: GroupNumber, in turn: inout Turn) -> Bool {
+        guard let members = groups[number]?.members else { return false }
         let ranges = members.ranges()
-        guard ranges.count > 1 else {
-            return fail(number, below: version, .commitTooLarge(version), in: &turn)
-        }
+        guard ranges.count > 1 else { return false }
         separate(ranges[(ranges.count / 2)...].flatMap(members.watches(of:)), from: number)
+        turn.outputs.append(.withdraw(number))
         beginPoll(of: number, waits: false, in: &turn)
+        return true
     }
 
     // MARK: Slow regions
