@@ -152,3 +152,38 @@ def test_duckdb_1_gets_an_error_instead_of_losing_nan(duck, monkeypatch):
     monkeypatch.setattr(duckdb, "__version__", "1.5.5")
     with pytest.raises(duckdb.Error, match="Upgrade to DuckDB 2"):
         duck.sql("select id from t where ratio < 1").fetchall()
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        # pingcap/tispark#1753 and #496
+        "select count(*), count(n) from TABLE",
+        "select count(1), sum(n) from TABLE where id < 0",
+        # cognitedata/cdp-spark-datasource#426
+        "select id from TABLE where name in (null, 'a', '')",
+        "select id from TABLE where name not in (null, 'a')",
+        # duckdb/duckdb#8522, #9371 and #12384
+        "select id from TABLE where moment >= '1970-01-01 01:00:00.000001+01'",
+        "select n from TABLE where n > 0 and moment = '1970-01-01 00:00:00+00' and flag",
+        # duckdb/duckdb-python#615
+        "select id from TABLE where ratio <= 'nan'::double",
+        "select id from TABLE where ratio >= 'nan'::double",
+    ],
+)
+def test_queries_that_other_sources_got_wrong(duck, sql):
+    found, expected = (duck.sql(sql.replace("TABLE", t)).to_arrow_table() for t in ("t", "copy"))
+    assert comparable(found) == comparable(expected)
+
+
+def test_frames_that_other_sources_got_wrong(db):
+    """pola-rs/polars#21130, #28629 and #25741."""
+    copy = pl.DataFrame(store_random_rows(db, 150)).lazy()
+    table = martlet.snapshot(db).table("s/t", SCHEMA).polars()
+    for query in (
+        lambda frame: frame.filter(pl.col("name").str.extract("(a.*)").is_in(["ab"])).select("id"),
+        lambda frame: frame.sort("id", descending=True).head(7).select("id"),
+        lambda frame: frame.filter(pl.col("n") > 0).select("id").head(7),
+    ):
+        found, expected = (query(frame).collect(engine="streaming") for frame in (table, copy))
+        assert found.height > 0 and found.equals(expected)
