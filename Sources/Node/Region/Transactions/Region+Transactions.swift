@@ -26,7 +26,8 @@ extension Region {
             return awaitTimestamp(for: .decide(write), at: now, on: &shard)
         }
         if isUnissued {
-            return abandon(write, .versionUnknown(at: time.last.rawValue), at: now, on: &shard)
+            let refusal = Refusal.versionUnknown(at: time.last.rawValue)
+            return refuseWhenConfirmed(write, refusal, at: now, on: &shard)
         }
         switch task.command {
         case .commitStep(let step): decide(step, write, at: now, on: &shard)
@@ -105,7 +106,7 @@ extension Region {
                 transaction.then = [transaction.then[0].restricted(to: own)]
             }
             readElsewhere(.decide(transaction, wall), .decide(write), at: now, on: &shard)
-        case .failure(let refusal): abandon(write, refusal, at: now, on: &shard)
+        case .failure(let refusal): refuseWhenConfirmed(write, refusal, at: now, on: &shard)
         }
     }
 
@@ -129,7 +130,7 @@ extension Region {
         case .answer(let outcome):
             if outcome.isReplayed { shard.counters.replays += 1 }
             answerUnchanged(write, .transaction(outcome), at: now, on: &shard)
-        case .refuse(let refusal): abandon(write, refusal, at: now, on: &shard)
+        case .refuse(let refusal): refuseWhenConfirmed(write, refusal, at: now, on: &shard)
         }
     }
 

@@ -42,7 +42,7 @@ extension Region {
         }
         guard case .raw(.measured(let count, let weight)) = outcome else {
             invariant(outcome == .refused(.rangeTooLarge), "a range is measured, or is too large")
-            return abandon(write, .rangeTooLarge, at: now, on: &shard)
+            return refuseWhenConfirmed(write, .rangeTooLarge, at: now, on: &shard)
         }
         // The size of the delete is known only now.
         guard !hasTooMuchUnsynced(on: shard) else {

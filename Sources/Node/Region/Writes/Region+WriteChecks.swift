@@ -98,6 +98,19 @@ extension Region {
         reads.awaitIndex(.unchangedWrite(write))
     }
 
+    /// Some refusals describe this leader's state, like a failed condition. History: (1) another
+    /// leader is elected and issues a version, (2) a client commits with it at the old one, (3)
+    /// that calls the version unknown, and the client gives up.
+    mutating func refuseWhenConfirmed(
+        _ write: WriteTask.Handle, _ refusal: Refusal, at now: Now, on shard: inout ShardState
+    ) {
+        switch refusal {
+        case .versionUnknown, .rangeTooLarge, .answerTooLarge:
+            answerUnchanged(write, .refused(refusal), at: now, on: &shard)
+        default: abandon(write, refusal, at: now, on: &shard)
+        }
+    }
+
     /// The read index of such a write was confirmed.
     mutating func confirmed(_ write: WriteTask.Handle, at now: Now, on shard: inout ShardState) {
         guard let term = shard.writes[write]?.term else { return }
