@@ -147,7 +147,7 @@ fuzz: setup-test build ## run the fuzz tests FUZZ_ROUNDS times as long as in `ma
 	FUZZ_ROUNDS=$${FUZZ_ROUNDS:-100} $(SWIFT_TEST) --filter '[Ff]uzz'
 	.venv/bin/python Tests/Endurance/limits.py --seed $$(date +%s) --seeds $${SEEDS:-10}
 
-# The numbers of seeds take five minutes on two cores. SEED=n replays one seed with its trace.
+# The numbers of seeds take about 40 minutes of one core. SEED=n replays one seed with its trace.
 SIM := .build/release/martlet-sim
 
 sim: setup ## simulate clusters of 1 to 9 nodes, or trace SEED=n NODES=3 SECONDS=4

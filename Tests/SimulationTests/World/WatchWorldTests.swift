@@ -22,6 +22,15 @@ import Testing
         #expect(counts.commits > 30 && counts.calls > 20 && splits > 3, "\(counts), \(splits)")
     }
 
+    /// In this world a deposed leader gets a commit at a version that its successor has issued.
+    @Test func aDeposedLeaderCallsNoVersionUnknown() {
+        var options = WorldOptions(seed: 46, duration: .seconds(4))
+        (options.nodes, options.watchers) = (3, 4)
+        let report = Report.run(options)
+        let again = "martlet-sim --seed 46 --seconds 4 --nodes 3 --watchers 4"
+        #expect(report.isGood, "\(report.text(replay: again))")
+    }
+
     @Test func oneSeedHasOneTrace() {
         var options = WorldOptions(seed: 7, duration: .seconds(1))
         (options.nodes, options.watchers) = (3, 6)
