@@ -1,6 +1,6 @@
 # Compares the watches of three nodes with those of three members of etcd, which is asked over gRPC.
 #
-#   make bench-watch                         three rounds, about a quarter of an hour
+#   make bench-watch                         three rounds, about ten minutes
 #   make bench-watch OPTIONS=--quick         one short round, a tenth of the keys and regions
 #   make bench-watch OPTIONS='latency idle'  selected parts
 #
@@ -90,7 +90,7 @@ def generate(server, mode, **options):
 
 class Run:
     def __init__(self, is_quick):
-        self.rounds, self.seconds = (1, 2) if is_quick else (3, 10)
+        self.rounds, self.seconds = (1, 2) if is_quick else (3, 5)
         self.scale = 10 if is_quick else 1
         self.keys = 1_000_000 // self.scale
 
