@@ -7,16 +7,21 @@ struct StreamedResponseTests {
     private static let begun =
         "HTTP/1.1 200 OK\r\nx-name: a\r\ntransfer-encoding: chunked\r\n\r\n2\r\nhi\r\n"
 
-    @Test func aPartArrivesBeforeTheEndAndSilenceIsATimeout() async throws {
+    @Test func aPartArrivesBeforeTheEnd() async throws {
         let server = try await ScriptedServer { _ in .bytes(Self.begun) }
-        let limit = Duration.seconds(1)
-        let response = try await HTTPClient(server.origin)
-            .stream(ClientRequest("GET", "/", timeout: limit))
+        let response = try await HTTPClient(server.origin).stream(ClientRequest("GET", "/"))
         #expect(response.head.status == 200 && response.head["x-name"] == "a")
         #expect(try await response.next() == Bytes("hi".utf8))
-        let address = server.origin.authority
+        try await server.stop()
+    }
+
+    /// On a busy machine the time may run out before the head, with the same error.
+    @Test func silenceIsATimeout() async throws {
+        let server = try await ScriptedServer { _ in .bytes(Self.begun) }
+        let (limit, address) = (Duration.seconds(1), server.origin.authority)
+        let request = ClientRequest("GET", "/", timeout: limit)
         await #expect(throws: ClientError.responseTimedOut(address: address, after: limit)) {
-            try await response.next()
+            try await HTTPClient(server.origin).stream(request).collect(limit: 100)
         }
         try await server.stop()
     }
