@@ -201,6 +201,7 @@ bench: build ## compare with etcd, Redis + Webdis and nghttpd (ROUNDS=5 SECONDS=
 	python3 Tests/Bench/cluster.py
 	python3 Tests/Bench/versions.py
 	python3 Tests/Bench/commits.py
+	python3 Tests/Bench/across.py
 	python3 Tests/Bench/regions.py
 	python3 Tests/Bench/failover.py
 

@@ -116,6 +116,12 @@ class Server:
                         total += int(line.split()[1]) * 1024
         return total
 
+    def kill(self):
+        """For data that is thrown away: the last members of a cluster take long to stop."""
+        for process in self.processes:
+            process.kill()
+        self.stop()
+
     def stop(self):
         for process in reversed(self.processes):
             if process.poll() is None:
