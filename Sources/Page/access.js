@@ -5,6 +5,7 @@ import { openDialog, showResult } from "./dialog.js";
 import { html, reload } from "./dom.js";
 import { capitalised, clock, counted, named, size, whole } from "./format.js";
 import { button, card, empty, note, notice, state, table } from "./parts.js";
+import { openCreation } from "./token.js";
 
 /**
  * @typedef {{space: string, read?: boolean, write?: boolean}} Right
@@ -97,14 +98,15 @@ export class Access {
       button("Revoke", () => openRevocation(token.name),
         { class: "risky", "aria-label": `Revoke ${token.name}` }),
     ]);
-    return [card("tokens", "Tokens", button("Refresh", reload),
+    const tools = html("div", { class: "tools" }, button("Refresh", reload),
+      page && button("New token", () => openCreation(page.enforced), { class: "primary" }));
+    return [card("tokens", "Tokens", tools,
       html("div", { class: "notices" }, this.#failure && notice("bad", this.#failure),
         page?.enforced === false && notice("warning",
           "No token is needed: every client that reaches a node may do everything. " +
           "The first admin token ends that.")),
       rows.length > 0 && table(["Name", "Role", "Rights", "Limits", "Expires", "#"], rows),
       !page && !this.#failure && empty("Loading…"),
-      page && note("martlet token create makes a token, and prints its secret once."),
       Boolean(next || cursors.length) && html("div", { class: "pager" },
         button("Previous", () => this.#turn(cursors.slice(0, -1)), { disabled: !cursors.length }),
         button("Next", () => next && this.#turn([...cursors, next]), { disabled: !next })))];

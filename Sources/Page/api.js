@@ -65,8 +65,11 @@ function problemOf(response, text) {
   return new Problem("not_from_node", detail);
 }
 
-/** @param {string} method @param {string} path @param {Query} query @param {object} [body] */
-export async function requestText(method, path, query = {}, body = undefined) {
+/**
+ * @param {string} method @param {string} path @param {Query} query @param {object} [body]
+ * @param {Record<string, string>} fields
+ */
+export async function requestText(method, path, query = {}, body = undefined, fields = {}) {
   const url = new URL(`../${path}`, location.href);
   for (const [name, value] of Object.entries(query)) {
     if (value !== undefined) url.searchParams.set(name, String(value));
@@ -74,7 +77,8 @@ export async function requestText(method, path, query = {}, body = undefined) {
   const isRead = method === "GET";
   const abort = new AbortController();
   const timer = setTimeout(() => abort.abort(), isRead ? READ_ABORT_MS : WRITE_ABORT_MS);
-  const headers = new Headers(body && { "Content-Type": "application/json" });
+  const headers = new Headers(fields);
+  if (body) headers.set("Content-Type", "application/json");
   if (hasToken()) headers.set("Authorization", `Bearer ${storedToken()}`);
   let response, text;
   try {
@@ -96,10 +100,10 @@ export async function requestText(method, path, query = {}, body = undefined) {
 
 /**
  * @param {string} method @param {string} path @param {Query} query @param {object} [body]
- * @returns {Promise<any>}
+ * @param {Record<string, string>} fields @returns {Promise<any>}
  */
-export async function request(method, path, query = {}, body = undefined) {
-  return JSON.parse(await requestText(method, path, query, body));
+export async function request(method, path, query = {}, body = undefined, fields = {}) {
+  return JSON.parse(await requestText(method, path, query, body, fields));
 }
 
 /**

@@ -201,6 +201,12 @@ export function changesBetween(before, after) {
     const texts = isFew ? found.map(one) : [`${counted(found.length, "region")} ${many}`];
     changes.push(...texts.map((text) => ({ level, text })));
   };
+  const present = new Set(after.regions.map((region) => region.region_id));
+  const merged = after.placement.partial ? [] : [...old.keys()].filter((id) => !present.has(id));
+  if (merged.length) {
+    const text = `${capitalised(named("region", merged))} merged with a neighbour`;
+    changes.push({ level: "neutral", text });
+  }
   report("neutral", (_, was) => !was, (r) => `Region ${r.region_id} appeared`, "appeared");
   report("warning", (r, was) => was?.leader_store_id && !r.leader_store_id,
     (r) => `Region ${r.region_id} lost its leader`, "lost their leaders");

@@ -7,16 +7,18 @@ import { button, icon, notice } from "./parts.js";
 
 /**
  * Opens a form. It closes when `submit` succeeds; an error is shown in it, and the input stays.
- * @param {{title: string, action: string, isDestructive?: boolean, content: Child[],
- *   submit: () => Promise<void>}} options
+ * With `isOnlyNotice` there is nothing to cancel.
+ * @param {{title: string, action: string, isDestructive?: boolean, isOnlyNotice?: boolean,
+ *   content: Child[], submit: () => Promise<void>, closed?: () => unknown}} options
  * @returns {HTMLButtonElement} the button that submits it
  */
-export function openDialog({ title, action, isDestructive, content, submit }) {
+export function openDialog(options) {
+  const { title, action, isDestructive, isOnlyNotice, content, submit, closed } = options;
   const failure = html("div", { role: "alert" });
   const confirm = html("button", { class: isDestructive ? "danger" : "primary" }, action);
   const cancel = button("Cancel", () => dialog.close(), { autofocus: isDestructive });
   const fields = html("fieldset", {}, ...content, failure,
-    html("div", { class: "actions" }, cancel, confirm));
+    html("div", { class: "actions" }, !isOnlyNotice && cancel, confirm));
   /** @param {Event} event */
   const onsubmit = async (event) => {
     event.preventDefault();
@@ -33,9 +35,12 @@ export function openDialog({ title, action, isDestructive, content, submit }) {
   /** @type {HTMLDialogElement} */
   const dialog = html("dialog", {
     "aria-label": title,
-    onclose: () => dialog.remove(),
+    onclose: () => {
+      dialog.remove();
+      closed?.();
+    },
     // Closing would hide the outcome of a write that is under way.
-    oncancel: (event) => fields.disabled && event.preventDefault(),
+    oncancel: (event) => (fields.disabled || isOnlyNotice) && event.preventDefault(),
   }, html("form", { onsubmit }, html("h2", {}, title), fields));
   document.body.append(dialog);
   dialog.showModal();

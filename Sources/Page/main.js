@@ -141,6 +141,7 @@ window.addEventListener("unauthenticated", () => {
   monitor.denial = "unauthenticated";
   redraw();
 });
+window.addEventListener("pagehide", () => monitor.save());
 window.addEventListener("hashchange", navigate);
 element("icon").setAttribute("href",
   `data:image/svg+xml,${encodeURIComponent(new XMLSerializer().serializeToString(bird()))}`);

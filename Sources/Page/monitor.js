@@ -18,6 +18,8 @@ import { parseScrape, pointBetween, total } from "./metrics.js";
 export const INTERVAL_MS = 2000;
 const HISTORY_MS = 3600 * 1000;
 const EVENTS_MAX = 100;
+/** The name of the charts and events in the tab's storage, where they outlast a reload. */
+const HISTORY_ITEM = `history ${location.pathname}`;
 /** The columns of the heat map, and the values in all of them together. */
 export const ACTIVITY_COLUMNS_MAX = 90;
 const ACTIVITY_VALUES_MAX = 400000;
@@ -39,6 +41,14 @@ async function loadRegions() {
     if (!cursor) break;
   }
   return regions;
+}
+
+/**
+ * Another node or another program may answer at the same address after a reload.
+ * @param {Cluster} cluster
+ */
+function sourceOf({ name, status }) {
+  return `${name} ${status.store_id} ${status.revision}`;
 }
 
 export class Monitor {
@@ -120,6 +130,7 @@ export class Monitor {
   #advance(cluster, scrape, now) {
     const before = this.cluster;
     if (before) this.#record(changesBetween(before, cluster));
+    else this.#restore(cluster);
     // A restart resets the counters, and a clock that was set back gives no rate.
     const isContinued = before?.status.started_at === cluster.status.started_at;
     if (isContinued && now > this.seenAt) {
@@ -130,6 +141,27 @@ export class Monitor {
       this.#sizes = new Map(cluster.regions.map((region) => [region.region_id, region.bytes ?? 0]));
     }
     [this.cluster, this.scrape, this.seenAt] = [cluster, scrape, now];
+  }
+
+  /** Keeps the charts and events for the next page of this tab. */
+  save() {
+    if (!this.cluster) return;
+    const history = { source: sourceOf(this.cluster), points: this.points, events: this.events };
+    try {
+      sessionStorage.setItem(HISTORY_ITEM, JSON.stringify(history));
+    } catch {
+      // Without storage, the next page begins with empty charts.
+    }
+  }
+
+  /** @param {Cluster} cluster */
+  #restore(cluster) {
+    try {
+      const { source, points, events } = JSON.parse(sessionStorage.getItem(HISTORY_ITEM) ?? "{}");
+      if (source === sourceOf(cluster)) [this.points, this.events] = [points, events];
+    } catch {
+      // As in `save`.
+    }
   }
 
   /** It is separate from `poll`, because it waits for stores that are down. */

@@ -58,7 +58,8 @@ export function signInCard(denial) {
     ? "This view needs a token with the role operator or admin. The keys need only their rights."
     : hasToken()
       ? "The token is no longer valid."
-      : "This cluster needs a token. An admin makes one with martlet token create.";
+      : "This cluster needs a token. " +
+        "An admin makes one under Access, or with martlet token create.";
   return card("sign-in", "Sign in", null, html("p", {}, reason),
     html("div", {}, button("Enter a token", openSignIn, { class: "primary" })));
 }

@@ -40,6 +40,7 @@ def test_the_verdict_follows_failures(page, start):
     nodes[1].kill()
     page.wait(VERDICT, "No majority: this node cannot reach stores 2 and 3")
     page.send("/refresh", {})
+    page.wait("#events", "Store 3 became unreachable")
     page.click("nav a", "Regions")
     page.wait(f"{ROWS} .member", ["1", "2 unreachable", "3 unreachable"])
     page.wait(VERDICT, "No majority")
@@ -80,6 +81,44 @@ def test_load_appears_in_the_charts_and_in_its_region(page, start):
     # The same key in the raw space is in the first region.
     page.type("#regions input", "hot")
     page.wait(f"{ROWS} td:nth-child(2)", ["first key", "kv<b>"])
+
+
+def test_a_region_that_is_gone_was_merged(page, node):
+    page.open(f"{node.url}/ui/")
+    script = """
+        const cluster = (ids, partial) => ({
+            status: {}, stores: [], placement: {partial},
+            regions: ids.map((id) => ({region_id: id, replicas: []})),
+        });
+        return import("./cluster.js").then(({changesBetween}) =>
+            changesBetween(cluster(["2", "1"]), cluster(["1"], arguments[0])).map((c) => c.text));
+    """
+    assert page.run(script, False) == ["Region 2 merged with a neighbour"]
+    assert page.run(script, True) == []
+
+
+def test_a_move_is_listed_while_it_runs(page, start):
+    first = start("--replicas", "1", "--enable-failpoints")
+    assert call(first.url, "PUT", "/v1/entry", {"key": "a", "value": "v"})[0] == 200
+    assert call(first.url, "PATCH", "/v1/settings", {"balance": False})[0] == 200
+    start("--join", first.url)
+    until(lambda: first.get("/v1/stores").get("regions") == 2, "the system region")
+    region = first.get("/v1/regions")["regions"][0]["region_id"]
+    failpoint = "/v1/debug/failpoints/snapshot.read"
+    assert call(first.url, "PUT", failpoint, {"actions": "pause"})[0] == 200
+    with ThreadPoolExecutor() as pool:
+        stores = {"from_store_id": "1", "to_store_id": "2"}
+        move = pool.submit(call, first.url, "POST", f"/v1/regions/{region}/move", stores)
+        try:
+            page.open(f"{first.url}/ui/#/regions")
+            page.wait("#moves td", lambda texts: texts[:3] == [region, "1", "2"] and texts[5])
+            page.wait(f"{ROWS}:first-child .member", ["1", "2 joining"])
+        finally:
+            call(first.url, "DELETE", failpoint)
+        move.result()
+    page.wait("#moves", "No replica is moving")
+    page.click("nav a", "Overview")
+    page.wait("#events", f"Region {region} is now on store 2")
 
 
 def test_ten_thousand_regions_are_paged(page, node):

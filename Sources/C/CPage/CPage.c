@@ -70,6 +70,9 @@ static const unsigned char regions_js[] = {
 static const unsigned char signin_js[] = {
 #embed "../../Page/signin.js"
 };
+static const unsigned char token_js[] = {
+#embed "../../Page/token.js"
+};
 static const unsigned char transactions_js[] = {
 #embed "../../Page/transactions.js"
 };
@@ -103,6 +106,7 @@ static const struct cpage_file files[] = {
     {"parts.js", parts_js, sizeof parts_js},
     {"regions.js", regions_js, sizeof regions_js},
     {"signin.js", signin_js, sizeof signin_js},
+    {"token.js", token_js, sizeof token_js},
     {"transactions.js", transactions_js, sizeof transactions_js},
     {"undo.js", undo_js, sizeof undo_js},
     {"values.js", values_js, sizeof values_js},

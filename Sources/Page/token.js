@@ -1,0 +1,131 @@
+// Creates a token. The node draws its secret, and the page shows it once.
+import { hasCode, request, setToken } from "./api.js";
+import { toBase64, typed } from "./bytes.js";
+import { labelled, openDialog, showResult } from "./dialog.js";
+import { html } from "./dom.js";
+import { named } from "./format.js";
+import { button, note, notice } from "./parts.js";
+
+const SECONDS_PER_DAY = 86400;
+const ROLES = [
+  ["", "None: only the rights below"], ["monitor", "Monitor: status and metrics"],
+  ["operator", "Operator: also regions, stores and settings"],
+  ["backup", "Backup: reads all keys in backups"], ["admin", "Admin: everything"],
+];
+const ACTIONS = [["read write", "Read and write"], ["read", "Read"], ["write", "Write"]];
+
+/** @param {string} name @param {string} label @param {string[][]} options */
+function select(name, label, options) {
+  return html("select", { name, "aria-label": label },
+    options.map(([value, text]) => html("option", { value }, text)));
+}
+
+/** The rows of the form that each describe a right. */
+class Rights {
+  list = html("div", { class: "rights" });
+  /** @type {Set<() => object>} */
+  #readers = new Set();
+
+  add() {
+    const actions = select("actions", "Allowed actions", ACTIONS);
+    const space = select("space", "Key space", [["kv", "/v1/kv"], ["raw", "/v1/raw"]]);
+    const prefix = html("input", {
+      name: "prefix", "aria-label": "Prefix", placeholder: "all keys", spellcheck: "false",
+    });
+    const read = () => ({
+      space: space.value, prefix_base64: toBase64(typed(prefix.value)),
+      read: actions.value.includes("read"), write: actions.value.includes("write"),
+    });
+    /** @type {HTMLElement} */
+    const row = html("div", { class: "tools" }, actions, space, prefix, button("Remove", () => {
+      this.#readers.delete(read);
+      row.remove();
+    }));
+    this.#readers.add(read);
+    this.list.append(row);
+    prefix.focus();
+  }
+
+  get values() {
+    return [...this.#readers].map((read) => read());
+  }
+}
+
+/** @param {string} name @param {object} terms */
+async function create(name, terms) {
+  const path = `v1/tokens/${encodeURIComponent(name)}`;
+  try {
+    return await request("PUT", path, {}, terms, { "If-None-Match": "*" });
+  } catch (error) {
+    throw hasCode(error, "precondition_failed")
+      ? new Error("A token with this name exists. Choose another name, or revoke that token.")
+      : error;
+  }
+}
+
+/**
+ * @param {{name: string, secret: string, pending_stores?: string[]}} token
+ * @param {boolean} isFirst
+ */
+function openSecret({ name, secret, pending_stores: pending = [] }, isFirst) {
+  const text = html("code", { class: "value secret" }, secret);
+  // Browsers offer the clipboard only over TLS and loopback. One click selects the text anywhere.
+  /** @type {HTMLButtonElement} */
+  const copy = button("Copy", async () => {
+    copy.textContent = await navigator.clipboard.writeText(secret)
+      .then(() => "Copied", () => "Select it instead");
+  });
+  openDialog({
+    title: `The secret of ${name}`, action: "I have saved it", isOnlyNotice: true,
+    submit: async () => undefined,
+    // The node may have refused a poll that was sent without the token, which ends all polls.
+    closed: () => isFirst && location.reload(),
+    content: [
+      html("div", { class: "tools" }, text, window.isSecureContext && copy),
+      notice("warning", "Save it now. It is never shown again."),
+      isFirst && note("This tab is signed in with it."),
+      pending.length > 0 && note(`No confirmation yet from ${named("store", pending)}.`),
+    ],
+  });
+}
+
+/** @param {boolean} isEnforced whether requests need a token already */
+export function openCreation(isEnforced) {
+  const name = html("input", {
+    name: "name", required: true, spellcheck: "false", autocomplete: "off",
+    pattern: "[A-Za-z0-9][A-Za-z0-9._\\-]{0,63}",
+    title: "Up to 64 letters, digits, dots, dashes and underscores",
+  });
+  const role = select("role", "Role", ROLES);
+  role.value = isEnforced ? "" : "admin";
+  const rights = new Rights();
+  const days = html("input", { name: "days", type: "number", min: 1, placeholder: "never" });
+  const rate = html("input", { name: "rate", type: "number", min: 1, placeholder: "no limit" });
+  openDialog({
+    title: "New token", action: "Create",
+    content: [
+      !isEnforced && notice("warning", "After the first admin token, every client of every node " +
+        "needs a token. This cannot be undone. To keep clients working, first create the token " +
+        "anonymous with the rights that they need."),
+      html("div", { class: "pair" }, labelled("Name", name), labelled("Role", role)),
+      rights.list, html("div", {}, button("Add a right to keys", () => rights.add())),
+      html("div", { class: "pair" },
+        labelled("Expires in (days)", days), labelled("Requests per second and node", rate)),
+    ],
+    submit: async () => {
+      if (!role.value && !rights.values.length) throw new Error("Choose a role, or add a right.");
+      const token = await create(name.value, {
+        role: role.value || undefined, rights: rights.values,
+        ttl_seconds: days.value ? Number(days.value) * SECONDS_PER_DAY : undefined,
+        requests_per_second: rate.value ? Number(rate.value) : undefined,
+      });
+      if (!token.secret) {
+        showResult(`Created ${token.name}. It applies to requests without a token.`);
+        return;
+      }
+      // The secret is shown first, because a browser may refuse to store it.
+      openSecret(token, !isEnforced);
+      if (!isEnforced) setToken(token.secret);
+    },
+  });
+}

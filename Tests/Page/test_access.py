@@ -1,0 +1,58 @@
+"""Creating tokens. Tests/Access signs in with them and revokes one."""
+
+import contextlib
+import http.client
+from urllib.parse import urlsplit
+
+from nodes import until
+
+
+def status_of_put(node, key, secret):
+    with contextlib.closing(http.client.HTTPConnection(urlsplit(node.url).netloc)) as link:
+        fields = {"Authorization": f"Bearer {secret}"} if secret else {}
+        link.request("PUT", f"/v1/kv/{key}", b"1", fields)
+        return link.getresponse().status
+
+
+def begin(page, name):
+    page.click("#tokens button", "New token")
+    page.type("dialog [name=name]", name)
+
+
+def take_secret(page):
+    page.click("dialog button", "Create")
+    page.wait("dialog .secret", "mlt_")
+    [secret] = page.texts("dialog .secret")
+    page.click("dialog button", "I have saved it")
+    page.wait("dialog", [])
+    return secret
+
+
+def test_tokens_are_created_and_their_secrets_shown_once(page, start):
+    node = start()
+    page.open(f"{node.url}/ui/#/access")
+    begin(page, "root")
+    page.wait("dialog .notice", "This cannot be undone")
+    page.run("window.isOldPage = true")
+    admin = take_secret(page)
+    assert [status_of_put(node, "a", secret) for secret in (None, admin)] == [401, 200]
+    until(lambda: not page.run("return window.isOldPage"), "the page is loaded again")
+
+    begin(page, "root")
+    page.click("dialog button", "Create")
+    page.wait("dialog .notice", "Choose a role, or add a right")
+    page.click("dialog button", "Add a right to keys")
+    page.click("dialog button", "Add a right to keys")
+    page.click(".rights button", "Remove")
+    page.type("dialog [name=prefix]", "<b>\\xff/")
+    page.click("dialog button", "Create")
+    page.wait("dialog .notice", "A token with this name exists")
+    page.type("dialog [name=name]", "shop")
+    page.type("dialog [name=days]", "30")
+    page.type("dialog [name=rate]", "500")
+    shop = take_secret(page)
+    assert [status_of_put(node, key, shop) for key in ("%3Cb%3E%FF/1", "a")] == [200, 403]
+    page.wait("#tokens tr:nth-child(2)", "shop–kv<b>\\xff/read, write500 requests/s")
+    assert "Never" not in page.texts("#tokens tr:nth-child(2)")[0]
+    kept = page.run("return document.documentElement.outerHTML + JSON.stringify(sessionStorage)")
+    assert shop not in kept
