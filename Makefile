@@ -164,6 +164,7 @@ else
 	$(SIM) --stores 4 --seconds 3 --seeds $${SEEDS:-60}
 	$(SIM) --stores 6 --seconds 3 --seeds $${SEEDS:-40}
 	$(SIM) --stores 9 --seconds 3 --seeds $${SEEDS:-20}
+	$(SIM) --stores 6 --heat --splits 6 --seconds 10 --seeds $${SEEDS:-10}
 	$(SIM) --watchers 4 --seeds $${SEEDS:-50}
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --seeds $${SEEDS:-50}
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-50}

@@ -30,6 +30,8 @@ package enum MoveCause: String, CaseIterable, Hashable, Sendable {
     case spread
     /// The move evens out how full the stores are.
     case size
+    /// The move takes work off a store that has much more than the others.
+    case heat
     case manual
     /// The move was found half done, after a change of the planner or after a split.
     case resumed

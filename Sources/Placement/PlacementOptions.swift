@@ -1,6 +1,8 @@
 /// What a store is told at its start about placement. A simulation sets the periods shorter than
 /// production does.
 
+internal import Base
+
 package struct PlacementOptions: Hashable, Sendable {
     package var labels: [String: String] = [:]
     /// Set on the store that has founded its cluster with this program. It counts while region 1
@@ -8,6 +10,8 @@ package struct PlacementOptions: Hashable, Sendable {
     package var founding: PlacementSettings?
     /// The pause between two reports of a store. The periods of the planner are multiples of it.
     package var reportPause = Duration.seconds(1)
+    /// The work from which a store may be hot.
+    package var busyStoreWork = Limits.busyStoreWork
     package var mutations = PlacementMutations()
 
     package init() {}

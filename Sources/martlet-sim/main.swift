@@ -30,6 +30,8 @@ struct Run: ParsableCommand {
     var stores: Int?
     @Flag(help: "With --stores: moves are the only disturbance, and no request may fail.")
     var calm = false
+    @Flag(help: "With --stores: leaders and replicas also move because of their load.")
+    var heat = false
     @Option(help: "Failpoints, in the syntax of MARTLET_FAILPOINTS; random by default.")
     var failpoints: String?
     @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
@@ -64,6 +66,7 @@ struct Run: ParsableCommand {
             throw ValidationError("--steady excludes --watchers and --backups")
         }
         guard stores != nil || !calm else { throw ValidationError("--calm needs --stores") }
+        guard stores != nil || !heat else { throw ValidationError("--heat needs --stores") }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
 
@@ -83,6 +86,7 @@ struct Run: ParsableCommand {
             versionedSplits.map { " --versioned-splits \($0)" },
             load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
             backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
+            heat ? " --heat" : nil,
             bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
@@ -95,6 +99,7 @@ struct Run: ParsableCommand {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
             options.nodes = stores ?? nodes
             (options.hasPlacement, options.isCalm) = (stores != nil, calm ? true : nil)
+            options.hasHeat = heat
             (options.isSteady, options.load) = (steady, load)
             options.versionedSplits = versionedSplits.map(Int.init)
             options.splits = splits.map(Int.init)

@@ -15,6 +15,7 @@ final class FakeCluster {
         var capacity: UInt64 = 1 << 40
         /// The space that other programs use.
         var foreignBytes: UInt64 = 0
+        var isDrained = false
     }
 
     var stores: [UInt32: Store] = [:]
@@ -25,6 +26,7 @@ final class FakeCluster {
     /// Regions that do not report.
     var silent: Set<UInt64> = []
     var unlockedBelow: [UInt64: Timestamp] = [:]
+    var rates: [UInt64: CommandRates] = [:]
     var obeys: (MoveOrder) -> Bool = { _ in true }
     /// While true, a write waits for `finishWrite`.
     var holdsWrites = false
@@ -33,6 +35,8 @@ final class FakeCluster {
     private(set) var director: Director
     private(set) var now = Instant.origin
     private(set) var orders: [MoveOrder] = []
+    private(set) var transfers: [(region: UInt64, from: UInt32, to: UInt32)] = []
+    private var leaders: [UInt64: UInt32] = [:]
     private(set) var sent: [(message: PlacementMessage, to: StoreID)] = []
     private(set) var notes: [String] = []
     private(set) var writeCount = 0
@@ -221,9 +225,10 @@ final class FakeCluster {
 
     private func store(_ batch: WriteBatch) { read { try engine.write(batch, sync: true) } }
 
-    private func leader(of id: UInt64) -> UInt32? {
+    func leader(of id: UInt64) -> UInt32? {
         let up = voters(id).filter { stores[$0]?.isUp == true }
-        return 2 * up.count > voters(id).count ? up[Int(id) % up.count] : nil
+        guard 2 * up.count > voters(id).count else { return nil }
+        return up.first { $0 == leaders[id] } ?? up[Int(id) % up.count]
     }
 
     private func emptyReport(of number: UInt32) -> PlacementReport {
@@ -236,6 +241,11 @@ final class FakeCluster {
         )
         report.freeBytes =
             store.capacity - min(store.capacity, own.reduce(store.foreignBytes) { $0 + $1.bytes })
+        let led = rates.filter { leader(of: $0.key) == number }.map { id, rates in
+            HeatReport.Region(GroupID(id), rates, voters: regions[id]?.membership.voters.ids ?? [])
+        }
+        report.heat = HeatReport(of: led, ledBy: StoreID(number))
+        report.heat?.avoidsLeading = store.isDrained
         return report
     }
 
@@ -251,9 +261,13 @@ final class FakeCluster {
         guard let record = regions[id], leader(of: id) == store.number, obeys(order),
             record.region.route == order.route, record.membership.number == order.membershipNumber
         else { return }
+        if rates[id] != nil { leaders[id] = store.number }
         switch order.step {
         case .addLearner(let target): addLearner(to: id, on: target.number)
         case .remove(let replica): change(id, [.remove(replica)])
+        case .lead(let target):
+            leaders[id] = target.number
+            transfers.append((id, store.number, target.number))
         case .promote(let learner, let voter):
             guard stores[learner.store.number]?.isUp == true else { return }
             let removal = voters(id).count > 1 ? voter : nil

@@ -51,8 +51,13 @@ import Transactions
         (report.capacityBytes, report.freeBytes, report.leaderCount) = (3, 4, 5)
         report.regions = [LedRegion(record, term: 6, unlockedBelow: Timestamp(rawValue: 7))]
         (report.replicas, report.latestExpiry) = ([.first: ReplicaID(8)], WallTime(milliseconds: 9))
+        var heat = HeatReport()
+        (heat.busiest, heat.otherWork) = ([.first: CommandRates(reads: 1, writes: 2)], [store: 3])
+        heat.avoidsLeading = true
+        report.heat = heat
         var reply = ReportReply(number: 1, term: 2, time: WallTime(milliseconds: 3))
         let plainReply = reply
+        reply.work = [store: 0, other: 7]
         (reply.isRecorded, reply.unlockedBelow) = (false, Timestamp(rawValue: 4))
         (reply.latestExpiry, reply.leaderCounts) = (
             WallTime(milliseconds: 5), [store: 0, other: 6]
@@ -71,7 +76,7 @@ import Transactions
         ]
         let steps: [MoveOrder.Step] = [
             .addLearner(on: store), .promote(ReplicaID(1), removing: nil),
-            .promote(ReplicaID(1), removing: ReplicaID(2)), .remove(ReplicaID(3)),
+            .promote(ReplicaID(1), removing: ReplicaID(2)), .remove(ReplicaID(3)), .lead(on: store),
         ]
         var all: [PlacementMessage] = [
             .report(report), .reply(reply), .reply(plainReply), .removed([.first: members]),

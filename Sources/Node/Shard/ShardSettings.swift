@@ -17,6 +17,8 @@ package struct ShardSettings: Sendable {
     package var lockTimeToLive = Limits.lockTimeToLive
     /// Commands per second from which a store gives load to other stores.
     package var busyStoreLoad = Limits.busyStoreLoad
+    /// The period over which the load of a region is measured.
+    package var loadWindow = Limits.loadWindow
     /// The regions of one core that may hold an election at the same time.
     package var campaignsAtOnce: Int
     /// The regions of a store above which they sleep early (`RaftGroup.isCrowded`).

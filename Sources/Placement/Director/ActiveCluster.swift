@@ -23,6 +23,7 @@ struct ActiveCluster: Sendable {
     private var isChartOld = true
     private(set) var planner: Planner
     private(set) var moves = Moves()
+    private var heat: HeatRule
     private var bulletin = Bulletin()
     private var latestExpiry = WallTime(milliseconds: 0)
     private var nextTick: Instant
@@ -39,6 +40,7 @@ struct ActiveCluster: Sendable {
         map = ClusterMap(mutations: options.mutations)
         chart = StoreChart(options: options)
         planner = Planner(term: term, options: options)
+        heat = HeatRule(options: options)
         nextTick = now.instant
     }
 
@@ -95,10 +97,15 @@ struct ActiveCluster: Sendable {
     /// Examines the next portion of the map.
     mutating func plan(at now: Instant, into effects: inout [Director.Effect]) {
         if isChartOld { drawChart(at: now) }
-        for region in planner.examine(map, &chart, &moves, hasAllLabels: newLabels.isEmpty, at: now)
-        {
-            advance(region, at: now, into: &effects)
-        }
+        let begun = planner.examine(
+            map, &chart, &moves, hasAllLabels: newLabels.isEmpty, heat: heat, at: now)
+        for region in begun { advance(region, at: now, into: &effects) }
+    }
+
+    private mutating func relieveHotStores(at now: Instant, into effects: inout [Director.Effect]) {
+        let mayMove = map.isComplete && chart.hasHeardAll && newLabels.isEmpty && planner.mayBalance
+        let begun = heat.relieve(map, &chart, &moves, mayMove: mayMove, at: now, into: &effects)
+        for region in begun { advance(region, at: now, into: &effects) }
     }
 
     mutating func move(
@@ -145,6 +152,7 @@ struct ActiveCluster: Sendable {
         planner.watch(chart, at: now.instant)
         if repeating.regions.isEmpty { repeating.regions = moves.regions[...] }
         repeatOrders(at: now.instant, into: &effects)
+        relieveHotStores(at: now.instant, into: &effects)
         // A store should hear from the director even while the log is slow.
         let pause = options.reportPause
         for report in reports.take(where: { now.instant >= $0.arrivedAt + pause }) {
@@ -176,6 +184,7 @@ struct ActiveCluster: Sendable {
                 waiting.regions.append(region)
             }
         }
+        if let new = report.heat { heat.hear(new, from: store, map: map, at: now.instant) }
         var removed: [GroupID: Membership] = [:]
         for (region, replica) in report.replicas {
             guard let membership = map[region]?.record.membership else { continue }
@@ -216,10 +225,9 @@ struct ActiveCluster: Sendable {
         _ region: LedRegion, from store: StoreID, at now: Instant,
         into effects: inout [Director.Effect]
     ) {
-        guard let entry = map.note(region, from: store), moves.follow(entry, at: now) else {
-            return
-        }
-        advance(entry.id, at: now, into: &effects)
+        guard let entry = map.note(region, from: store) else { return }
+        heat.follow(entry)
+        if moves.follow(entry, at: now) { advance(entry.id, at: now, into: &effects) }
     }
 
     private static func tellRemoved(by edits: [MapEdit], into effects: inout [Director.Effect]) {
@@ -247,6 +255,7 @@ struct ActiveCluster: Sendable {
         reply.unlockedBelow = planner.unlockedBelow
         reply.latestExpiry = latestExpiry
         reply.leaderCounts = bulletin.leaderCounts(for: report.store, chart, liveness)
+        reply.work = heat.work(of: reply.leaderCounts.keys + [report.store])
         effects.append(.send(.reply(reply), to: report.store))
     }
 }

@@ -41,6 +41,8 @@ package struct MoveOrder: Hashable, Sendable {
         case promote(ReplicaID, removing: ReplicaID?)
         /// A voter or a learner.
         case remove(ReplicaID)
+        /// The voter on that store becomes the leader.
+        case lead(on: StoreID)
     }
 
     package var route: RegionRoute

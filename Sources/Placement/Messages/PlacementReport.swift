@@ -18,6 +18,8 @@ package struct PlacementReport: Hashable, Sendable {
     package var capacityBytes: UInt64 = 0
     package var freeBytes: UInt64 = 0
     package var leaderCount = 0
+    /// Only in some reports.
+    package var heat: HeatReport?
     /// The regions that the store leads and that have changed, until a reply acknowledges them.
     package var regions: [LedRegion] = []
     /// Some local replicas, in rotation. `PlacementMessage.removed` names the forgotten ones.
@@ -57,6 +59,8 @@ package struct ReportReply: Hashable, Sendable {
     package var latestExpiry = WallTime(milliseconds: 0)
     /// How many regions other stores lead: all that are up, or in a large cluster some in rotation.
     package var leaderCounts: [StoreID: Int] = [:]
+    /// The work of those stores and of the receiver (`HeatMap`); empty while no store is busy.
+    package var work: [StoreID: Int] = [:]
 
     package init(number: UInt64, term: Term, time: WallTime) {
         self.number = number

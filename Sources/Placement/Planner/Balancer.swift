@@ -46,7 +46,7 @@ struct Balancer {
     }
 
     mutating func plan(
-        for region: PlacedRegion, mark: RecentMoves.Mark?, in chart: StoreChart
+        for region: PlacedRegion, mark: RecentMoves.Mark?, in chart: StoreChart, heat: HeatRule
     ) -> Plan? {
         let (record, voters, stores) = (region.entry.record, region.voters, chart.stores)
         guard record.weight > 0, mark != .placedByHand, region.presentVoters == voters.count else {
@@ -58,6 +58,7 @@ struct Balancer {
             let others = voters.filter { $0 != source }
             let crowding = chart.topology.crowding(of: source, among: others)
             let rest = from.fill(withLoad: from.load - min(from.load, record.weight))
+            let isFull = !chart.hasRoom(on: source, for: 0, isRepair: false)
             for (place, target) in targets.enumerated() {
                 work += 1
                 let to = stores[target]
@@ -65,7 +66,8 @@ struct Balancer {
                     chart.topology.crowding(of: target, among: others) <= crowding,
                     !voters.contains(target), mark != .left(to.id), mark != .failed(on: to.id),
                     chart.hasRoom(on: target, for: record.bytes, isRepair: false),
-                    to.fill(withLoad: to.load + record.weight) <= min(rest, 1 << 62) + Self.slack
+                    to.fill(withLoad: to.load + record.weight) <= min(rest, 1 << 62) + Self.slack,
+                    isFull || heat.allows(moving: region.entry, from: from.id, to: to.id)
                 else { continue }
                 if to.incoming + 1 >= Limits.movesPerStore { targets.remove(at: place) }
                 let reason =

@@ -69,7 +69,7 @@ struct Planner: Sendable {
     ///   - hasAllLabels: whether the chart has the labels that the stores have reported.
     mutating func examine(
         _ map: ClusterMap, _ chart: inout StoreChart, _ moves: inout Moves, hasAllLabels: Bool,
-        at now: Instant
+        heat: HeatRule, at now: Instant
     ) -> [GroupID] {
         if cursor == .least { isPassComplete = map.isComplete }
         let mayPlan = map.isComplete && chart.hasHeardAll && hasAllLabels
@@ -94,7 +94,7 @@ struct Planner: Sendable {
                 Self.begin(Move(plan, of: entry, at: now), &chart, &moves, &begun)
             }
         }
-        if gate == .size { balance(content, &chart, &moves, at: now, &begun) }
+        if gate == .size { balance(content, &chart, &moves, heat, at: now, &begun) }
         if moves.count > 0 || !mayPlan { briskPasses = 2 }
         if examined > 0, let end = portion[examined - 1].range.end {
             cursor = end
@@ -105,6 +105,9 @@ struct Planner: Sendable {
         }
         return begun
     }
+
+    /// Whether no move waits that is more urgent than balance.
+    var mayBalance: Bool { last != nil && gate == .size }
 
     private var gate: Urgency { min(current.waiting, last?.waiting ?? .size) }
 
@@ -122,7 +125,7 @@ struct Planner: Sendable {
     /// go to the same new store.
     private mutating func balance(
         _ regions: [PlacedRegion], _ chart: inout StoreChart, _ moves: inout Moves,
-        at now: Instant, _ begun: inout [GroupID]
+        _ heat: HeatRule, at now: Instant, _ begun: inout [GroupID]
     ) {
         guard var balancer = Balancer(chart) else { return }
         for index in regions.indices.shuffled(using: &generator) {
@@ -130,7 +133,9 @@ struct Planner: Sendable {
             else { return }
             let region = regions[index]
             let mark = moves.recent.mark(of: region.entry.id, at: now)
-            guard let plan = balancer.plan(for: region, mark: mark, in: chart) else { continue }
+            guard let plan = balancer.plan(for: region, mark: mark, in: chart, heat: heat) else {
+                continue
+            }
             Self.begin(Move(plan, of: region.entry, at: now), &chart, &moves, &begun)
         }
     }

@@ -26,6 +26,7 @@ extension PlacementReport {
             }
             bytes.appendField(9, varint: latestExpiry.milliseconds)
             if let address { bytes.appendField(10, text: address) }
+            heat?.append(100, to: &bytes)
         }
     }
 
@@ -46,6 +47,7 @@ extension PlacementReport {
                 replicas[GroupID(group)] = ReplicaID(replica)
             case 9: latestExpiry = WallTime(milliseconds: try reader.varint(field))
             case 10: address = try reader.text(field)
+            case 100: heat = try HeatReport(reading: reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -83,6 +85,7 @@ extension ReportReply {
             for (store, count) in leaderCounts.sorted(by: { $0.key < $1.key }) {
                 bytes.appendPair(7, UInt64(store.number), UInt64(clamping: count))
             }
+            bytes.appendField(100, work: work)
         }
     }
 
@@ -101,6 +104,7 @@ extension ReportReply {
             case 7:
                 let (store, count) = try reader.pair(field)
                 leaderCounts[StoreID(UInt32(clamping: store))] = Int(UInt32(clamping: count))
+            case 100: try reader.work(field, into: &work)
             default: try reader.skip(field)
             }
         }

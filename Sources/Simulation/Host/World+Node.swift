@@ -29,6 +29,11 @@ extension World {
             settings.placement = placement.options(ofNode: node.id, isFounder: isFounder)
             settings.placement.mutations = options.plannerMutations
             settings.sweepPause = min(settings.sweepPause, placement.reportPause * 4)
+            if options.hasHeat {
+                settings.loadWindow = placement.reportPause * 2 * Limits.pausesPerHeatRound
+                settings.leaderTenure = placement.reportPause * Limits.pausesUntilTransfer
+                settings.placement.busyStoreWork = 1
+            }
         }
         // Five regions stand for thousands.
         if options.script == nil, options.seed.isMultiple(of: 3) {

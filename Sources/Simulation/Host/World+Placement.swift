@@ -30,7 +30,11 @@ extension World {
         case .keep(let state): schedule(.keep(state), on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
         case .answer(let number, let answer): answered(number, answer)
-        case .note: break  // the trace has it
+        case .note(let note):
+            if note.event == "leader_moved" { tally.countChange("led by a cooler store") }
+            if note.event == "move_finished", note.text.split(separator: " ").contains("load,") {
+                tally.countChange("moved for heat")
+            }
         }
     }
 

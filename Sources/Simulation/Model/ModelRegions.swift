@@ -39,6 +39,8 @@ struct ModelRegions: Sendable {
 
     func index(of region: GroupID) -> Int { region == .first ? count : Int(region.number) - 2 }
 
+    func id(of index: Int) -> GroupID { index == count ? .first : GroupID(UInt64(index) + 2) }
+
     func bytes(of index: Int) -> UInt64 { index == count ? 0 : UInt64(mebibytes[index]) << 20 }
 
     func end(of index: Int) -> Key? {
@@ -49,11 +51,10 @@ struct ModelRegions: Sendable {
     }
 
     func record(_ index: Int) -> MapRecord {
-        let id = index == count ? GroupID.first : GroupID(UInt64(index) + 2)
         let range = KeyRange(
             start: index > 0 ? end(of: index - 1) ?? .least : .least, end: end(of: index))
         return MapRecord(
-            RegionDescriptor(route: RegionRoute(region: id, epoch: 2), range: range),
+            RegionDescriptor(route: RegionRoute(region: id(of: index), epoch: 2), range: range),
             membership: self[index], bytes: bytes(of: index))
     }
 

@@ -19,6 +19,8 @@ package struct PlacementModel {
         case loseZone = "lose-zone"
         /// Every second store has twice the capacity.
         case mixCapacities = "mix-capacities"
+        /// A tenth of the stores leads half of the busy regions.
+        case skewLoad = "skew-load"
     }
 
     package struct Result: Sendable {
@@ -33,6 +35,9 @@ package struct PlacementModel {
         package var emptiestPercent: UInt64 = 0
         /// The regions that end without three voters in three zones, or with one on a lost store.
         package var misplaced = 0
+        package var transfers = 0
+        /// The work of the busiest store in percent of the mean, at the start and at the end.
+        package var hottestPercents: [Int] = []
         package var steps = 0
         /// The steps that took more than `PlacementModel.stepTarget`.
         package var slowSteps = 0
@@ -50,6 +55,7 @@ package struct PlacementModel {
     private static let capacityPerReplica: UInt64 = 3 << 29
 
     private var regions: ModelRegions
+    private var heat = ModelHeat()
     /// By the number of the store; 0 for one that is lost or does not exist.
     private var capacities: [UInt64]
     private var bytes: [UInt64]
@@ -76,11 +82,12 @@ package struct PlacementModel {
         let old = stores - stores % ModelRegions.zones
         let all = old + (change == .addStores ? max(1, old / 10) : 0)
         regions = ModelRegions(count: count, stores: old, generator: &generator)
+        if change == .skewLoad { heat = ModelHeat(regions, stores: old, generator: &generator) }
         let capacity = Self.capacityPerReplica * UInt64(count * ModelRegions.replicas / old + 1)
         capacities = (0...all).map { store in
             switch change {
             case _ where store == 0: 0
-            case .addStores: capacity
+            case .addStores, .skewLoad: capacity
             case .loseStore: store == old ? 0 : capacity
             case .loseZone: store % ModelRegions.zones == 0 ? 0 : capacity
             case .mixCapacities: capacity << ((store - 1) / ModelRegions.zones % 2)
@@ -127,11 +134,14 @@ package struct PlacementModel {
         try step(.surroundingsChanged)
         let portions = regions.count / Limits.recordsPerStep + 1
         let loaded = portions / 10 + 2
-        let quiet = Duration.seconds(10) + Self.slice * 2 * portions
+        noteHottest()
+        let patience = heat.leaders.isEmpty ? 0 : Limits.pausesUntilHeatMove
+        let quiet = Duration.seconds(10 + patience * 2) + Self.slice * 2 * portions
         for slice in 0..<Self.slicesMax where now.since(lastOrderAt) < quiet {
             if slice == loaded { try reportAllRegions() }
             try runSlice(slice)
         }
+        noteHottest()
         let fills = zip(shares, bytes).filter { $0.0 > 0 }.map { $1 * 100 / $0 }
         (result.fullestPercent, result.emptiestPercent) = (fills.max() ?? 0, fills.min() ?? 0)
         result.misplaced = (0..<regions.count).count { index in
@@ -140,6 +150,11 @@ package struct PlacementModel {
             return stores.count != ModelRegions.replicas || zones.count != stores.count
         }
         return result
+    }
+
+    private mutating func noteHottest() {
+        guard let percent = heat.hottestPercent(regions, stores: bytes.count - 1) else { return }
+        result.hottestPercents.append(percent)
     }
 
     private var shares: [UInt64] {
@@ -152,7 +167,8 @@ package struct PlacementModel {
     private mutating func runSlice(_ slice: Int) throws(StorageError) {
         let first = slice % Self.slicesPerReport
         for store in stride(from: first, to: capacities.count, by: Self.slicesPerReport) {
-            try report([], from: store)
+            let isHeatDue = (slice / Self.slicesPerReport + store) % Limits.pausesPerHeatRound == 0
+            try report([], from: store, heat: isHeatDue ? heat.report(of: store, regions) : nil)
         }
         var changed: [Int: [Int]] = [:]
         for order in orders {
@@ -196,7 +212,7 @@ package struct PlacementModel {
     private func leader(of index: Int) -> Int {
         let stores = regions[index].voters.ids.map { Int($0.store.number) }
         let running = stores.filter { capacities[$0] > 0 }
-        return running[index % running.count]
+        return running.first { $0 == heat.leaders[index] } ?? running[index % running.count]
     }
 
     /// What the stores do in a new term of region 1.
@@ -212,10 +228,13 @@ package struct PlacementModel {
         for (store, rest) in led.enumerated() { try report(rest, from: store) }
     }
 
-    private mutating func report(_ indexes: [Int], from store: Int) throws(StorageError) {
+    private mutating func report(_ indexes: [Int], from store: Int, heat: HeatReport? = nil)
+        throws(StorageError)
+    {
         guard capacities[store] > 0 else { return }
         var report = PlacementReport(number: UInt64(result.steps))
         (report.revision, report.labels) = (.max, Self.labels(of: store))
+        report.heat = heat
         report.capacityBytes = capacities[store]
         report.freeBytes = capacities[store] - min(capacities[store], bytes[store])
         report.regions = indexes.map {
@@ -243,6 +262,10 @@ package struct PlacementModel {
             voters.append(learner)
             removed = voter
         case .remove(let replica): removed = replica
+        case .lead(let store):
+            heat.transfer(index, to: Int(store.number))
+            result.transfers += 1
+            return index
         }
         if let store = removed?.store.number {
             bytes[Int(store)] -= regions.bytes(of: index)
@@ -251,19 +274,27 @@ package struct PlacementModel {
         regions[index] = Membership(
             voters: voters.filter { $0 != removed }, learners: learners.filter { $0 != removed },
             number: old.nextNumber)
+        heat.transfer(index, to: leader(of: index))
         if index == regions.count { surroundings.system = regions[index] }
         return index
     }
 }
 
 extension PlacementModel.Result: CustomStringConvertible {
-    /// Whether all regions are in place, with at most 1.2 times the least traffic.
+    /// Whether all regions are in place, with at most 1.2 times the least traffic, or under
+    /// load with at most 1.3 times the mean work.
     package var isGood: Bool {
-        misplaced == 0 && movesBack == 0 && movedBytes <= leastBytes / 5 * 6
+        misplaced == 0 && movesBack == 0
+            && hottestPercents.last.map { $0 <= 130 } ?? (movedBytes <= leastBytes / 5 * 6)
     }
 
     package var description: String {
-        "\(moves) moves, \(movedBytes / max(1, leastBytes / 100)) % of the least bytes, "
+        let hottest = hottestPercents.map { "\($0) %" }.joined(separator: ", then ")
+        let cost =
+            hottestPercents.isEmpty
+            ? "\(movedBytes / max(1, leastBytes / 100)) % of the least bytes"
+            : "\(transfers) transfers, the busiest store at \(hottest) of the mean"
+        return "\(moves) moves, \(cost), "
             + "\(movesBack) back, \(misplaced) regions misplaced; stores end at "
             + "\(emptiestPercent) to \(fullestPercent) % of their shares; \(steps) steps in "
             + "\(allSteps.text), \(slowSteps) above \(PlacementModel.stepTarget.text), "

@@ -13,6 +13,8 @@ package struct WorldOptions: Sendable {
     package var hasPlacement = false
     /// Whether moves are the only disturbance of such a world; nil: drawn.
     package var isCalm: Bool?
+    /// Whether any load of such a world is enough for the planner to even it out.
+    package var hasHeat = false
     /// Whether it is a steady world, which ignores the duration and the shape.
     package var isSteady = false
     /// The only load of a steady world; nil: the seed selects three.
@@ -83,6 +85,7 @@ package struct WorldOptions: Sendable {
         }
         if shape == nil, hasPlacement {
             drawn.drawPlacement(on: nodes, isCalm: isCalm, from: &ofSplits)
+            if hasHeat { drawn.placement?.balances = true }
         }
         if !drawn.splits.keys.isEmpty || drawn.placement != nil {
             // As in production, a single count must not exceed the limit.

@@ -13,6 +13,7 @@ package enum MoveStep: Hashable, Sendable {
     case change([MembershipChange])
     /// This leader has to leave, so another voter carries out the order.
     case handOver
+    case transfer(to: ReplicaID)
     case wait
 
     /// - Parameter responsive: the members that are alive and have nearly all entries.
@@ -36,6 +37,10 @@ package enum MoveStep: Hashable, Sendable {
             // The only voter has no store to hand over to yet.
             leaving = membership.voters.ids == [own] ? nil : voter
         case .remove(let member): leaving = member
+        case .lead(let store):
+            let voter = responsive.first { $0.store == store && membership.isVoter($0) }
+            self = voter.map { .transfer(to: $0) } ?? .wait
+            return
         }
         guard leaving != own else {
             self = .handOver

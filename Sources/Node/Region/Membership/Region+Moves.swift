@@ -60,6 +60,7 @@ extension Region {
                 return
             }
             begin(nil, .transfer(target), at: now, on: &shard)
+        case .transfer(let target): handOver(forHeatTo: target, at: now, on: &shard)
         case .wait: break
         }
     }

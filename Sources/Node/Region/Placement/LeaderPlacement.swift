@@ -2,9 +2,11 @@
 ///
 /// A leader stays for a tenure after each move, so that measurements include the move. A busy store
 /// gives a region to a much less busy one. It splits a region that has too much load to be moved as
-/// a whole. A replica stays on its core, so load moves between cores only by a split.
+/// a whole. In an active cluster the planner decides on such transfers (`HeatRule`), because it also
+/// knows the work of followers. A replica stays on its core, so load moves between cores only by a split.
 package import Base
 package import Commands
+internal import Placement
 package import Raft
 package import Replication
 
@@ -30,7 +32,7 @@ package struct LeaderPlacement: Sendable {
     package mutating func record(_ command: Command) { load.record(command) }
 
     package mutating func endWindowWhenDue(at now: Instant, settings: ShardSettings) {
-        load.endWindowWhenDue(at: now, busyRate: settings.busyStoreLoad)
+        load.endWindowWhenDue(at: now, after: settings.loadWindow, busyRate: settings.busyStoreLoad)
     }
 
     /// The region has other keys now.
@@ -51,7 +53,16 @@ package struct LeaderPlacement: Sendable {
 
     /// Whether a move for the sake of the leader counts would not overload that store.
     package func fits(on store: StoreID, _ loads: StoreLoads, settings: ShardSettings) -> Bool {
-        !isBusy(settings) || loads.isImproved(byMoving: load.rate, to: store)
+        guard let own = loads.ownWork else {
+            return !isBusy(settings) || loads.isImproved(byMoving: load.rate, to: store)
+        }
+        return !changesWork(loads)
+            || loads.work[store] ?? own <= own - load.rates.leaderWork * 3 / 2
+    }
+
+    /// Whether the planner may have placed this leader, even if the load has halved since.
+    func changesWork(_ loads: StoreLoads) -> Bool {
+        loads.ownWork.map { load.rates.leaderWork > $0 / (2 * Limits.transferWorkShare) } ?? false
     }
 
     /// What takes load off this store; nil if it is not much busier than one of these voters.
@@ -64,7 +75,9 @@ package struct LeaderPlacement: Sendable {
         guard loads.own >= settings.busyStoreLoad, let target, loads.exceeds(target.store) else {
             return nil
         }
-        if loads.isImproved(byMoving: load.rate, to: target.store) { return .transfer(to: target) }
+        if loads.isImproved(byMoving: load.rate, to: target.store) {
+            return loads.ownWork == nil ? .transfer(to: target) : nil
+        }
         return load.splitKey.map { .split(at: $0, onto: nil) }
     }
 

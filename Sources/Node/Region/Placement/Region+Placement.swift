@@ -1,6 +1,7 @@
 /// Moves the leader of a region when a sweep visits it: off a store that leaves, for equal counts,
 /// and as its `LeaderPlacement` decides.
 internal import Base
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -60,10 +61,32 @@ extension Region {
                 && placement.fits(on: $0.id.store, shard.store.loads, settings: settings)
         }
         guard let target = raft.leastLoaded(of: targets, counts) else { return false }
+        if placement.changesWork(shard.store.loads) {
+            guard shard.store.loads.settledAt <= now.instant else { return false }
+            // The second reply from now has the work after this transfer.
+            shard.store.loads.settledAt = now.instant + settings.placement.reportPause * 3
+        }
         if transferWhenAwake(to: target, at: now, on: &shard) {
             shard.counters.leadersBalanced += 1
         }
         return true
+    }
+
+    /// Carries out the planner's order to give the leadership to a cooler store.
+    mutating func handOver(forHeatTo target: ReplicaID, at now: Now, on shard: inout ShardState) {
+        guard canChange, placement.mayMove(at: now.instant, settings: settings),
+            replica?.raft.healthyVoters(at: now.instant).contains(where: { $0.id == target })
+                == true,
+            transferWhenAwake(to: target, at: now, on: &shard)
+        else { return }
+        shard.counters.leadersBalanced += 1
+    }
+
+    /// The load of this region, if this store leads it and it has any.
+    var heat: HeatReport.Region? {
+        guard isServing, placement.load.rate > 0, let voters = replica?.raft.membership.voters.ids
+        else { return nil }
+        return HeatReport.Region(group, placement.load.rates, voters: voters)
     }
 
     /// Gives load to a much less busy store, or else to a much less busy core.

@@ -145,6 +145,11 @@ extension Shard {
         report.capacityBytes = state.disk?.space.capacityBytes ?? 0
         report.freeBytes = state.disk?.space.freeBytes ?? 0
         report.leaderCount = placement.reporter.leaderCount
+        let pause = settings.placement.reportPause
+        if let ownStore {
+            report.heat = placement.heat.takeDue(of: ownStore, pause: pause, at: now.instant)
+        }
+        report.heat?.avoidsLeading = state.store.demands.avoidsLeading
         report.latestExpiry = state.store.demands.latestExpiry
         report.regions = placement.reporter.begin(report.number, to: target, at: now.instant)
         if rules.namesReplicasInReports { report.replicas = replicasToName() }
@@ -169,6 +174,7 @@ extension Shard {
         state.store.unlockedBelow = max(state.store.unlockedBelow, unlocked)
         state.store.demands.latestExpiry = max(state.store.demands.latestExpiry, reply.latestExpiry)
         placement.leaderCounts.merge(reply.leaderCounts) { $1 }
+        state.store.loads.hear(work: reply.work, as: ownStore)
     }
 
     private mutating func sendCalls(at now: Now) {

@@ -17,6 +17,7 @@ struct StorePlacement: Sendable {
     var register: ReplicaRegister
     var contact: ClusterContact
     var reporter: Reporter
+    var heat = HeatReporter()
     var calls: AdminCalls
     var lookups = RecentLookups()
     /// Present while this store leads region 1.

@@ -86,6 +86,9 @@ extension Shard {
             sweep.findings.latestExpiry, min(record.expired, record.lastExpiry))
         let isServing = table.regions[slot].isServing
         if isServing { sweep.findings.load += table.regions[slot].placement.load.rate }
+        if demands.isPlaced, let heat = table.regions[slot].heat {
+            sweep.findings.heat.append(heat)
+        }
         // These wait for a time to pass, which is no step of the region.
         let waits =
             !table.regions[slot].placement.load.isIdle

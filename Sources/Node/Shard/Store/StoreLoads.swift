@@ -9,10 +9,20 @@ package struct StoreLoads: Sendable {
     package var others: [StoreID: UInt64] = [:]
     /// The parts of `own` on the cores of this store.
     package var cores: [UInt64] = []
+    /// The work of this store and of others according to the planner; nil and empty unless the
+    /// cluster is active and busy.
+    package var ownWork: Int?
+    package var work: [StoreID: Int] = [:]
     /// No load is moved before this time, so that measurements include the last move.
     var settledAt = Instant.origin
 
     package init() {}
+
+    /// In a large cluster, each reply of the planner names only some stores.
+    mutating func hear(work new: [StoreID: Int], as store: StoreID?) {
+        if new.isEmpty { work = [:] } else { work.merge(new) { $1 } }
+        ownWork = store.flatMap { work[$0] }
+    }
 
     func exceeds(_ store: StoreID) -> Bool { Self.exceeds(own, others[store] ?? 0) }
 

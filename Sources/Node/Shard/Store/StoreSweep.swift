@@ -2,6 +2,7 @@
 /// them. `Shard+Store.swift` directs the rounds, and `Shard+Sweep.swift` visits the regions.
 internal import Base
 internal import DequeModule
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Transactions
@@ -64,6 +65,8 @@ struct SweepFindings: Sendable {
     var leadingCount = 0
     /// The commands per second in the regions that this store leads.
     var load: UInt64 = 0
+    /// The regions that have this load, in an active cluster.
+    var heat: [HeatReport.Region] = []
     /// The leaving stores that a region may still have as a member.
     var remaining: Set<StoreID> = []
     var slowSince: Instant?
@@ -85,6 +88,7 @@ struct SweepFindings: Sendable {
         term = max(term, other.term)
         leadingCount += other.leadingCount
         load += other.load
+        heat += other.heat
         remaining.formUnion(other.remaining)
         slowSince = [slowSince, other.slowSince].compactMap { $0 }.min()
         isBusy = isBusy || other.isBusy

@@ -41,6 +41,18 @@ import Testing
         #expect(!placement.fits(on: StoreID(3), loads, settings: settings))
     }
 
+    @Test mutating func thePlannerTransfersForLoadAndEqualCountsDoNotUndoThat() {
+        let (own, other) = (StoreID(1), StoreID(3))
+        // The leadership of this region is a work of 300.
+        for (work, fits) in [
+            ([2_000, 1_500], true), ([2_000, 1_600], false), ([30_000, 40_000], true),
+        ] {
+            (loads.ownWork, loads.work) = (work[0], [own: work[0], other: work[1]])
+            #expect(placement.fits(on: other, loads, settings: settings) == fits)
+        }
+        #expect(relief(own: 400, others: 0) == nil)
+    }
+
     @Test mutating func aBusyCoreSplitsOntoAnIdleOne() {
         loads.cores = [100, 0]
         #expect(placement.relief(ofCore: 1, loads, settings: settings) == nil)
