@@ -7,100 +7,38 @@ result is the work of each store. Each figure is the median of the attempts.
 """
 
 import argparse
-import collections
 import concurrent.futures
 import contextlib
 import itertools
-import json
 import os
 import random
 import statistics
-import subprocess
-import tempfile
 import time
-from pathlib import Path
 
-from cluster import MIB, PROGRAM, Client, require
+from cluster import MIB, Client, require
+from heat import measure_heat
 from loads import KEYS_PER_REGION, Ballast
-from stores import OPTIONS, Cluster, is_system, voters
+from measuring import (
+    VALUE_BYTES,
+    WARMUP_SECONDS,
+    cpu_during,
+    generate,
+    generate_everywhere,
+    medians,
+    print_table,
+    running,
+    spread_leaders,
+    write_bench_keys,
+)
+from stores import is_system, voters
+from threads import measure_threads
 
+PARTS = ("work", "capacity", "costs", "threads", "heat")
 SIZES = (3, 6, 9)
-VALUE_BYTES = 1024
-WARMUP_SECONDS = 1
 # Idle regions sleep after three seconds.
 SLEEP_SECONDS = 4
 # A store that refuses a write this long after its last move is full.
 FULL_SECONDS = 3
-
-
-@contextlib.contextmanager
-def running(region_size="1GiB"):
-    with tempfile.TemporaryDirectory(prefix="martlet-") as folder:
-        with contextlib.closing(Cluster(Path(folder))) as cluster:
-            cluster.options = [*OPTIONS, "--region-size", region_size]
-            yield cluster
-
-
-def print_table(titles, rows):
-    print("\n| " + " | ".join(titles) + " |\n|---|" + "---:|" * (len(titles) - 1))
-    for cells in rows:
-        print("| " + " | ".join(map(str, cells)) + " |", flush=True)
-
-
-def medians(attempts):
-    """The median of each position in equally long lists."""
-    return [statistics.median(column) for column in zip(*attempts, strict=True)]
-
-
-def generate(url, seconds, *options):
-    """Runs `martlet bench`, and returns its result. No request may fail."""
-    command = [PROGRAM, "bench", url, "--duration", f"{seconds}s", "--json", *map(str, options)]
-    run = subprocess.run(command, capture_output=True, text=True, env={}, timeout=seconds + 600)
-    require(run.returncode == 0, f"martlet bench: {run.stderr}{run.stdout}")
-    result = json.loads(run.stdout)
-    require(result["count"] and not result["errors"], f"martlet bench: {run.stdout}")
-    return result
-
-
-def generate_everywhere(cluster, seconds, rate, *options):
-    """Divides a mixed load of reads and writes equally among all nodes."""
-
-    def run(node):
-        share = ["--rate", rate // len(cluster.nodes), "--seed", node.id, "--connections", 16]
-        shape = ["--workload", "mixed", "--warmup", f"{WARMUP_SECONDS}s"]
-        return generate(node.url, seconds, *share, *shape, *options)
-
-    with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:
-        return list(pool.map(run, cluster.nodes))
-
-
-def cpu_during(nodes, action):
-    """Returns the result of an action, and the CPU seconds of each node."""
-    before = [node.cpu_seconds() for node in nodes]
-    result = action()
-    return result, [node.cpu_seconds() - then for node, then in zip(nodes, before, strict=True)]
-
-
-def write_bench_keys(cluster, count):
-    """Writes the keys of `martlet bench`, with values that compression hardly shrinks."""
-    for first in range(0, count, 500):
-        ops = [
-            {"op": "put", "key": f"bench:{number:010}", "value": os.urandom(VALUE_BYTES // 2).hex()}
-            for number in range(first, min(first + 500, count))
-        ]
-        results = cluster.succeed("POST", "/v1/raw/batch", {"ops": ops})["results"]
-        require(all(each["ok"] for each in results), str(results)[:400])
-
-
-def spread_leaders(cluster):
-    """Does at once what the cluster does within about a minute."""
-    counts = collections.Counter()
-    for region in cluster.regions():
-        leader = region.get("leader_store_id")
-        chosen = min(voters(region), key=lambda number: (counts[number], number != leader))
-        counts[chosen] += 1
-        if chosen != leader:
-            cluster.command("transfer-leader", chosen, "--region", region["region_id"])
 
 
 def wait_for_even_leaders(cluster):
@@ -281,7 +219,7 @@ def measure_costs(options):
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--quick", action="store_true", help="about three minutes, one attempt")
-    parser.add_argument("--only", nargs="+", choices=["work", "capacity", "costs"])
+    parser.add_argument("--only", nargs="+", choices=PARTS)
     quick = parser.parse_known_args()[0].quick
     for name, default, short, text in (
         ("attempts", 3, 1, "the attempts of each measurement"),
@@ -289,6 +227,7 @@ def parse_options():
         ("regions", 90, 90, "the regions of the growing cluster"),
         ("mebibytes", 300, 90, "the data of the growing cluster"),
         ("rate", 2000, 2000, "the requests per second over all nodes"),
+        ("heat-rate", 1200, 1200, "the same for the skewed load"),
         ("capacity", 128, 32, "the MiB of each store that is filled"),
         ("move-mebibytes", 12, 8, "the size of a region that is moved, at most 15"),
     ):
@@ -298,13 +237,14 @@ def parse_options():
 
 def main():
     options = parse_options()
-    parts = options.only or ["work", "capacity", "costs"]
-    print(
-        f"Three copies, {options.regions} regions, {options.mebibytes} MiB, {options.rate:,} "
-        f"requests/s; {options.attempts} × {options.seconds} s on {os.cpu_count()} cores."
-        + (" The leaders were spread by hand." if options.quick else ""),
-        flush=True,
-    )
+    parts = options.only or [part for part in PARTS if part != "heat" or not options.quick]
+    if {"work", "capacity", "costs"} & set(parts):
+        print(
+            f"Three copies, {options.regions} regions, {options.mebibytes} MiB, {options.rate:,} "
+            f"requests/s; {options.attempts} × {options.seconds} s on {os.cpu_count()} cores."
+            + (" The leaders were spread by hand." if options.quick else ""),
+            flush=True,
+        )
     rows = measure_work(options) if "work" in parts else []
     try:
         rows += measure_capacity(options) if "capacity" in parts else []
@@ -313,6 +253,10 @@ def main():
             print_table(["stores", *map(str, SIZES), "targets for 6 and 9"], rows)
     if "costs" in parts:
         measure_costs(options)
+    if "threads" in parts:
+        measure_threads(options)
+    if "heat" in parts:
+        measure_heat(options)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,87 @@
+"""What the measurements of `make bench-scaling` share: a cluster, its load, and tables."""
+
+import collections
+import concurrent.futures
+import contextlib
+import json
+import os
+import statistics
+import subprocess
+import tempfile
+from pathlib import Path
+
+from cluster import PROGRAM, require
+from stores import OPTIONS, Cluster, voters
+
+VALUE_BYTES = 1024
+WARMUP_SECONDS = 1
+
+
+@contextlib.contextmanager
+def running(region_size="1GiB"):
+    with tempfile.TemporaryDirectory(prefix="martlet-") as folder:
+        with contextlib.closing(Cluster(Path(folder))) as cluster:
+            cluster.options = [*OPTIONS, "--region-size", region_size]
+            yield cluster
+
+
+def print_table(titles, rows):
+    print("\n| " + " | ".join(titles) + " |\n|---|" + "---:|" * (len(titles) - 1))
+    for cells in rows:
+        print("| " + " | ".join(map(str, cells)) + " |", flush=True)
+
+
+def medians(attempts):
+    """The median of each position in equally long lists."""
+    return [statistics.median(column) for column in zip(*attempts, strict=True)]
+
+
+def generate(url, seconds, *options):
+    """Runs `martlet bench`, and returns its result. No request may fail."""
+    command = [PROGRAM, "bench", url, "--duration", f"{seconds}s", "--json", *map(str, options)]
+    run = subprocess.run(command, capture_output=True, text=True, env={}, timeout=seconds + 600)
+    require(run.returncode == 0, f"martlet bench: {run.stderr}{run.stdout}")
+    result = json.loads(run.stdout)
+    require(result["count"] and not result["errors"], f"martlet bench: {run.stdout}")
+    return result
+
+
+def generate_everywhere(cluster, seconds, rate, *options):
+    """Divides a mixed load of reads and writes equally among all nodes."""
+
+    def run(node):
+        share = ["--rate", rate // len(cluster.nodes), "--seed", node.id, "--connections", 16]
+        shape = ["--workload", "mixed", "--warmup", f"{WARMUP_SECONDS}s"]
+        return generate(node.url, seconds, *share, *shape, *options)
+
+    with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:
+        return list(pool.map(run, cluster.nodes))
+
+
+def cpu_during(nodes, action):
+    """Returns the result of an action, and the CPU seconds of each node."""
+    before = [node.cpu_seconds() for node in nodes]
+    result = action()
+    return result, [node.cpu_seconds() - then for node, then in zip(nodes, before, strict=True)]
+
+
+def write_bench_keys(cluster, count):
+    """Writes the keys of `martlet bench`, with values that compression hardly shrinks."""
+    for first in range(0, count, 500):
+        ops = [
+            {"op": "put", "key": f"bench:{number:010}", "value": os.urandom(VALUE_BYTES // 2).hex()}
+            for number in range(first, min(first + 500, count))
+        ]
+        results = cluster.succeed("POST", "/v1/raw/batch", {"ops": ops})["results"]
+        require(all(each["ok"] for each in results), str(results)[:400])
+
+
+def spread_leaders(cluster):
+    """Does at once what the cluster does within about a minute."""
+    counts = collections.Counter()
+    for region in cluster.regions():
+        leader = region.get("leader_store_id")
+        chosen = min(voters(region), key=lambda number: (counts[number], number != leader))
+        counts[chosen] += 1
+        if chosen != leader:
+            cluster.command("transfer-leader", chosen, "--region", region["region_id"])
