@@ -11,7 +11,8 @@ ifndef SIDE_BY_SIDE
 .NOTPARALLEL:
 endif
 .PHONY: help run build install deb test test-swift test-engines tidy lint fix sim soak mutants \
-    bench fuzz openapi man docker ci setup setup-test test-three-nodes endurance
+    bench bench-docs bench-commits bench-regions fuzz openapi man docker ci setup setup-test \
+    test-three-nodes endurance
 
 SWIFT_VERSION := 6.3
 # The commit, for /v1/status. A tarball that is unpacked inside another repository has no commit,
@@ -195,16 +196,20 @@ man: $(PROGRAM) ## write the manual page, .build/martlet.1
 	@command -v python3 >/dev/null || .ci/packages python3
 	.ci/manual-page $(PROGRAM) > .build/martlet.1
 
-bench: build ## compare with etcd, Redis + Webdis and nghttpd (ROUNDS=5 SECONDS=10)
+bench: $(if $(MARTLET_BINARY),,build) ## compare with etcd, Redis and nghttpd; ROUNDS=5 SECONDS=2
 	-@.ci/packages $(BENCH_PACKAGES)
-	python3 Tests/Bench/bench.py
-	python3 Tests/Bench/tls.py
-	python3 Tests/Bench/cluster.py
-	python3 Tests/Bench/versions.py
-	python3 Tests/Bench/commits.py
-	python3 Tests/Bench/across.py
-	python3 Tests/Bench/regions.py
-	python3 Tests/Bench/failover.py
+	python3 -B Tests/Bench/run.py $(PARTS)
+
+bench-docs: ## write the results of the last make bench into the manual
+	python3 -B Tests/Bench/publish.py
+
+bench-commits: $(if $(MARTLET_BINARY),,build) ## measure large transactions and lost coordinators
+	@.ci/packages python3 wrk
+	python3 -B Tests/Bench/commits.py
+
+bench-regions: $(if $(MARTLET_BINARY),,build) ## measure splits, and up to 10,000 regions
+	@.ci/packages python3 wrk
+	python3 -B Tests/Bench/regions.py
 
 VERSION = $(shell sed -n 's/.*static let version = "\(.*\)".*/\1/p' \
     Sources/martlet/VersionCommand.swift)

@@ -1,6 +1,6 @@
 # What many regions cost: three nodes with 50 regions beside three with one, and beside etcd.
 #
-#   ROUNDS=3 SECONDS=2 python3 Tests/Bench/across.py
+#   make bench PARTS=across
 #   ONLY=across,latency python3 Tests/Bench/across.py    some of: across, within, put, raw, latency
 #
 # MARTLET_BINARY selects the program and BENCH_PORT the first of 200 ports. The 64 connections are
@@ -19,7 +19,8 @@ import cluster
 import load
 import peers
 import results
-from peers import JSON, KEYS, VALUE, Client, Request, b64, key
+import spaces
+from peers import KEYS, VALUE, Client, Request, key
 
 REGIONS = int(os.environ.get("REGIONS", "50"))  # for each of the two key spaces
 ONE, MANY, ETCD = "one region", f"{REGIONS} regions", "etcd"
@@ -41,37 +42,13 @@ METRICS = {
 COUNTS = [*METRICS, "write calls", "thread switches"]
 
 
-def partner(kind, index):
-    return index ^ 1 if kind == "within" else (index + KEYS // 2) % KEYS
-
-
-def martlet_request(kind):
-    def transaction(index):
-        keys = key(index), key(partner(kind, index))
-        return json.dumps({
-            "compare": [{"key": k, "exists": True} for k in keys],
-            "then": [{"op": "put", "key": k, "value": VALUE.decode()} for k in keys]}).encode()
-
-    if kind in ("put", "raw"):
-        path = "/v1/kv/" if kind == "put" else "/v1/raw/kv/"
-        return Request("PUT", lambda index: path + key(index), lambda index: VALUE)
-    return Request("POST", lambda index: "/v1/txn", transaction, JSON)
-
-
-def etcd_request(kind):
-    def put(name):
-        return {"key": b64(name), "value": b64(VALUE)}
-
-    def transaction(index):
-        keys = key(index), key(partner(kind, index))
-        return json.dumps({
-            "compare": [{"key": b64(k), "target": "CREATE", "result": "GREATER",
-                         "createRevision": "0"} for k in keys],
-            "success": [{"requestPut": put(k)} for k in keys]}).encode()
-
+def request_for(kind, name):
+    if kind == "raw":
+        return Request("PUT", lambda index: f"/v1/raw/kv/{key(index)}", lambda index: VALUE)
     if kind == "put":
-        return Request("POST", lambda i: "/v3/kv/put", lambda i: json.dumps(put(key(i))).encode())
-    return Request("POST", lambda index: "/v3/kv/txn", transaction, JSON)
+        return spaces.ETCD_PUT if name == ETCD else spaces.PUT
+    transaction = spaces.etcd_transaction if name == ETCD else spaces.transaction
+    return transaction(spaces.neighbours if kind == "within" else spaces.far_apart)
 
 
 def script(work, name, request):
@@ -173,10 +150,7 @@ def start(stack, work, name):
     if name == ETCD:
         nodes.ports = {node: first + node * 2 for node in cluster.NODES}
         return nodes
-    for begin in range(0, KEYS, 1000):
-        puts = [{"op": "put", "key": key(index), "value": VALUE.decode()}
-                for index in range(begin, begin + 1000)]
-        Client(nodes.port).call("POST", "/v1/batch", {"ops": puts})
+    spaces.fill(nodes)
     if name == MANY:
         divide(nodes)
     return nodes
@@ -185,8 +159,7 @@ def start(stack, work, name):
 def rounds(work, clusters, figures):
     scripts = {}
     for (kind, name) in figures:
-        request = (etcd_request if name == ETCD else martlet_request)(kind)
-        scripts[kind, name] = script(work, f"{kind}-{len(scripts)}", request)
+        scripts[kind, name] = script(work, f"{kind}-{len(scripts)}", request_for(kind, name))
     for number in range(bench.ROUNDS):
         # The order alternates, so that no cluster always runs first.
         for kind, name in list(figures)[::-1 if number % 2 else 1]:

@@ -1,57 +1,46 @@
-# Compares Martlet with its alternatives in alternating rounds, at the same durability.
+# One node beside its alternatives, in alternating rounds and at the same durability.
 #
-#   make bench                       all of it, 5 rounds of 10 seconds
-#   ROUNDS=1 SECONDS=2 make bench    a quick look
-#   ONLY=get-h1,scan make bench      selected rows; MEMORY=0 leaves out the memory row
+#   make bench PARTS=node
+#   ROUNDS=1 ONLY=get-h1,scan python3 Tests/Bench/bench.py    selected rows, latency or memory
 #
-# Prints a Markdown table of medians and ratios, and keeps each figure in .build/bench/. A server
-# that is not installed is left out and named. Absolute figures vary with the machine's load:
-# compare only the ratios of one run.
-import datetime
-import json
+# A server that is not installed is left out and named. Absolute figures vary with the machine's
+# load: compare only those of one run.
+import contextlib
 import os
 import platform
 import re
-import shutil
-import statistics
 import subprocess
 import sys
 import tempfile
 
 import load
 import peers
+import results
+import spaces
 
 ROUNDS = int(os.environ.get("ROUNDS", "5"))
-SECONDS = int(os.environ.get("SECONDS", "10"))
+SECONDS = int(os.environ.get("SECONDS", "2"))
 ONLY = [name for name in os.environ.get("ONLY", "").split(",") if name]
-MEMORY = os.environ.get("MEMORY", "1") != "0"
 PORT = int(os.environ.get("BENCH_PORT", "27100"))
 MEMORY_KEYS = int(os.environ.get("MEMORY_KEYS", "1000000"))
-MEMORY_SECONDS = int(os.environ.get("MEMORY_SECONDS", "60"))
+MEMORY_SECONDS = int(os.environ.get("MEMORY_SECONDS", 2 * ROUNDS * SECONDS))
 FOLDER = os.path.join(peers.ROOT, ".build", "bench")
+KV, RAW, ETCD, WEBDIS, NGHTTPD = "`/v1/kv`", "`/v1/raw`", "etcd", "Redis + Webdis", "nghttpd"
 
 
 class Row:
-    """A row of the table: the measurement, its servers and the target ratios."""
+    """A row of a table: the measurement, and the servers that can take part."""
 
-    def __init__(self, name, title, measure, servers, targets):
+    def __init__(self, name, title, measure, servers):
         self.name = name
         self.title = title
         self.measure = measure
         self.servers = servers
-        # {peer: least ratio of Martlet's rate to the peer's}
-        self.targets = targets
         self.figures = {server: [] for server in servers}
 
-    def median(self, server, what="rate"):
-        values = [figure[what] for figure in self.figures.get(server, []) if what in figure]
-        return statistics.median(values) if values else None
-
-    def ratio(self, peer, of="martlet"):
-        """The median ratio of the rates within a round, because the machine's speed varies."""
-        pairs = zip(self.figures.get(of, []), self.figures.get(peer, []))
-        ratios = [mine["rate"] / theirs["rate"] for mine, theirs in pairs]
-        return statistics.median(ratios) if ratios else None
+    def cells(self, columns):
+        rates = [results.median(self.figures.get(server)) for server in columns]
+        return [self.title, *rates, results.ratio(self.figures[KV], self.figures[ETCD])]
 
 
 def over_h1(kind):
@@ -63,21 +52,18 @@ def over_h2(kind):
 
 
 def rows():
-    every = ["martlet", "etcd", "redis+webdis"]
-    table = [
-        Row("get-h2", "GET, HTTP/2, 16 connections × 32 streams", over_h2("get"),
-            ["martlet", "nghttpd", "etcd"], {"nghttpd": 0.80, "etcd": None}),
-        Row("put-h2", "durable PUT, HTTP/2, 16 × 32", over_h2("put"),
-            ["martlet", "etcd"], {"etcd": None}),
-        Row("get-h1", "GET, HTTP/1.1, 64 connections", over_h1("get"), every,
-            {"redis+webdis": 1.2, "etcd": 8}),
-        Row("put-h1", "durable PUT, HTTP/1.1, 64 connections", over_h1("put"), every,
-            {"redis+webdis": 1.0, "etcd": 4}),
-        Row("scan", "page of 1,000 entries as JSON, 8 connections",
+    stores = [KV, RAW, ETCD]
+    return [
+        Row("get-h1", "GET", over_h1("get"), [*stores, WEBDIS]),
+        Row("put-h1", "PUT", over_h1("put"), [*stores, WEBDIS]),
+        Row("compare", "transaction, one key", over_h1("compare"), [KV, ETCD]),
+        Row("transfer", "transaction, two keys", over_h1("transfer"), [KV, ETCD]),
+        Row("scan", "page of 1,000 entries, 8 connections",
             lambda server: load.wrk(server, server.requests["scan"], SECONDS, connections=8),
-            ["martlet", "etcd"], {"etcd": 5}),
+            stores),
+        Row("get-h2", "GET, HTTP/2", over_h2("get"), [*stores, NGHTTPD]),
+        Row("put-h2", "PUT, HTTP/2", over_h2("put"), stores),
     ]
-    return [row for row in table if not ONLY or row.name in ONLY]
 
 
 def measure_rounds(table, servers):
@@ -89,44 +75,52 @@ def measure_rounds(table, servers):
             for name in present[turn:] + present[:turn]:
                 figure = row.measure(servers[name])
                 row.figures[name].append(figure)
-                say(f"round {round_number + 1}/{ROUNDS}  {row.name:7} {name:13}"
+                say(f"round {round_number + 1}/{ROUNDS}  {row.name:12} {name:14}"
                     f" {figure['rate']:10.0f}/s" + (
                         f"  p99 {figure['p99']:.2f} ms" if "p99" in figure else ""))
 
 
-def measure_latency(servers, peaks):
-    """p99 of each server at half of its own peak, and of Martlet at half of etcd's too."""
-    result = {}
-    if "martlet" not in servers or ONLY and "latency" not in ONLY:
-        return result
+def measure_rates(name, table, servers, columns):
+    table = [row for row in table if not ONLY or row.name in ONLY]
+    measure_rounds(table, servers)
+    if table:
+        results.save(name, ["requests/s", *columns, f"{KV} ÷ etcd"],
+                     [row.cells(columns) for row in table])
+    return {row.name: row for row in table}
+
+
+def measure_latency(servers, table):
+    """Both servers get half of the rate that etcd has reached."""
+    lines = []
     for kind in ("get", "put"):
-        peak = peaks.get(f"{kind}-h1", {})
-        loads = [(name, peak[name] / 2) for name in ("etcd", "martlet") if peak.get(name)]
-        if len(loads) == 2:
-            loads.append(("martlet", loads[0][1]))
+        row = table.get(f"{kind}-h1")
+        if not row or not row.figures[ETCD]:
+            continue
+        rate, figures = results.median(row.figures[ETCD]) / 2, {RAW: [], ETCD: []}
         for round_number in range(ROUNDS):
-            for number, (name, rate) in enumerate(loads):
-                figure = load.open_loop(
-                    servers[name], kind, rate, SECONDS, load_keys=round_number == 0)
-                result.setdefault((kind, number, name, rate), []).append(figure)
-                say(f"round {round_number + 1}/{ROUNDS}  p99-{kind} {name:13} at {rate:.0f}/s"
-                    f"  p50 {figure['p50']:.2f} ms  p99 {figure['p99']:.2f} ms")
-    return result
+            for name, rounds in figures.items():
+                lacks_keys = round_number == 0 and kind == "get"
+                rounds.append(load.open_loop(servers[name], kind, rate, SECONDS, lacks_keys))
+                say(f"round {round_number + 1}/{ROUNDS}  latency of {kind}, {name}: {rounds[-1]}")
+        lines.append([kind.upper(), rate, *(
+            results.median(each, what) for each in figures.values() for what in ("p50", "p99"))])
+    if lines:
+        results.save("latency", ["latency, ms", "requests/s", f"{RAW}: p50", "p99", "etcd: p50",
+                                 "p99"], lines)
 
 
 def measure_memory(server):
-    """Resident bytes: empty, with a million keys, and after a minute of mixed load on them."""
-    figures = {"start": server.resident_bytes()}
+    lines = [["after the start", server.resident_bytes() >> 20]]
     server.fill(MEMORY_KEYS)
-    figures["filled"] = server.resident_bytes()
+    lines.append([f"with {MEMORY_KEYS:,} raw keys", server.resident_bytes() >> 20])
     step = MEMORY_KEYS // peers.KEYS
     for kind in ("put", "get"):
         request = server.requests[kind]
         wide = peers.Request(
             request.method, lambda i: request.target(i * step), request.body, request.headers)
         load.wrk(server, wide, MEMORY_SECONDS // 2)
-    figures["loaded"] = server.resident_bytes()
-    return figures
+    lines.append([f"after {MEMORY_SECONDS} s of PUTs and GETs", server.resident_bytes() >> 20])
+    results.save("memory", ["one node", "resident memory, MiB"], lines)
 
 
 def machine():
@@ -164,102 +158,46 @@ def number(value):
     return "" if value is None else f"{value:,.0f}" if value >= 100 else f"{value:,.2f}"
 
 
-def report(table, latency, memory, skipped):
-    servers = ["martlet", "nghttpd", "redis+webdis", "etcd"]
-    lines = [
-        f"{datetime.date.today()}, {machine()}; {versions()}; load generator on the same machine.",
-        f"`ROUNDS={ROUNDS} SECONDS={SECONDS} make bench`, medians: requests per second, and the"
-        " ratios of each round.", "",
-        "| what | " + " | ".join(servers) + " | ratio (to reach) |",
-        "|---|" + "---:|" * len(servers) + "---|"]
-    for row in table:
-        ratios = []
-        for peer, target in row.targets.items():
-            if ratio := row.ratio(peer):
-                goal = f" (≥ {target})" if target else ""
-                ratios.append(f"{ratio:.2f} × {peer}{goal}")
-        cells = [number(row.median(server)) for server in servers]
-        lines.append(f"| {row.title} | " + " | ".join(cells) + f" | {', '.join(ratios)} |")
-    if latency:
-        lines += ["", "Open loop, HTTP/1.1, 64 connections, medians in milliseconds.", "",
-                  "| what | load, requests/s | p50 | p99 | p99 ratio (to reach) |",
-                  "|---|---:|---:|---:|---|"]
-        for (kind, order, name, rate), figures in latency.items():
-            p50, p99 = (statistics.median(f[k] for f in figures) for k in ("p50", "p99"))
-            base = [f for (k, _, n, _), fs in latency.items() if (k, n) == (kind, "etcd")
-                    for f in fs]
-            ratio = ""
-            if base and name == "martlet":
-                ratio = f"{p99 / statistics.median(f['p99'] for f in base):.2f} × etcd (≤ 0.5)"
-            whose = ("half of its peak", "half of its peak", "half of etcd's peak")[order]
-            lines.append(
-                f"| {kind.upper()}, {name}, {whose} | {rate:,.0f} | {p50:.2f} | {p99:.2f}"
-                f" | {ratio} |")
-    if memory:
-        mib = {what: f"{value / (1 << 20):.0f} MiB" for what, value in memory.items()}
-        lines += ["", f"Martlet's resident memory: {mib['start']} when started, {mib['filled']}"
-                  f" with {MEMORY_KEYS:,} keys of 100 bytes, {mib['loaded']} after"
-                  f" {MEMORY_SECONDS} s of load on them."]
-    lines += [""] + [f"Skipped: {why}." for why in skipped]
-    return "\n".join(lines).rstrip() + "\n"
-
-
 def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def start_servers(work, skipped):
-    servers = {}
-    for kind in (peers.Martlet, peers.Etcd, peers.Webdis, peers.Nghttpd):
+def start_servers(stack, kinds):
+    """Returns the filled servers by their columns. The stack ends them and removes their data."""
+    os.makedirs(FOLDER, exist_ok=True)
+    work, servers = stack.enter_context(tempfile.TemporaryDirectory(dir=FOLDER)), {}
+    for column, kind in kinds.items():
         server = kind(work, PORT)
-        if missing := server.missing():
-            skipped.append(f"{server.name}, because {', '.join(missing)} is not installed")
-            continue
-        servers[server.name] = server
+        stack.callback(server.kill)
         try:
+            if missing := server.missing():
+                raise RuntimeError(f"{', '.join(missing)} is not installed")
             server.start()
             server.fill()
         except (OSError, RuntimeError) as error:
-            server.stop()
-            del servers[server.name]
-            skipped.append(f"{server.name}, because it did not start: {error}")
-    return servers
+            if column == RAW:
+                raise
+            say(f"{column} is left out: {error}")
+            continue
+        servers[column] = server
+    if ETCD in servers:
+        servers[ETCD].requests |= spaces.etcd_transactions()
+    return servers | {KV: spaces.Versioned(servers[RAW])}
 
 
 def run():
-    skipped = [f"everything that needs {tool}, which is not installed"
-               for tool in ("wrk", "h2load") if not peers.find(tool)]
-    if skipped:
-        raise SystemExit("\n".join(skipped))
-    os.makedirs(FOLDER, exist_ok=True)
-    work = tempfile.mkdtemp(dir=FOLDER)
-    servers, memory = {}, None
-    try:
-        servers = start_servers(work, skipped)
-        for why in skipped:
-            say(f"skipped: {why}")
-        table = rows()
-        measure_rounds(table, servers)
-        peaks = {row.name: {name: row.median(name) for name in row.servers} for row in table}
-        latency = measure_latency(servers, peaks)
-    finally:
-        for server in servers.values():
-            server.stop()
-    try:
-        if MEMORY and "martlet" in servers and (not ONLY or "memory" in ONLY):
-            servers["martlet"].folder += "-memory"
-            servers["martlet"].start()
-            memory = measure_memory(servers["martlet"])
-    finally:
-        servers.get("martlet", peers.Server(work, PORT)).stop()
-        shutil.rmtree(work)
-    text = report(table, latency, memory, skipped)
-    stamp = datetime.datetime.now().strftime("%Y%m%d-%H%M%S")
-    with open(os.path.join(FOLDER, f"{stamp}.md"), "w") as file:
-        file.write(text)
-    with open(os.path.join(FOLDER, f"{stamp}.json"), "w") as file:
-        json.dump({row.name: row.figures for row in table}, file, indent=1)
-    print(text)
+    kinds = {RAW: peers.Martlet, ETCD: peers.Etcd, WEBDIS: peers.Webdis, NGHTTPD: peers.Nghttpd}
+    with contextlib.ExitStack() as stack:
+        servers = start_servers(stack, kinds)
+        table = measure_rates("node", rows(), servers, [KV, *kinds])
+        if not ONLY or "latency" in ONLY:
+            measure_latency(servers, table)
+    if not ONLY or "memory" in ONLY:
+        with tempfile.TemporaryDirectory(dir=FOLDER) as work, contextlib.ExitStack() as stack:
+            server = peers.Martlet(work, PORT)
+            stack.callback(server.kill)
+            server.start()
+            measure_memory(server)
 
 
 if __name__ == "__main__":

@@ -1,22 +1,18 @@
-# Compares three nodes of Martlet with three members of etcd on this machine, under load and idle.
+# Compares three nodes of Martlet with three members of etcd on this machine.
 #
-#   make bench                            after the lone servers
-#   ROUNDS=5 SECONDS=2 python3 Tests/Bench/cluster.py
+#   make bench PARTS=cluster
 #
 # Writes are synced on a majority, and reads are linearizable. Requests go to the leader, and reads
-# also to a follower. Compare only the ratios of one run.
-import datetime
+# also to a follower. across.py measures writes over HTTP/1.1.
+import contextlib
 import json
 import os
-import shutil
-import tempfile
 import time
 
 import bench
 import load
 import peers
 
-IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "20"))
 NODES = (1, 2, 3)
 
 
@@ -101,22 +97,14 @@ def wait(what, holds, seconds=30):
 
 
 def rows():
-    def h1(kind, of=lambda server: server):
-        return lambda server: load.wrk(of(server), server.requests[kind], bench.SECONDS)
+    def from_follower(server):
+        return load.wrk(server.follower, server.requests["get"], bench.SECONDS)
 
-    def h2(kind):
-        return lambda server: load.h2load(server, server.h2[kind], bench.SECONDS)
-
-    both = ["martlet", "etcd"]
+    stores = [bench.KV, bench.RAW, bench.ETCD]
     return [
-        bench.Row("put-h1", "replicated PUT, HTTP/1.1, 64 connections", h1("put"), both,
-                  {"etcd": 5}),
-        bench.Row("put-h2", "replicated PUT, HTTP/2, 16 × 32 (etcd: gRPC)", h2("put"), both,
-                  {"etcd": 1.5}),
-        bench.Row("get-h1", "GET of the leader, HTTP/1.1, 64 connections", h1("get"), both,
-                  {"etcd": 8}),
-        bench.Row("get-follower", "GET of a follower, HTTP/1.1, 64 connections",
-                  h1("get", lambda server: server.follower), both, {"etcd": 8}),
+        bench.Row("get-h1", "GET from the leader", bench.over_h1("get"), stores),
+        bench.Row("get-follower", "GET from a follower", from_follower, stores),
+        bench.Row("put-h2", "PUT to the leader, HTTP/2", bench.over_h2("put"), stores),
     ]
 
 
@@ -126,63 +114,11 @@ def processor_seconds(process):
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def measure_idle(server):
-    """Each node's share of a core without requests, in percent."""
-    time.sleep(5)
-    before = [processor_seconds(process) for process in server.processes]
-    time.sleep(IDLE_SECONDS)
-    after = [processor_seconds(process) for process in server.processes]
-    return [100 * (b - a) / IDLE_SECONDS for a, b in zip(before, after)]
-
-
-def report(table, idle, skipped):
-    lines = [
-        f"{datetime.date.today()}, {bench.machine()}; {bench.versions()}; three nodes each, load"
-        " generator on the same machine.",
-        f"`ROUNDS={bench.ROUNDS} SECONDS={bench.SECONDS} make bench`, medians: requests per"
-        " second, and the ratios of each round.", "",
-        "| what | martlet | etcd | ratio (to reach) |", "|---|---:|---:|---|"]
-    for row in table:
-        ratio = row.ratio("etcd")
-        cells = [
-            row.title, bench.number(row.median("martlet")), bench.number(row.median("etcd")),
-            f"{ratio:.2f} × (≥ {row.targets['etcd']})" if ratio else ""]
-        lines.append("| " + " | ".join(cells) + " |")
-    for name, shares in idle.items():
-        lines += ["", f"Idle, share of a core of each node, {name}: "
-                  + ", ".join(f"{share:.2f} %" for share in shares) + "."]
-    lines += [""] + [f"Skipped: {why}." for why in skipped]
-    return "\n".join(lines).rstrip() + "\n"
-
-
 def run():
-    os.makedirs(bench.FOLDER, exist_ok=True)
-    work = tempfile.mkdtemp(dir=bench.FOLDER)
-    servers, idle, skipped = {}, {}, []
-    table = rows()
-    try:
-        for kind in (MartletCluster, EtcdCluster):
-            server = kind(work, bench.PORT)
-            if missing := server.missing():
-                skipped.append(f"{server.name}, because {', '.join(missing)} is not installed")
-                continue
-            servers[server.name] = server
-            server.start()
-            server.fill()
-        bench.measure_rounds(table, servers)
-        for name, server in servers.items():
-            idle[name] = measure_idle(server)
-    finally:
-        for server in servers.values():
-            server.stop()
-        shutil.rmtree(work)
-    text = report(table, idle, skipped)
-    stamp = datetime.datetime.now().strftime("%Y%m%d-%H%M%S")
-    with open(os.path.join(bench.FOLDER, f"{stamp}-cluster.md"), "w") as file:
-        file.write(text)
-    with open(os.path.join(bench.FOLDER, f"{stamp}-cluster.json"), "w") as file:
-        json.dump({row.name: row.figures for row in table} | {"idle": idle}, file, indent=1)
-    print(text)
+    kinds = {bench.RAW: MartletCluster, bench.ETCD: EtcdCluster}
+    with contextlib.ExitStack() as stack:
+        servers = bench.start_servers(stack, kinds)
+        bench.measure_rates("cluster", rows(), servers, [bench.KV, *kinds])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 # The cost of commits: one and two phases, contention, the largest transactions, a lost coordinator.
 #
-#   make bench                            after the versioned keys
-#   ROUNDS=3 SECONDS=2 python3 Tests/Bench/commits.py
+#   make bench-commits                    `make bench` includes only the contention
 #   python3 Tests/Bench/commits.py large  some of: phases, small, contention, large, crash
 #
 # Each measurement starts new nodes and prints a Markdown table. Requests go to the leader.
@@ -22,6 +21,7 @@ import bench
 import cluster
 import load
 import peers
+import results
 from peers import JSON, KEYS, VALUE, Client, Request, key
 
 ONE_PHASE_KEYS = 1000  # the most keys that commit in one phase
@@ -79,7 +79,7 @@ def measure_phases():
 
 
 def measure_small():
-    yield "nodes", "transactions of ten puts/s", "p99, ms", "per CPU second (goal: 4,600)"
+    yield "nodes", "transactions of ten puts/s", "p99, ms", "per CPU second"
     bodies = [puts(random.sample(range(1_000_000), 10)) for _ in range(KEYS)]
     for nodes in (1, 3):
         with running(nodes) as server:
@@ -111,9 +111,9 @@ def increment_optimistically(port, size, end):
 
 
 def measure_contention():
-    yield "keys", "/v1/commit: commits/s", "aborts, %", "/v1/txn: commits/s", "p99, ms"
+    yield "keys", "`/v1/commit`: commits/s", "aborts, %", "`/v1/txn`: commits/s", "p99, ms"
     seconds = bench.ROUNDS * bench.SECONDS
-    for size in (2, 4, 8, 16):
+    for size in (2, 4, 16):
         with running(1) as server, ThreadPoolExecutor(CONTENDING_CLIENTS) as pool:
             end = time.monotonic() + seconds
             clients = [pool.submit(increment_optimistically, server.port, size, end)
@@ -177,7 +177,7 @@ def run_large(server, bodies):
 
 def measure_large():
     yield ("nodes", "ten transactions of 16 MiB, s", "429 responses",
-           "peak memory, MiB (goal: 400)", "GET: p50, ms", "p99, ms (goal: 20)")
+           "peak memory, MiB", "GET: p50, ms", "p99, ms")
 
     def incompressible():
         return base64.b64encode(os.urandom(LARGE_VALUE_BYTES // 4 * 3)).decode()
@@ -213,7 +213,7 @@ def crash_coordinator(server, port, failpoint, hits):
 
 
 def measure_crash():
-    yield "coordinator", "crashes", "until all keys are readable: median, s", "maximum (goal: 5)"
+    yield "coordinator", "crashes", "until all keys are readable: median, s", "maximum"
     os.environ["SWIFT_BACKTRACE"] = "enable=no"  # a stack trace would delay the end of the process
     for role, failpoint in (("follower", "forward.answered"), ("leader", "shard.write")):
         times = []
@@ -235,11 +235,7 @@ def run():
     print(f"{bench.machine()}; ROUNDS={bench.ROUNDS} SECONDS={bench.SECONDS}, medians.")
     for name in sys.argv[1:] or measurements:
         rows = measurements[name]()
-        titles = next(rows)
-        print(f"\n| {' | '.join(titles)} |\n|{'---:|' * len(titles)}")
-        for row in rows:
-            cells = [bench.number(cell) if isinstance(cell, float) else str(cell) for cell in row]
-            print(f"| {' | '.join(cells)} |", flush=True)
+        results.save(name, next(rows), rows)
 
 
 if __name__ == "__main__":

@@ -1,13 +1,11 @@
 # How long three nodes of Martlet accept no writes after kill -9 or a graceful stop of the leader.
 #
-#   make bench                                        after the rates
-#   FAILOVERS=20 python3 Tests/Bench/failover.py
+#   FAILOVERS=20 make bench PARTS=failover
 #
 # Four clients write continuously through the two followers. The result is the longest time between
 # two successful responses after the signal. It includes the election, the waiting requests and one
 # sync. Writes that the killed leader had received return `outcome_unknown`; no other write may
 # fail. The node restarts before the next round.
-import datetime
 import http.client
 import json
 import os
@@ -20,8 +18,9 @@ import time
 
 import bench
 import cluster
+import results
 
-FAILOVERS = int(os.environ.get("FAILOVERS", "20"))
+FAILOVERS = int(os.environ.get("FAILOVERS", bench.ROUNDS + 2))
 CLIENTS = 4
 PAUSE_SECONDS = 0.001
 LIMITS = {signal.SIGKILL: 2000, signal.SIGTERM: 100}  # milliseconds, at worst
@@ -128,26 +127,19 @@ def run():
     os.makedirs(bench.FOLDER, exist_ok=True)
     work = tempfile.mkdtemp(dir=bench.FOLDER)
     nodes = Nodes(work, bench.PORT)
-    lines = [
-        f"{datetime.date.today()}, {bench.machine()}; three nodes and {CLIENTS} clients on it.",
-        f"`FAILOVERS={FAILOVERS} python3 Tests/Bench/failover.py`, milliseconds without a write.",
-        "", "| what | median | worst (to reach) | writes that failed |", "|---|---:|---:|---:|"]
+    lines = []
     try:
         nodes.start()
         for kind, limit in LIMITS.items():
             gaps, refused = measure(nodes, kind)
-            why = ", ".join(f"{refused.count(code)} {code}" for code in sorted(set(refused)))
-            lines.append(
-                f"| {TITLES[kind]} | {statistics.median(gaps):.0f} |"
-                f" {max(gaps):.0f} (≤ {limit}) | {why or 'none'} |")
+            why = ", ".join(f"{refused.count(code)} `{code}`" for code in sorted(set(refused)))
+            lines.append([TITLES[kind], len(gaps), round(statistics.median(gaps)), round(max(gaps)),
+                          why or "none"])
     finally:
-        nodes.stop()
+        nodes.kill()
         shutil.rmtree(work)
-    text = "\n".join(lines) + "\n"
-    stamp = datetime.datetime.now().strftime("%Y%m%d-%H%M%S")
-    with open(os.path.join(bench.FOLDER, f"{stamp}-failover.md"), "w") as file:
-        file.write(text)
-    print(text)
+    results.save("failover", ["time without a write, ms", "rounds", "median", "maximum",
+                              "failed writes"], lines)
 
 
 if __name__ == "__main__":

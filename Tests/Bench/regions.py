@@ -1,6 +1,6 @@
 # Measures what regions and splits cost, on one node and on three.
 #
-#   python3 Tests/Bench/regions.py
+#   make bench-regions
 #   ONLY=count REGIONS=1,100 NODES=3 CORES=1 ROUNDS=5 SECONDS=10 python3 Tests/Bench/regions.py
 #
 # ONLY selects parts:

@@ -1,12 +1,10 @@
 # The server's CPU time per request with TLS, compared with cleartext and with nghttpd.
 #
-#   make bench                            after the clusters
-#   ROUNDS=15 python3 Tests/Bench/tls.py
+#   make bench PARTS=tls
 #
 # Servers are pinned to one processor and the load generator to another, because TLS costs the
 # client as much as the server. Each round has a random order. All servers use one thread and the
 # same curve for handshakes.
-import datetime
 import glob
 import os
 import random
@@ -18,8 +16,9 @@ import tempfile
 
 import bench
 import peers
+import results
 
-ROUNDS = max(bench.ROUNDS, 7)
+ROUNDS = bench.ROUNDS
 SECONDS = 1
 HANDSHAKES = 300
 BIG = 1 << 20
@@ -33,9 +32,6 @@ LOADS = {
     "handshake": ("TLS 1.3 handshake and one GET",
                   [f"-c{HANDSHAKES}", f"-n{HANDSHAKES}", "--groups=P-256"], "small", 100),
 }
-# The load, the server to compare with, and the highest allowed ratio of CPU time.
-AIMS = [("many", "clear", 1.5), ("one", "clear", 1.9), ("one", "nghttpd", 1.15),
-        ("big", "nghttpd", 1.0), ("handshake", "nghttpd", 1.2)]
 
 
 class Tied:
@@ -124,25 +120,11 @@ def measure(servers):
 
 def report(costs):
     def cell(load, name):
-        values = costs[load, name]
-        return f"{statistics.median(values):,.1f} µs" if values else ""
+        return statistics.median(costs[load, name]) if costs[load, name] else None
 
-    def ratio(load, peer):
-        # Ratios are taken within a round, because the machine's speed varies.
-        pairs = zip(costs[load, "tls"], costs[load, peer])
-        return statistics.median(mine / theirs for mine, theirs in pairs)
-
-    lines = [
-        f"{datetime.date.today()}, {bench.machine()}; {bench.versions()}.",
-        f"Processor time of the server, medians of {ROUNDS} rounds.", "",
-        "| what | in clear | over TLS | nghttpd over TLS | ratio (aim) |",
-        "|---|---:|---:|---:|---|"]
-    for load, (title, *_) in LOADS.items():
-        cells = [cell(load, name) for name in ("clear", "tls", "nghttpd")]
-        ratios = [f"{ratio(load, peer):.2f} × {peer} (≤ {aim})"
-                  for row, peer, aim in AIMS if row == load]
-        lines.append(f"| {title} | " + " | ".join(cells) + f" | {', '.join(ratios)} |")
-    return "\n".join(lines) + "\n"
+    results.save("tls", ["CPU time, µs", "cleartext", "TLS", "nghttpd with TLS"], [
+        [title, *(cell(load, name) for name in ("clear", "tls", "nghttpd"))]
+        for load, (title, *_) in LOADS.items()])
 
 
 def main():
@@ -157,7 +139,7 @@ def main():
         servers = start(work)
         for server in servers:
             fill(server)
-        print(report(measure(servers)))
+        report(measure(servers))
     finally:
         for server in servers:
             server.process.terminate()
