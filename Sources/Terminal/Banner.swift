@@ -38,9 +38,9 @@ package struct Banner: Sendable {
         let curl = certificate.map { "curl --cacert \($0)" } ?? "curl"
         let shown = urls.prefix(3).joined(separator: "  ") + (urls.count > 3 ? "  …" : "")
         let examples = [
-            ("\(curl) -X PUT \(url)/v1/raw/kv/hello -d world", "store"),
-            ("\(curl) \(url)/v1/raw/kv/hello", "read"),
-            ("\(curl) '\(url)/v1/raw/scan?limit=10'", "list"),
+            ("\(curl) -X PUT \(url)/v1/kv/hello -d world", "store"),
+            ("\(curl) \(url)/v1/kv/hello", "read"),
+            ("\(curl) '\(url)/v1/scan?limit=10'", "list"),
         ]
         let width = examples.map { $0.0.count }.max() ?? 0
         return [

@@ -21,9 +21,9 @@ import Testing
                   api      http://127.0.0.1:7171     metrics: /metrics   contract: /openapi.yaml
                   page     http://127.0.0.1:7171/ui/
                   ready after 38 ms. Try:
-                    curl -X PUT http://127.0.0.1:7171/v1/raw/kv/hello -d world   # store
-                    curl http://127.0.0.1:7171/v1/raw/kv/hello                   # read
-                    curl 'http://127.0.0.1:7171/v1/raw/scan?limit=10'            # list
+                    curl -X PUT http://127.0.0.1:7171/v1/kv/hello -d world   # store
+                    curl http://127.0.0.1:7171/v1/kv/hello                   # read
+                    curl 'http://127.0.0.1:7171/v1/scan?limit=10'            # list
                   Only this machine can reach it, and no password is needed. Ctrl-C stops it.
                 """)
     }

@@ -118,8 +118,8 @@ struct PlaygroundCommand: AsyncParsableCommand {
             lines.append("  load    an example shop in /v1/kv; --no-examples starts empty")
         }
         lines += [
-            "  try     curl -X PUT -d hello \(first)/v1/raw/kv/greeting",
-            "          curl \(last)/v1/raw/kv/greeting",
+            "  try     curl -X PUT -d hello \(first)/v1/kv/greeting",
+            "          curl \(last)/v1/kv/greeting",
             "          martlet stores --url \(first)",
             "  Ctrl-C stops it.",
         ]
