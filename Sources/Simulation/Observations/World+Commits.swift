@@ -14,6 +14,7 @@ extension World {
     /// Sees every event and effect of a node.
     func observeSteps(_ content: Trace.Content, _ node: SimNode) {
         if recorder.isRecording, case .effect(.send(let sent)) = content { observeActivity(sent) }
+        if recorder.isRecording, case .effect(let effect) = content { recorder.costs.note(effect) }
         if node.level < .services, case .event(.received(let got)) = content {
             checkIsNoFeed(got, node)
         }

@@ -47,6 +47,7 @@ extension World {
         noteVersions(batch, of: group)
         report(time.apply(batch, of: group))
         steady?.noteCommitted(batch)
+        if recorder.isRecording { recorder.costs.noteCommitted(batch) }
     }
 
     /// Forgets the log entries that an installed snapshot replaces.

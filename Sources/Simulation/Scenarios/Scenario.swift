@@ -21,6 +21,7 @@
 ///                            `crash` a forwarded step is lost, and after `pause` it arrives.
 ///                            A resolver sends `status`, and `check` for a part.
 ///     locks                  how many parts are locked
+///     costs                  the work since the last `costs`; `costs begin` only forgets it
 ///     versions               how many versions of each key the log has left
 ///     partition 1 | 2 3      nothing passes from one side to another
 ///     cut 1 > 2 / cut 1 2    nothing passes that way, or between them; `heal` ends all cuts
@@ -73,6 +74,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
+        "costs",
         "regions", "distributed", "async", "placement", "watches", "backups", "tokens",
     ]
 
@@ -224,6 +226,9 @@ package struct Scenario {
             node.clock.jump(byMilliseconds: Int64(numbers[1]), at: world.events.now)
         case "keep": world.versioned.named[words[0]] = world.versioned.lastVersion
         case "versions": world.record(world.shownVersions)
+        case "costs":
+            let costs = world.recorder.costs.take()
+            if words.isEmpty { world.record(costs) }
         case "locks": world.record("locks: \(world.locks.count)")
         case "await" where words[0] == "step":
             world.waitForStep(words.dropFirst().joined(separator: " "))

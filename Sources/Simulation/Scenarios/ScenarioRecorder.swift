@@ -17,6 +17,7 @@ struct ScenarioRecorder {
     private(set) var lastLine = ""
     /// The nanoseconds before each step of a destruction or erasure; nil: drawn.
     var hostDelay: UInt64?
+    var costs = CostMeter()
 
     mutating func begin() { isRecording = true }
 
