@@ -3020,7 +3020,7 @@ components:
         age_seconds:
           type: integer
           format: int64
-          description: The time since `start_version`. It may be up to two seconds too low.
+          description: The time since `start_version`. It may be up to two seconds too low, or one too high.
         primary_key: { type: string, description: The first key of the primary part. }
         primary_key_base64: { type: string }
         part:

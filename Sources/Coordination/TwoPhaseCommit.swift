@@ -6,7 +6,7 @@
 /// Async commit answers earlier, if every lock has a `minCommit`. Otherwise the same attempt
 /// continues as above:
 ///
-///     start timestamp → prewrite all parts → answer the client → finish the primary → the others
+///     start timestamp → prewrite all parts → answer the client → finish all parts
 ///
 /// A lock does not keep a value from expiring. A part that has read a value which has expired at
 /// the commit timestamp is prewritten again at that timestamp, before the primary is finished.
@@ -28,6 +28,8 @@ package import Transactions
 package struct TwoPhaseCommit: Sendable {
     package enum Event: Sendable {
         case started
+        /// The same with an unused timestamp, which may be older than the request.
+        case startedAt(Timestamp, isOld: Bool)
         /// Each step gets one outcome, unless it was withdrawn.
         case answered(CommitStep, Outcome)
         case deadlineReached
@@ -56,30 +58,13 @@ package struct TwoPhaseCommit: Sendable {
         case done
     }
 
-    /// The progress under one start timestamp.
-    private struct Attempt: Sendable {
-        var start = Timestamp.zero
-        var nextPart = 0
-        /// The parts that may have a lock and were sent no verdict.
-        var locked: [Int] = []
-        var prepared: [PreparedPart?] = []
-        var answerBytes = 0
-        var stepsInFlight = 0
-        /// The outcome of a transaction that cannot commit.
-        var failure: TransactionOutcome?
-        /// Whether every part may still get a lock with a `minCommit`.
-        var isAsync = false
-        /// What the prewrites of such an attempt name as the keys of the transaction.
-        var writes: [KeyRange]?
-        /// The commit timestamp while parts are revised, and the parts that were not sent yet.
-        var revision: (version: Timestamp, parts: [Int])?
-    }
-
     /// nil after the answer, which frees the values.
     private var plan: CommitPlan?
     private let anchors: [Key]
+    /// See `CommitPlan.isSmall`.
+    package let isSmall: Bool
     private var phase = Phase.done
-    private var attempt = Attempt()
+    private var attempt = CommitAttempt()
     private var branch = CommitPlan.Branch.then
     private var isInKeyOrder = false
     /// When the next heartbeat is due, or the wait for a rollback ends.
@@ -91,6 +76,7 @@ package struct TwoPhaseCommit: Sendable {
     package init(_ plan: CommitPlan) {
         self.plan = plan
         anchors = plan.anchors
+        isSmall = plan.isSmall
     }
 
     package var isDone: Bool { if case .done = phase { true } else { false } }
@@ -98,6 +84,10 @@ package struct TwoPhaseCommit: Sendable {
     package mutating func step(_ event: Event, at now: Instant, into effects: inout [Effect]) {
         switch event {
         case .started: beginAttempt(&effects)
+        case .startedAt(let start, let isOld):
+            resetAttempt()
+            attempt.hasOldStart = isOld
+            beginPrewrites(start, at: now, &effects)
         case .answered(.heartbeat, _): break
         case .answered(let step, let outcome): take(outcome, of: step, at: now, &effects)
         case .deadlineReached:
@@ -127,10 +117,7 @@ package struct TwoPhaseCommit: Sendable {
     ) {
         switch (phase, outcome) {
         case (.takingStartTimestamp, .commitStep(.timestamp(let start))):
-            attempt.start = start
-            phase = .prewriting
-            nextDeadline = now + Limits.lockHeartbeat
-            sendPrewrites(&effects)
+            beginPrewrites(start, at: now, &effects)
         case (.prewriting, _): takePrewrite(outcome, ofPart: step.lock?.part ?? 0, &effects)
         case (.takingCommitTimestamp, .commitStep(.timestamp(let version))):
             decide(at: version, &effects)
@@ -156,13 +143,26 @@ package struct TwoPhaseCommit: Sendable {
 
     // MARK: The first phase
 
-    private mutating func beginAttempt(_ effects: inout [Effect]) {
-        attempt = Attempt(prepared: anchors.map { _ in nil })
+    private mutating func resetAttempt() {
+        attempt = CommitAttempt(prepared: anchors.map { _ in nil })
         // No single part knows that the second branch is the right one.
         attempt.isAsync = plan?.allowsAsyncCommit == true && branch == .then
         if attempt.isAsync { attempt.writes = plan?.writtenRanges(branch) }
+    }
+
+    private mutating func beginAttempt(_ effects: inout [Effect]) {
+        resetAttempt()
         phase = .takingStartTimestamp
         effects.append(.send(.timestamp))
+    }
+
+    private mutating func beginPrewrites(
+        _ start: Timestamp, at now: Instant, _ effects: inout [Effect]
+    ) {
+        attempt.start = start
+        phase = .prewriting
+        nextDeadline = now + Limits.lockHeartbeat
+        sendPrewrites(&effects)
     }
 
     /// The primary is locked before any other part, so that a resolver does not roll back a slow
@@ -210,13 +210,7 @@ package struct TwoPhaseCommit: Sendable {
     private mutating func take(
         _ prepared: PreparedPart, ofPart part: Int, _ effects: inout [Effect]
     ) {
-        attempt.prepared[part] = prepared
-        if prepared.minCommit == nil { attempt.isAsync = false }
-        attempt.answerBytes += prepared.outcome.byteCount
-        if attempt.answerBytes > Limits.batchAnswerBytes {
-            attempt.prepared[part]?.excess = .answer
-            attempt.prepared[part]?.outcome.results = []
-        }
+        attempt.note(prepared, ofPart: part)
         if !prepared.outcome.conflicts.isEmpty {
             let failure = TransactionOutcome(conflicts: prepared.outcome.conflicts)
             // The primary may have no lock yet, and has no outcome to record.
@@ -228,7 +222,9 @@ package struct TwoPhaseCommit: Sendable {
             effects.append(.withdrawSteps)
             return takeCommitTimestamp(&effects)
         }
-        if branch == .then, prepared.outcome.mismatch != nil {
+        if branch == .then, prepared.outcome.mismatch != nil,
+            !isSmall || plan?.hasOtherBranch != false || attempt.revision != nil
+        {
             branch = .otherwise
             return finishParts(.rolledBack, &effects)
         }
@@ -244,7 +240,14 @@ package struct TwoPhaseCommit: Sendable {
             let outcome = plan.outcome(of: parts, branch, at: version)
             return commitAsync(outcome, &effects)
         }
-        if branch == .otherwise, plan?.mismatch(in: parts) == nil {
+        let mismatch = plan?.mismatch(in: parts)
+        if branch == .then, let mismatch {
+            // The other branch is empty, and these locks keep the comparisons as they are.
+            branch = .otherwise
+            attempt.failure = TransactionOutcome(version: .zero, mismatch: mismatch, results: [])
+            return takeCommitTimestamp(&effects)
+        }
+        if branch == .otherwise && mismatch == nil || attempt.hasOutdatedFailure {
             branch = .then
             return finishParts(.rolledBack, &effects)
         }
@@ -297,12 +300,12 @@ package struct TwoPhaseCommit: Sendable {
     /// Whether a resolver may find that all parts have a `minCommit`.
     private var isInDoubt: Bool { attempt.isAsync && attempt.nextPart == anchors.count }
 
-    /// The locks have decided: every resolver arrives at the same verdict.
+    /// The locks have decided: every resolver arrives at the same verdict. So no part waits for the
+    /// primary, and a committed one keeps its verdict in the place of its lock (`OutcomeSearch`).
     private mutating func commitAsync(_ outcome: TransactionOutcome, _ effects: inout [Effect]) {
         hasCommittedAsync = true
         answer(.transaction(outcome), &effects)
-        phase = .deciding(.committed(outcome.version), .transaction(outcome))
-        finishPrimary(.committed(outcome.version), &effects)
+        finishParts(.committed(outcome.version), &effects)
     }
 
     /// Rolls back the primary alone, where a resolver records its verdict too. History that this
@@ -319,9 +322,7 @@ package struct TwoPhaseCommit: Sendable {
 
     private mutating func decide(at version: Timestamp, _ effects: inout [Effect]) {
         let parts = attempt.prepared.compactMap(\.self)
-        let outdated = parts.indices.filter {
-            parts[$0].validUntil.map { $0 <= version.wall } == true
-        }
+        let outdated = attempt.partsOutdated(at: version)
         guard let plan, outdated.isEmpty else { return revise(outdated, at: version, &effects) }
         var outcome = attempt.failure ?? plan.outcome(of: parts, branch, at: version)
         outcome.version = version
@@ -356,10 +357,14 @@ package struct TwoPhaseCommit: Sendable {
     }
 
     private mutating func sendVerdicts(_ verdict: Verdict, _ effects: inout [Effect]) {
-        while attempt.stepsInFlight < Limits.partsInFlight, !attempt.locked.isEmpty {
+        while isSmall || attempt.stepsInFlight < Limits.partsInFlight, !attempt.locked.isEmpty {
             attempt.stepsInFlight += 1
-            let part = attempt.locked.removeFirst()
-            effects.append(.send(.finish(lock(part), verdict, outcome: [])))
+            let id = lock(attempt.locked.removeFirst())
+            if isSmall, case .committed(let version) = verdict {
+                effects.append(.send(.finishLater(id, version)))
+            } else {
+                effects.append(.send(.finish(id, verdict, outcome: [])))
+            }
         }
         guard attempt.stepsInFlight == 0 else { return }
         guard plan != nil else { return end(&effects) }

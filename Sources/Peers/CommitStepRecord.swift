@@ -36,6 +36,11 @@ enum CommitStepRecord {
                 bytes.appendField(6, varint: verdict.kind)
                 bytes.appendField(7, varint: verdict.version?.rawValue ?? 0)
                 bytes.appendField(8, bytes: outcome)
+            case .finishLater(_, let version):
+                bytes.appendField(2, varint: Kind.finish.rawValue)
+                bytes.appendField(6, varint: Verdict.committed(version).kind)
+                bytes.appendField(7, varint: version.rawValue)
+                bytes.appendField(105, bool: true)
             }
         }
     }
@@ -46,7 +51,7 @@ enum CommitStepRecord {
         var (id, primary): (LockID?, LockID?) = (nil, nil)
         var (kind, verdict): (UInt64, UInt64) = (0, 0)
         var work = Transaction(then: [])
-        var (canWait, isAsync) = (false, false)
+        var (canWait, isAsync, isLater) = (false, false, false)
         var secondaries: [Key] = []
         var version = Timestamp.zero
         var revisedAt: Timestamp?
@@ -70,6 +75,7 @@ enum CommitStepRecord {
             case 12: secondaries.append(Key(try reader.copied(field)))
             case 13: revisedAt = Timestamp(rawValue: try reader.varint(field))
             case 40: writes = try reader.writes(field)
+            case 105: isLater = try reader.bool(field)
             default: try reader.skip(field)
             }
         }
@@ -87,7 +93,9 @@ enum CommitStepRecord {
         case (.status, let id?, _): return .status(id)
         case (.check, let id?, _): return .check(id)
         case (.finish, let id?, _):
-            return .finish(id, try Verdict(kind: verdict, version: version), outcome: outcome)
+            let verdict = try Verdict(kind: verdict, version: version)
+            if isLater, case .committed = verdict { return .finishLater(id, version) }
+            return .finish(id, verdict, outcome: outcome)
         default: throw DecodeError(expected: "a complete step of a known kind", offset: start)
         }
     }

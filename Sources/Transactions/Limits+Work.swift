@@ -28,6 +28,9 @@ extension Limits {
     /// Maximum number of transactions in one region that name ranges or many keys. Every other
     /// write of the region is compared with each of them.
     package static let wideTransactions = 1_024
+    /// Maximum size of the writes of one part that its leader keeps in memory until the commit.
+    /// Beside larger ones, reading them back costs little.
+    package static let keptIntentBytes = 8 << 10
     /// Number of decisions after which a transaction that expiries have overtaken each time takes
     /// locks. Outside region 1 the first decision uses the time of an earlier grant.
     package static let decisionsWithoutLocks = 3
@@ -44,6 +47,7 @@ package struct RuleLimits: Hashable, Sendable {
     package var bytesPerPage = Limits.bytesPerPage
     package var answerBytes = Limits.batchAnswerBytes
     package var versionsPerQueryStep = Limits.versionsPerQueryStep
+    package var keptIntentBytes = Limits.keptIntentBytes
 
     package init() {}
 

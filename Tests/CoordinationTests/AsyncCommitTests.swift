@@ -15,6 +15,10 @@ private func finish(_ part: Int, _ verdict: Verdict) -> CommitStep {
     .finish(lock(part), verdict, outcome: [])
 }
 
+private func later(_ part: Int, _ version: UInt64) -> CommitStep {
+    .finishLater(lock(part), Timestamp(rawValue: version))
+}
+
 /// A coordinator that has sent the prewrites of three parts.
 private final class Host {
     private var coordinator: TwoPhaseCommit
@@ -26,13 +30,19 @@ private final class Host {
         if case .refused(.outcomeUnknown)? = answers.first { true } else { false }
     }
 
-    init() throws {
-        let transaction = Transaction(then: keys.map { .delete($0, returnPrevious: false) })
+    init(hasOldStart: Bool = false) throws {
+        let transaction = Transaction(
+            comparisons: [.init(keys[1], .present)],
+            then: keys.map { .delete($0, returnPrevious: false) })
         let borders = Array(keys.dropFirst())
         coordinator = TwoPhaseCommit(
             try #require(CommitPlan(transaction, limits: CommitLimits(), borders: borders)))
-        step(.started)
-        prewrites = step(.answered(.timestamp, .commitStep(.timestamp(start))))
+        if hasOldStart {
+            prewrites = step(.startedAt(start, isOld: true))
+        } else {
+            step(.started)
+            prewrites = step(.answered(.timestamp, .commitStep(.timestamp(start))))
+        }
         try #require(prewrites.map(\.lock) == [lock(0), lock(1), lock(2)])
     }
 
@@ -70,10 +80,10 @@ private final class Host {
         let host = try Host()
         #expect(host.prepare(1, minCommit: 30) + host.prepare(0, minCommit: 20) == [])
         #expect(host.answers.isEmpty)
-        #expect(host.prepare(2, minCommit: 25) == [finish(0, commit(30))])
+        #expect(host.prepare(2, minCommit: 25) == [0, 1, 2].map { later($0, 30) })
         let outcome = TransactionOutcome(version: Timestamp(rawValue: 30), results: results)
         #expect(host.answers == [.transaction(outcome)])
-        #expect(host.record(commit(30)) == [finish(1, commit(30)), finish(2, commit(30))])
+        #expect([2, 0, 1].flatMap { host.record(commit(30), of: $0) } == [])
         #expect(host.answers.count == 1)
     }
 
@@ -90,11 +100,40 @@ private final class Host {
         #expect(host.answers.count == 1 && !host.isUnknown)
     }
 
+    @Test(arguments: [true, false]) func aFailedComparisonKeepsItsLocks(areHeld: Bool) throws {
+        let host = try Host()
+        var failed = PreparedPart()
+        failed.outcome.mismatch = .init(index: 0, actual: nil)
+        #expect(host.answer(1, .commitStep(.prepared(failed))) == [])
+        host.prepare(0, minCommit: 20)
+        #expect(host.prepare(2, minCommit: 25) == [.commitTimestamp([])])
+        let version = Timestamp(rawValue: 40)
+        let steps = host.step(.answered(.commitTimestamp([]), .commitStep(.timestamp(version))))
+        #expect(steps == [finish(0, .failed(version))] && host.answers.isEmpty)
+        host.record(areHeld ? .failed(version) : .rolledBack)
+        let outcome = TransactionOutcome(
+            version: version, mismatch: failed.outcome.mismatch, results: [])
+        #expect(host.answers == (areHeld ? [.transaction(outcome)] : []))
+    }
+
+    @Test(arguments: [true, false]) func aFailureNeedsANewStart(hasOldStart: Bool) throws {
+        let host = try Host(hasOldStart: hasOldStart)
+        var failed = PreparedPart()
+        failed.excess = .range
+        host.prepare(0, minCommit: 20)
+        host.prepare(1, minCommit: 25)
+        let steps = host.answer(2, .commitStep(.prepared(failed)))
+        #expect(steps == [0, 1, 2].map { finish($0, .rolledBack) })
+        let next = [0, 1, 2].flatMap { host.record(.rolledBack, of: $0) }
+        #expect(next == (hasOldStart ? [.timestamp] : []))
+        #expect(host.answers == (hasOldStart ? [] : [.refused(.rangeTooLarge)]))
+    }
+
     @Test(arguments: [Verdict.rolledBack, commit(30)])
     func afterALostResponseThePrimaryDecides(_ verdict: Verdict) throws {
         let host = try Host()
         #expect(host.answer(1, lost) == [finish(0, .rolledBack)])
-        #expect(host.record(verdict) == [finish(1, verdict), finish(2, verdict)])
+        #expect(host.record(verdict).map(\.atOnce) == [finish(1, verdict), finish(2, verdict)])
         let next = host.record(verdict, of: 1) + host.record(verdict, of: 2)
         #expect(next == (verdict == .rolledBack ? [.timestamp] : []))
         #expect(host.isUnknown == (verdict != .rolledBack))

@@ -28,7 +28,7 @@ import Transactions
             .prewrite(Prewrite(id: Self.lock, primary: Self.primary, work: work, canWait: true)),
             .finish(Self.lock, .committed(Self.version), outcome: [1, 2]),
             .finish(Self.lock, .failed(Self.version), outcome: []),
-            .finish(Self.lock, .rolledBack, outcome: []),
+            .finish(Self.lock, .rolledBack, outcome: []), .finishLater(Self.lock, Self.version),
         ]
         let sent = RegionRequest(
             number: 1, deadline: .origin, commands: steps.map { .commitStep($0) })

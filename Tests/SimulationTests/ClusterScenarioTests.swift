@@ -68,6 +68,8 @@ import Testing
             ("minCommitIsForgotten", "async"), ("readsSkipLocksInMemory", "async"),
             ("latestReadPassesPrewrite", "async"), ("fallbackIsForgotten", "async"),
             ("checkWritesNoRollback", "async"), ("lostPrewriteIsRollback", "async"),
+            ("replacedIntentsAreCommitted", "shortcuts"), ("oldStartDecidesFailure", "shortcuts"),
+            ("finishTrustsOldGrant", "shortcuts"), ("secondaryVerdictGoesEarly", "placement"),
             ("locksAreForgotten", "commits"), ("writesPassLocks", "commits"),
             ("readsSkipLocks", "commits"), ("latestReadSkipsIntent", "commits"),
             ("readKeysAreNotLocked", "commits"), ("rangesAreNotLocked", "commits"),

@@ -116,7 +116,7 @@ extension EngineRead {
         records: RegionRecords = .first, limits: RuleLimits = RuleLimits(),
         _ isWanted: () -> Bool = { true }
     ) throws(StorageError) -> TransactionRuling {
-        switch step {
+        switch step.atOnce {
         case .prewrite(let prewrite):
             if let identity = prewrite.work.identity,
                 case .found(let outcome) = try RecordedOutcome.find(identity, view, tier: .disk)
@@ -138,12 +138,11 @@ extension EngineRead {
                 try FinishRule.status(of: id, in: view, records: records, limits: limits))
         case .check(let id): return .stepped(try FinishRule.check(id, in: view, records: records))
         case .finish(let id, let verdict, let record):
-            // A secondary part locks a name only as an alias.
-            let outcome = id.part == 0 ? record : RecordedOutcome.taken
+            let outcome = RecordedOutcome.record(record, storedBy: id)
             return .stepped(
                 try FinishRule.decide(
                     id, verdict, outcome: outcome, in: view, records: records, limits: limits))
-        case .timestamp, .commitTimestamp, .grant, .heartbeat:
+        case .timestamp, .commitTimestamp, .grant, .heartbeat, .finishLater:
             invariant(false, "the leader answers these steps without a read")
             return .unwanted
         }

@@ -86,7 +86,8 @@ extension Mutation {
             .resolverAsksWrongPart, .finishNeedsSpace, .statusWritesNoRollback,
             .commitIgnoresRollback, .verdictIsNotKept, .lostCommitIsRollback,
             .reverseScansSkipLocks, .lockedValuesDoNotExpire, .safePointPassesLocks,
-            .finishIsDiscarded, .prewritesWaitForAll, .waitersReserveNothing:
+            .finishIsDiscarded, .prewritesWaitForAll, .waitersReserveNothing,
+            .replacedIntentsAreCommitted:
             true
         default: isOfAsyncCommit
         }
@@ -96,7 +97,8 @@ extension Mutation {
         switch self {
         case .asyncLockExpires, .minCommitIsNotFromOracle, .minCommitIsForgotten,
             .readsSkipLocksInMemory, .latestReadPassesPrewrite, .fallbackIsForgotten,
-            .checkWritesNoRollback, .lostPrewriteIsRollback:
+            .checkWritesNoRollback, .lostPrewriteIsRollback, .oldStartDecidesFailure,
+            .secondaryVerdictGoesEarly:
             true
         default: false
         }
@@ -107,7 +109,7 @@ extension Mutation {
         switch self {
         case .asyncPartNamesOnlyItself, .recentWritesBeginEmpty, .mergedWatchRepeats,
             .childTrustsEmptyIndex, .cleanupPassesExpiry, .watchIgnoresSafePoint, .changesPassGrant,
-            .changesPassLocks:
+            .changesPassLocks, .finishTrustsOldGrant:
             true
         default: false
         }

@@ -209,6 +209,14 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case checkWritesNoRollback
     /// A coordinator treats a lost reply to a prewrite as a rollback.
     case lostPrewriteIsRollback
+    /// The finish of a revised part commits what its first prewrite has written.
+    case replacedIntentsAreCommitted
+    /// An operation fails on a value that has expired after a spare start timestamp.
+    case oldStartDecidesFailure
+    /// The verdict of a committed secondary part is deleted while the primary is locked.
+    case secondaryVerdictGoesEarly
+    /// A finish skips the index of changes, because that was off at an earlier timestamp.
+    case finishTrustsOldGrant
     /// The prewrite of an async commit names only its own keys to region 1.
     case asyncPartNamesOnlyItself
     /// A new leader of region 1 takes its empty `RecentWrites` for complete.

@@ -134,6 +134,7 @@ struct Region {
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
         askOracle(on: &shard)
         answerPolls(at: now, on: &shard)
+        admitWaitingFinishes(at: now, on: &shard)
         if !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)
         askForIndex(at: now, on: &shard)

@@ -88,3 +88,11 @@ package enum RecordedOutcome {
         return outcome
     }
 }
+
+extension RecordedOutcome {
+    /// What the finish of a part stores under the name that it has locked. A secondary part locks a
+    /// name only as an alias.
+    package static func record(_ outcome: Bytes, storedBy part: LockID) -> Bytes {
+        part.part == 0 ? outcome : taken
+    }
+}

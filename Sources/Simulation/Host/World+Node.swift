@@ -39,6 +39,10 @@ extension World {
         if options.script == nil, options.seed.isMultiple(of: 3) {
             (settings.regionsUncrowded, settings.campaignsAtOnce) = (1, 1)
         }
+        // Small parts stand for those whose finish reads the intents.
+        if options.script == nil, options.seed.isMultiple(of: 5) {
+            settings.rules.keptIntentBytes = 0
+        }
         settings.cleanup = CleanupSettings(
             historyKept: shape.historyKept, roundPause: shape.cleanupPause)
         if let kept = shape.placement?.outcomeKept {

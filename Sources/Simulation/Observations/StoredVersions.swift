@@ -22,6 +22,12 @@ extension VersionedChange {
                 stored, operation.kind == .put ? batch.arena[operation.value] : nil)
             {
                 commitRecords.append(record)
+                // Only this field is taken from the decoder of the node.
+                if case .locked(let part) = record,
+                    try Self.lock(Bytes(batch.arena[operation.value])).minCommit != nil
+                {
+                    commitRecords.append(.hasMinCommit(part))
+                }
             }
             guard stored.first == UInt8(ascii: "t") else { continue }
             let (key, version) = try Self.name(stored)
@@ -54,6 +60,14 @@ extension VersionedChange {
         if isLock { return value == nil ? .unlocked(part) : .locked(part) }
         return value.map {
             .verdict(part, version: $0.first == 1 ? number($0.dropFirst().prefix(8)) : nil)
+        }
+    }
+
+    private static func lock(_ record: Bytes) throws(UnreadableResponse) -> PartLock {
+        do throws(DecodeError) {
+            return try PartLock(decoding: record)
+        } catch {
+            throw UnreadableResponse(reason: "a lock: \(error)")
         }
     }
 

@@ -93,7 +93,7 @@ extension CommitStep {
         case .heartbeat: "heartbeat"
         case .status: "status"
         case .check(let id): "check \(id.part)"
-        case .finish(let id, .committed, _): "commit \(id.part)"
+        case .finish(let id, .committed, _), .finishLater(let id, _): "commit \(id.part)"
         case .finish(let id, _, _): "rollback \(id.part)"
         }
     }

@@ -74,7 +74,7 @@ package struct Scenario {
     package static let names = [
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
-        "costs",
+        "costs", "shortcuts",
         "regions", "distributed", "async", "placement", "watches", "backups", "tokens",
     ]
 

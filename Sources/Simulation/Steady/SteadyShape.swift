@@ -67,6 +67,7 @@ struct SteadyShape: Sendable {
         looksInline = generator.pick(4...32)
         rules.bytesPerPage = generator.pick([200, 16_000])
         rules.answerBytes = generator.pick(128...256) << 10
+        rules.keptIntentBytes = 100
         rules.keysPerRangeDelete = rangeKeys
         rules.keyBytesPerRangeDelete = rangeKeys * keyBytes
         cluster.unsyncedBytesLimit = generator.pick([32, 1_024]) << 10

@@ -5,7 +5,8 @@
 /// rolled back, so the verdict of a primary that was not rolled back has to stay until no region
 /// has a lock of the transaction. History that this prevents: (1) the primary commits, and the
 /// coordinator dies, (2) the region of another part is unavailable, and the verdict is deleted,
-/// (3) that part is resolved, and half of a committed transaction is rolled back.
+/// (3) that part is resolved, and half of a committed transaction is rolled back. The parts of an
+/// async commit finish in any order, so the same holds for a committed secondary.
 package import Base
 package import Storage
 
@@ -16,6 +17,8 @@ package struct OutcomeSearch {
         package var outcomes: WallTime
         /// A coordinator that has lost the response may still ask for a later verdict of a primary.
         package var primaries: WallTime
+        /// False only for a known bug.
+        package var keepsSecondaries = true
 
         package init(outcomes: WallTime, primaries: WallTime) {
             self.outcomes = outcomes
@@ -50,7 +53,7 @@ package struct OutcomeSearch {
         isWanted: () -> Bool = { true }, unlockedBelow: () throws(StorageError) -> Timestamp
     ) throws(StorageError) -> GarbageSearch.Finding {
         var finding = GarbageSearch.Finding()
-        var primaries: [(key: Key, version: Timestamp)] = []
+        var decided: [(key: Key, version: Timestamp)] = []
         var byteCount = 0
         var damage: DecodeError?
         var range = VersionedSpace.range(scope.keys, under: OutcomeSpace.prefix)
@@ -67,7 +70,7 @@ package struct OutcomeSearch {
                 switch try fate(key, record) {
                 case .stays: return .more
                 case .goes: finding.keys.append(Key(Bytes(key)))
-                case .goesWithoutLocks(let version): primaries.append((Key(Bytes(key)), version))
+                case .goesWithoutLocks(let version): decided.append((Key(Bytes(key)), version))
                 }
                 byteCount += key.count
                 return .more
@@ -79,9 +82,9 @@ package struct OutcomeSearch {
         if let damage { throw .corrupt("a recorded outcome: \(damage)") }
         if !hasSettings { finding.keys.removeAll(where: SettingsOutcomes.stored.contains) }
         finding.hasOutcomes = finding.visits > 0
-        if !primaries.isEmpty {
+        if !decided.isEmpty {
             let limit = min(safePoint, try unlockedBelow())
-            finding.keys += primaries.filter { $0.version < limit }.map(\.key)
+            finding.keys += decided.filter { $0.version < limit }.map(\.key)
         }
         return finding
     }
@@ -99,9 +102,11 @@ package struct OutcomeSearch {
             return written.wall < ages.outcomes ? .goes : .stays
         }
         guard written < safePoint else { return .stays }
-        guard isPrimary, let version = try Verdict(decoding: Bytes(record)).version else {
-            return .goes
+        let verdict = try Verdict(decoding: Bytes(record))
+        if !isPrimary, ages.keepsSecondaries, case .committed(let version) = verdict {
+            return .goesWithoutLocks(decidedAt: version)
         }
+        guard isPrimary, let version = verdict.version else { return .goes }
         return version.wall < ages.primaries ? .goesWithoutLocks(decidedAt: version) : .stays
     }
 

@@ -47,17 +47,20 @@ package struct CommitPlan: Sendable {
     package let anchors: [Key]
     /// The size of all keys and values.
     package let byteCount: Int
-    /// Whether the transaction may use async commit: it is small, spans regions, and has no
-    /// `Idempotency-Key`. History that a key would allow: (1) all parts are locked, and the
-    /// coordinator dies, (2) a resolver commits them, but has no results for the record of the
-    /// outcome, (3) the repeated request takes effect again.
-    package let allowsAsyncCommit: Bool
+    /// Whether the transaction spans regions, and all its parts may be sent at once.
+    package let isSmall: Bool
 
     /// Whether the ranges cross more borders than one transaction may. Such a plan has no parts.
     package let isTooLarge: Bool
 
     package var identity: TransactionIdentity? { transaction.identity }
     package var isOptimistic: Bool { transaction.readSet != nil }
+    package var hasOtherBranch: Bool { !transaction.otherwise.isEmpty }
+
+    /// History that an `Idempotency-Key` would allow: (1) all parts are locked, and the coordinator
+    /// dies, (2) a resolver commits them, but has no results for the record of the outcome, (3) the
+    /// repeated request takes effect again.
+    package var allowsAsyncCommit: Bool { isSmall && transaction.identity == nil }
 
     /// Returns nil for a transaction that commits in one phase.
     /// - Parameters:
@@ -79,9 +82,8 @@ package struct CommitPlan: Sendable {
         self.transaction = transaction
         alias = transaction.alias
         byteCount = items.reduce(0) { $0 + $1.range.start.bytes.count + $1.valueBytes }
-        allowsAsyncCommit =
-            regions.count > 1 && transaction.identity == nil
-            && parts.count <= Limits.partsPerAsyncCommit
+        isSmall =
+            regions.count > 1 && parts.count <= Limits.partsPerAsyncCommit
             && items.count <= Limits.keysPerAsyncCommit && byteCount <= Limits.bytesPerAsyncCommit
         let named = transaction.identity.map { [$0.anchor] } ?? []
         self.parts = named.map { _ in [] } + parts

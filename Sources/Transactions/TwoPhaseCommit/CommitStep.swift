@@ -3,7 +3,7 @@
 ///
 /// A transaction is cut into parts (`CommitPlan`). Each part is locked by one prewrite, and
 /// unlocked by one `finish`. The first verdict that is recorded for the primary part decides the
-/// whole transaction. Every step concerns one region only.
+/// whole transaction, unless the locks of an async commit have. Every step concerns one region.
 package import Base
 
 package enum CommitStep: Hashable, Sendable {
@@ -24,6 +24,15 @@ package enum CommitStep: Hashable, Sendable {
     /// Records the verdict of a part that has none, and removes its lock. `outcome` is the record
     /// of a request with an `Idempotency-Key`, and empty otherwise.
     case finish(LockID, Verdict, outcome: Bytes)
+    /// Commits a part at this version like `finish`, but no client waits for that. An earlier
+    /// program reads it as a `finish`.
+    case finishLater(LockID, Timestamp)
+
+    /// What the step does once it is carried out.
+    package var atOnce: CommitStep {
+        guard case .finishLater(let id, let version) = self else { return self }
+        return .finish(id, .committed(version), outcome: [])
+    }
 
     /// The lock that the step concerns; nil for a timestamp.
     package var lock: LockID? {
@@ -31,6 +40,7 @@ package enum CommitStep: Hashable, Sendable {
         case .timestamp, .commitTimestamp, .grant: nil
         case .prewrite(let prewrite): prewrite.id
         case .heartbeat(let id), .status(let id), .check(let id), .finish(let id, _, _): id
+        case .finishLater(let id, _): id
         }
     }
 

@@ -9,6 +9,13 @@
 package import Base
 package import Storage
 
+/// What a stored part has locked, as the leader that has decided its prewrite remembers it.
+package struct KeptIntents: Hashable, Sendable {
+    let writes: PendingWrites
+    /// See `PartLock.name`.
+    let name: Key?
+}
+
 package enum FinishRule {
     /// - Parameter outcome: The record for the request's `Idempotency-Key`; empty if it has none.
     package static func decide(
@@ -29,22 +36,48 @@ package enum FinishRule {
         var decision = StepDecision(.finished(verdict))
         if case .committed(let version) = verdict {
             if isOversize(lock, limits) { keys = slice(of: keys, limits) }
-            let writes = try intents(of: keys, in: view)
-            writes.store(at: version, in: records, into: &decision.batch)
-            decision.expiries = writes.expiries(from: version.wall)
-            if writes.count > 0 { decision.commit = .init(keys: writes.keys, version: version) }
+            commit(try intents(of: keys, in: view), at: version, records, &decision)
         }
         for key in keys { decision.batch.delete(.raw, Intent.key(of: key)) }
         guard keys.endIndex == lock.written.count else {
             decision.outcome = .undecided
             return decision
         }
-        if let name = lock.name, let version = verdict.version, !outcome.isEmpty {
-            decision.batch.put(.raw, VersionedSpace.key(name.bytes, at: version), outcome)
-        }
-        decision.batch.delete(.raw, id.lockKey)
-        decision.batch.put(.raw, id.verdictKey, verdict.encoded)
+        unlock(id, verdict, name: lock.name, outcome, &decision.batch)
         return decision
+    }
+
+    /// The same decision without a read. A part with a stored lock has no verdict.
+    package static func decide(
+        _ id: LockID, _ verdict: Verdict, outcome: Bytes, from kept: KeptIntents,
+        records: RegionRecords = .first
+    ) -> StepDecision {
+        var decision = StepDecision(.finished(verdict))
+        if case .committed(let version) = verdict {
+            commit(kept.writes, at: version, records, &decision)
+        }
+        for key in kept.writes.order { decision.batch.delete(.raw, Intent.key(of: key)) }
+        unlock(id, verdict, name: kept.name, outcome, &decision.batch)
+        return decision
+    }
+
+    private static func commit(
+        _ writes: PendingWrites, at version: Timestamp, _ records: RegionRecords,
+        _ decision: inout StepDecision
+    ) {
+        writes.store(at: version, in: records, into: &decision.batch)
+        decision.expiries = writes.expiries(from: version.wall)
+        if writes.count > 0 { decision.commit = .init(keys: writes.keys, version: version) }
+    }
+
+    private static func unlock(
+        _ id: LockID, _ verdict: Verdict, name: Key?, _ outcome: Bytes, _ batch: inout WriteBatch
+    ) {
+        if let name, let version = verdict.version, !outcome.isEmpty {
+            batch.put(.raw, VersionedSpace.key(name.bytes, at: version), outcome)
+        }
+        batch.delete(.raw, id.lockKey)
+        batch.put(.raw, id.verdictKey, verdict.encoded)
     }
 
     /// The answer to `CommitStep.status` for a primary lock that is overdue or gone. History that

@@ -36,15 +36,19 @@ package struct LockID: Hashable, Sendable {
         guard case .found(let record) = try view.get(.raw, verdictKey, tier: .disk) else {
             return nil
         }
+        return try Verdict.stored(record)
+    }
+}
+
+extension Verdict {
+    static func stored(_ record: Bytes) throws(StorageError) -> Verdict {
         do throws(DecodeError) {
             return try Verdict(decoding: record)
         } catch {
             throw .corrupt("the verdict of a transaction: \(error)")
         }
     }
-}
 
-extension Verdict {
     package init(decoding record: Bytes) throws(DecodeError) {
         var cursor = ByteCursor(try SystemSpace.content(of: record))
         let kind = try cursor.readVarint()

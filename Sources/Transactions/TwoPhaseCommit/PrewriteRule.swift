@@ -47,15 +47,25 @@ package struct Prewrite: Hashable, Sendable {
             name: work.identity.map(OutcomeSpace.prefix))
     }
 
-    /// - Parameter reader: Reads the newest versions from one consistent view, also from the disk.
-    package func decide(with reader: VersionReader) throws(StorageError) -> TransactionRuling {
+    /// - Parameters:
+    ///   - reader: Reads the newest versions from one consistent view, also from the disk. For
+    ///     single keys, any view and tier will do if the safe point is given.
+    ///   - safePoint: At least that of the view, as long as the rule runs.
+    package func decide(
+        with reader: VersionReader, safePoint: Timestamp? = nil
+    ) throws(StorageError) -> TransactionRuling {
         // History: (1) a prewrite is delayed, (2) its transaction is rolled back, (3) the prewrite
         // arrives and locks the keys again.
-        if let verdict = try id.verdict(in: reader.view) {
-            return .stepped(StepDecision(.finished(verdict)))
+        switch try reader.view.get(.raw, id.verdictKey, tier: reader.tier) {
+        case .found(let record): return .stepped(StepDecision(.finished(try .stored(record))))
+        case .notCached: return .notCached
+        case .missing: break
         }
-        let found = try reader.view.get(.raw, reader.records.safePoint, tier: .disk)
-        let oldest = try SafePoint.read(found) ?? .zero
+        var oldest = safePoint ?? .zero
+        if safePoint == nil {
+            let found = try reader.view.get(.raw, reader.records.safePoint, tier: .disk)
+            oldest = try SafePoint.read(found) ?? .zero
+        }
         guard work.readSet?.version ?? .newest >= oldest else {
             return .versionExpired(oldest: oldest)
         }
@@ -92,11 +102,12 @@ package struct Prewrite: Hashable, Sendable {
             .locks:
             return ruling
         }
-        return .stepped(lock(part, writes, replacing: replaced))
+        return .stepped(lock(part, writes, replacing: replaced, reader.limits))
     }
 
     private func lock(
-        _ part: PreparedPart, _ writes: PendingWrites, replacing replaced: [Key]
+        _ part: PreparedPart, _ writes: PendingWrites, replacing replaced: [Key],
+        _ limits: RuleLimits
     ) -> StepDecision {
         var decision = StepDecision(.prepared(part))
         for key in replaced where writes[key] == nil {
@@ -120,6 +131,9 @@ package struct Prewrite: Hashable, Sendable {
         }
         decision.reservedBytes = lock.commitBytes
         decision.freesSpace = writes.areDeletions
+        if writes.storedBytes <= limits.keptIntentBytes {
+            decision.intents = KeptIntents(writes: writes, name: lock.name)
+        }
         return decision
     }
 }
@@ -138,6 +152,8 @@ package struct StepDecision: Hashable, Sendable {
     package var commit: Commit?
     /// The keys that the request for its `minCommit` names.
     package var namedRanges: [KeyRange] = []
+    /// What a small prewrite has written.
+    package var intents: KeptIntents?
 
     package struct Commit: Hashable, Sendable {
         package var keys: CommittedKeys

@@ -46,7 +46,7 @@ import Transactions
 
     @Test(arguments: [0, 1, 200])
     func mostVerdictsGoOnceTheSafePointRefusesTheirPrewrites(part: Int) throws {
-        let verdict: Verdict = part == 0 ? .rolledBack : .committed(Self.time(20))
+        let verdict: Verdict = part == 0 ? .rolledBack : .failed(Self.time(20))
         try put(Self.part(part).verdictKey, verdict.encoded)
         #expect(try !deletes(safePoint: 10))
         #expect(try deletes(safePoint: 11, outcomes: 0, primaries: 0, unlockedBelow: 0))
@@ -58,6 +58,13 @@ import Transactions
         #expect(try !deletes(primaries: 20))
         #expect(try !deletes(unlockedBelow: 20))
         #expect(try deletes(safePoint: 21, outcomes: 0, primaries: 21, unlockedBelow: 21))
+    }
+
+    @Test(arguments: [1, 200]) func theCommitOfASecondaryOutlivesTheLocks(part: Int) throws {
+        try put(Self.part(part).verdictKey, Verdict.committed(Self.time(20)).encoded)
+        #expect(try !deletes(safePoint: 20))
+        #expect(try !deletes(unlockedBelow: 20))
+        #expect(try deletes(safePoint: 21, outcomes: 0, primaries: 0, unlockedBelow: 21))
     }
 
     @Test func aDeletedVerdictIsNotReportedToACoordinatorAsARollback() throws {

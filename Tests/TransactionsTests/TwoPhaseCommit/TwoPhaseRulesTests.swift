@@ -48,6 +48,29 @@ import Transactions
         #expect(try reader().get(key) == .missing)
     }
 
+    @Test(arguments: [
+        Verdict.committed(Timestamp(rawValue: 20)), .failed(Timestamp(rawValue: 20)), .rolledBack,
+    ])
+    func keptIntentsGiveTheSameDecision(_ verdict: Verdict) throws {
+        let work = Transaction(
+            then: [
+                .put(Key(utf8: "z"), [1], timeToLive: 5, returnPrevious: false),
+                .increment(key, delta: 1, timeToLive: nil), .get(Key(utf8: "r")),
+                .delete(Key(utf8: "z"), returnPrevious: false),
+                .put(Key(utf8: "m"), [2], timeToLive: 7, returnPrevious: false),
+            ], identity: TransactionIdentity(anchor: key, name: [1]))
+        let ruling = try Prewrite(id: id, primary: id, work: work, canWait: true)
+            .decide(with: reader())
+        guard case .stepped(let prewritten) = ruling else { throw StorageError.failed("\(ruling)") }
+        try engine.write(prewritten.batch, sync: false)
+        let kept = try #require(prewritten.intents)
+        let (fromMemory, fromData) = (
+            FinishRule.decide(id, verdict, outcome: [9], from: kept),
+            try FinishRule.decide(id, verdict, outcome: [9], in: engine.view())
+        )
+        #expect(fromMemory == fromData)
+    }
+
     @Test func aPrewriteBelowTheSafePointLocksNothing() throws {
         var batch = WriteBatch()
         batch.put(.raw, SafePoint.key, SafePoint.encode(Timestamp(rawValue: 11)))

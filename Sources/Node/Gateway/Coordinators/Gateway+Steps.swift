@@ -25,12 +25,8 @@ extension Gateway {
 
     /// Asks region 1 for timestamps, on behalf of the leader of another region.
     mutating func askOracle(_ call: OracleCall, at now: Now, into effects: inout Effects) {
-        guard !routing.isActive else {
-            if !oracleCalls.add(call, at: now.instant) { answer(call, into: &effects) }
-            return sendOracleCalls(into: &effects)
-        }
-        let deadline = now.instant + Limits.leaderWait
-        send(.commitStep(.grant(call.request)), for: .leader(call), until: deadline, into: &effects)
+        if !oracleCalls.add(call, at: now.instant) { answer(call, into: &effects) }
+        sendOracleCalls(into: &effects)
     }
 
     private mutating func sendOracleCalls(into effects: inout Effects) {
@@ -87,7 +83,7 @@ extension Gateway {
         switch owner {
         case .commit(let commit): commits.exchange(of: commit)
         case .deletion(let deletion): deletions.exchange(of: deletion)
-        case .resolver, .leader, .leaders, .feed: nil
+        case .resolver, .leaders, .feed: nil
         }
     }
 
@@ -103,7 +99,6 @@ extension Gateway {
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
         case .feed(let group, let step, let outcome):
             continueFeed(of: group, after: step, outcome, at: now, into: &effects)
-        case .leader(let call): answer(call, into: &effects)
         case .leaders(let grant):
             for call in oracleCalls.finish(with: grant, at: now.instant) {
                 answer(call, into: &effects)

@@ -22,6 +22,35 @@ package struct HostedCommit: Sendable {
     /// The deadline of the client's request.
     fileprivate let deadline: Instant
     fileprivate var hasStarted = false
+    /// The number of steps that were sent, and neither answered nor withdrawn.
+    private var pendingCount = 0
+
+    fileprivate init(_ plan: CommitPlan, of exchange: CommandExchange.Handle, until end: Instant) {
+        coordinator = TwoPhaseCommit(plan)
+        self.exchange = exchange
+        deadline = end
+    }
+
+    fileprivate mutating func step(
+        _ event: TwoPhaseCommit.Event, _ rules: GatewayRules, at now: Instant
+    ) -> [TwoPhaseCommit.Effect] {
+        if case .answered = event { pendingCount -= 1 }
+        var effects: [TwoPhaseCommit.Effect] = []
+        coordinator.step(event, at: now, into: &effects)
+        rules.keepRevisions(in: &effects, of: &coordinator, at: now)
+        return effects.compactMap { effect in
+            switch effect {
+            case .send(let step):
+                pendingCount += 1
+                return coordinator.isSmall ? .send(SpareTimestamps.request(for: step)) : effect
+            case .withdrawSteps:
+                // A withdrawal searches the steps of all coordinators.
+                defer { pendingCount = 0 }
+                return pendingCount == 0 ? nil : effect
+            case .answer: return effect
+            }
+        }
+    }
 }
 
 package struct HostedCommits: Sendable {
@@ -47,10 +76,10 @@ package struct HostedCommits: Sendable {
             switch step {
             // The leader names the lock for which a prewrite has waited until then.
             case .prewrite: clientDeadline
-            case .timestamp, .commitTimestamp: max(now + stepTimeout, clientDeadline)
+            case .timestamp, .commitTimestamp, .grant: max(now + stepTimeout, clientDeadline)
             case .finish(let id, let verdict, _) where id.part == 0 && verdict != .rolledBack:
                 max(now + stepTimeout, clientDeadline)
-            case .finish, .heartbeat, .status, .check, .grant: now + stepTimeout
+            case .finish, .finishLater, .heartbeat, .status, .check: now + stepTimeout
             }
         }
     }
@@ -58,6 +87,7 @@ package struct HostedCommits: Sendable {
     package let limits: CommitLimits
     private let rules: GatewayRules
     private var hosted = Slab<HostedCommit>()
+    private var spare = SpareTimestamps()
     /// The large transactions, oldest first. Only the first one runs.
     private var large: [HostedCommit.Handle] = []
     /// No heartbeat is due before this time.
@@ -79,8 +109,7 @@ package struct HostedCommits: Sendable {
         _ plan: CommitPlan, of exchange: CommandExchange.Handle, until deadline: Instant
     ) -> Admission {
         guard hosted.count < Limits.coordinatorsPerCore else { return .overloaded }
-        let handle = hosted.insert(
-            HostedCommit(coordinator: TwoPhaseCommit(plan), exchange: exchange, deadline: deadline))
+        let handle = hosted.insert(HostedCommit(plan, of: exchange, until: deadline))
         guard plan.byteCount / Limits.partsInFlight > limits.bytes else { return .ready(handle) }
         large.append(handle)
         return large.count == 1 ? .ready(handle) : .waiting(handle)
@@ -94,10 +123,14 @@ package struct HostedCommits: Sendable {
     ) -> Progress? {
         guard let hasStarted = hosted[handle]?.hasStarted else { return nil }
         if case .deadlineReached = event, !hasStarted { return nil }
-        if case .started = event { hosted[handle]?.hasStarted = true }
-        var effects: [TwoPhaseCommit.Effect] = []
-        hosted[handle]?.coordinator.step(event, at: now, into: &effects)
-        rules.keepRevisions(in: &effects, of: &hosted[handle]!.coordinator, at: now)
+        var event = spare.receive(event, at: now)
+        if case .started = event {
+            hosted[handle]?.hasStarted = true
+            if hosted[handle]?.coordinator.isSmall == true, let start = spare.take(at: now) {
+                event = rules.start(at: start)
+            }
+        }
+        let effects = hosted[handle]?.step(event, rules, at: now) ?? []
         guard let commit = hosted[handle] else { return nil }
         if let due = commit.coordinator.nextDeadline { nextDeadline = min(nextDeadline, due) }
         return Progress(

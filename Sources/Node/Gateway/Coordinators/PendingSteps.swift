@@ -23,9 +23,7 @@ package struct PendingStep: Sendable {
     package enum Owner: Hashable, Sendable {
         case commit(HostedCommit.Handle)
         case resolver(LockID)
-        /// The leader of a region on this store, which needs timestamps.
-        case leader(OracleCall)
-        /// The calls of several such leaders (`OracleCalls`).
+        /// The leaders of regions on this core, which need timestamps (`OracleCalls`).
         case leaders
         case deletion(HostedDeletion.Handle)
         case feed(ChangeFeed.GroupNumber)
@@ -53,8 +51,7 @@ package struct PendingSteps: Sendable {
     package enum Report: Sendable {
         case commit(HostedCommit.Handle, TwoPhaseCommit.Event)
         case resolver(LockID, CommitStep, Outcome)
-        /// The call has a grant if region 1 has answered.
-        case leader(OracleCall)
+        /// nil if region 1 has not answered.
         case leaders(TimestampGrant?)
         case deletion(HostedDeletion.Handle, CrossRegionDeletion.Event)
         case feed(ChangeFeed.GroupNumber, FeedStep, Outcome)
@@ -269,9 +266,6 @@ extension PendingStep {
             return .commit(commit, .answered(step, outcome))
         case (.resolver(let lock), .commitStep(let step)): return .resolver(lock, step, outcome)
         case (.feed(let group), .feed(let step)): return .feed(group, step, outcome)
-        case (.leader(var call), _):
-            if case .commitStep(.granted(let grant)) = outcome { call.grant = grant }
-            return .leader(call)
         case (.leaders, _):
             guard case .commitStep(.granted(let grant)) = outcome else { return .leaders(nil) }
             return .leaders(grant)

@@ -185,7 +185,7 @@ package struct Admission: Sendable {
             return .answered(.commitStep(.undecided))
         case .status(let id) where locks.isAlive(id, at: now):
             return .answered(.commitStep(.undecided))
-        case .finish(let id, _, _): locks.noteEnding(id)
+        case .finish(let id, _, _), .finishLater(let id, _): noteEnding(id)
         case .timestamp, .commitTimestamp, .grant, .status, .check, .prewrite: break
         }
         return takeLatch(of: step.lock, for: write, on: &work)
@@ -345,9 +345,13 @@ package struct Admission: Sendable {
         work.admitAgain(locks.remove(id, claimant: nil))
     }
 
-    mutating func noteDecided(_ id: LockID, commitBytes: Int, minCommit: Timestamp?) {
-        locks.noteDecided(id, commitBytes: commitBytes, minCommit: minCommit)
+    mutating func noteDecided(
+        _ id: LockID, commitBytes: Int, minCommit: Timestamp?, intents: KeptIntents?
+    ) {
+        locks.noteDecided(id, commitBytes: commitBytes, minCommit: minCommit, intents: intents)
     }
+
+    mutating func noteEnding(_ id: LockID) { locks.noteEnding(id) }
 
     package mutating func noteStored(_ id: LockID, at now: Instant) {
         locks.noteStored(id, at: now)

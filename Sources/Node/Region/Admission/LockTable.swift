@@ -24,6 +24,8 @@ package struct LockTable: Sendable {
         var isAsync = false
         /// Whether a verdict has arrived. The transaction then waits for no other lock.
         var isEnding = false
+        /// nil for a large or a revised part, and for one that an earlier leader has locked.
+        var intents: KeptIntents?
     }
 
     package typealias Handle = Slab<Entry>.Handle
@@ -116,6 +118,17 @@ package struct LockTable: Sendable {
     func isStored(_ handle: Handle) -> Bool { entries[handle]?.claimant == nil }
     func isEnding(_ handle: Handle) -> Bool { entries[handle]?.isEnding == true }
 
+    /// The intents that the data has for this lock, if they are in memory.
+    func intents(of id: LockID) -> KeptIntents? {
+        byID[id].flatMap { isStored($0) ? entries[$0]?.intents : nil }
+    }
+
+    /// Whether the lock has no ranges, and so few keys that an event loop may read them.
+    func isNarrow(_ id: LockID) -> Bool {
+        guard let keys = byID[id].flatMap({ entries[$0]?.keys }) else { return false }
+        return keys.ranges.isEmpty && keys.count <= Limits.keysDecidedInline
+    }
+
     /// Whether an async commit may have a timestamp for the key, but no stored intent yet.
     func hasAsyncClaim(on key: Key) -> Bool {
         !isEmpty
@@ -149,8 +162,11 @@ package struct LockTable: Sendable {
     }
 
     /// The prewrite is in the next log entry.
-    mutating func noteDecided(_ id: LockID, commitBytes: Int, minCommit: Timestamp?) {
+    mutating func noteDecided(
+        _ id: LockID, commitBytes: Int, minCommit: Timestamp?, intents: KeptIntents?
+    ) {
         guard let handle = byID[id] else { return }
+        entries[handle]?.intents = intents
         entries[handle]?.lock.commitBytes = commitBytes
         entries[handle]?.lock.minCommit = minCommit
     }

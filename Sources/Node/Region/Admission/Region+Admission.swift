@@ -21,7 +21,7 @@ extension Region {
             let write = shard.writes.insert(
                 WriteTask(command, at: place, in: slot, until: request.deadline))
             shard.requests[handle]?.commands[index] = .writing(write)
-            admit(write, command, at: now, on: &shard)
+            if !letsWait(write, command, at: now) { admit(write, command, at: now, on: &shard) }
         }
     }
 
@@ -84,7 +84,7 @@ extension Region {
     ) {
         switch turn {
         case .waits(.latch): shard.counters.latchWaits += 1
-        case .waits(.lock): shard.counters.lockWaits += 1
+        case .waits(.lock): noteLockWait(at: now, on: &shard)
         case .waits(.olderWrites): countReadyRanges(at: now, on: &shard)
         case .waits(.turn): break
         case .refused(let refusal): abandon(write, refusal, at: now, on: &shard)

@@ -24,9 +24,12 @@ extension Region {
     }
 
     /// The commit of a locked part joins the next entry. Outside region 1 it comes without a grant
-    /// that could say whether the index is on.
+    /// of its own, and its version may be later than the last one. History: (1) the index is off,
+    /// and part A gets 10, (2) it begins at 12, (3) part B gets 15, (4) A is left out at 15.
     mutating func noteFinish(_ decision: StepDecision) {
-        guard let commit = decision.commit, writesIndex || !isOracle else { return }
+        guard let commit = decision.commit,
+            isOracle ? writesIndex : !rules.isUnindexed(commit.version, by: unapplied)
+        else { return }
         unapplied.index(commit.keys, at: commit.version)
     }
 

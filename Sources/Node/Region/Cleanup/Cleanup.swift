@@ -191,6 +191,7 @@ package struct Cleanup: Sendable {
         var scope = search.scope
         scope.unlockedBelow = unlockedBelow
         scope.keepsExpiredValues = rules.cleanupWaitsForExpiries
+        scope.outcomes?.keepsSecondaries = rules.keepsSecondaryVerdicts
         return .garbage(limit, from: search.start, scope)
     }
 

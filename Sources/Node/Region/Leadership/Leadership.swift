@@ -17,6 +17,7 @@ struct Leadership: Sendable {
     var cleanup: Cleanup
     var expiries: ExpiryRounds
     var intent: RangeIntent
+    var finishes: WaitingFinishes
     var split: SplitRequest?
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
@@ -29,6 +30,7 @@ struct Leadership: Sendable {
     ) -> Instant {
         var next = time.deadline(every: pause, hasEntriesInFlight: hasEntriesInFlight)
         next = min(next, min(intent.deadline, polls.deadline, split?.deadline ?? .distantFuture))
+        next = min(next, finishes.deadline)
         guard range.mayHaveVersions(by: time.record) else { return next }
         return min(next, min(expiries.deadline, cleanup.deadline(isShared: !range.hasAllVersions)))
     }

@@ -47,7 +47,9 @@ extension Region {
                 versionReads: VersionReads(mutations: settings.mutations),
                 polls: FeedPolls(limits: settings.feed, mutations: settings.mutations),
                 cleanup: cleanup,
-                expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent)
+                expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent,
+                finishes: WaitingFinishes(
+                    patience: min(Limits.finishPatience, settings.lockTimeToLive / 4)))
             replaceLeadership(by: new)
             time.beginLeading(after: record)
         } catch {
@@ -117,6 +119,7 @@ extension Region {
         refuseTimeWaiters(.noLeader, on: &shard)
         refuseVersionReads(.noLeader, on: &shard)
         let waiters = leadership?.oracle.cancel() ?? []
+        shard.work.admitAgain(leadership?.finishes.takeAll() ?? [])
         if let ended = replaceLeadership(by: nil) { succession.inherit(from: ended) }
         refuse(waiters, .noLeader, at: now, on: &shard)
         admission.setLocks([], at: now.instant, on: &shard.work)

@@ -40,7 +40,7 @@ extension Region {
     ) {
         guard var read = planned else { return }
         if !read.locks.isEmpty {
-            shard.counters.lockWaits += 1
+            noteLockWait(at: now, on: &shard)
             let deadline = shard.requests[read.handle]?.deadline ?? .distantFuture
             read.givesUpAt = admission.endOfLockWait(before: deadline, at: now.instant)
         }

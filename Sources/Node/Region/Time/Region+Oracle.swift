@@ -57,7 +57,7 @@ extension Region {
         guard let grant = call.grant, shard.failure == nil else {
             return refuse(waiters + followers.map { .read($0) }, .noLeader, at: now, on: &shard)
         }
-        unapplied.isIndexGranted = grant.isIndexed
+        unapplied.note(grant, count: call.request.count)
         for (offset, waiter) in waiters.enumerated() {
             if waiter.byteCount != nil, isNextFull {
                 leadership?.oracle.postpone(waiter)

@@ -1,8 +1,9 @@
 /// How the leader of a region carries out the steps of two-phase commit, and ends abandoned locks.
 ///
-/// A prewrite has claimed its lock in the `Admission`. The rule of each step runs on a reader
-/// thread. The prewrite of an async commit then takes a timestamp, its `minCommit`. Every read that
-/// has not seen the claim has an earlier one, so the transaction cannot commit below that read.
+/// A prewrite has claimed its lock in the `Admission`. The rule of a step runs on a reader
+/// thread, unless memory is enough (`Region+SmallSteps`). The prewrite of an async commit then
+/// takes a timestamp, its `minCommit`. Every read that has not seen the claim has an earlier one,
+/// so the transaction cannot commit below that read.
 ///
 /// No request resolves a lock: the leader does that for every lock that is overdue.
 internal import Base
@@ -18,8 +19,9 @@ extension Region {
         if case .grant(let request) = step { return grant(request, write, at: now, on: &shard) }
         if let id = step.lock {
             let wall = max(time.ofCommit(at: now), id.start.wall)
-            let read = EngineRead.commitStep(rules.carriedOut(step), wall)
-            return readElsewhere(read, .decide(write), at: now, on: &shard)
+            let step = rules.carriedOut(step.atOnce)
+            if decideInMemory(step, write, by: wall, at: now, on: &shard) { return }
+            return readElsewhere(.commitStep(step, wall), .decide(write), at: now, on: &shard)
         }
         let version = time.issueCommit(at: now.wall)
         if case .commitTimestamp(let writes) = step { noteIssued(version...version, for: writes) }
@@ -65,8 +67,10 @@ extension Region {
         {
             return abandon(write, refusal, at: now, on: &shard)
         }
-        if isPrewrite {
-            admission.noteDecided(id, commitBytes: decision.reservedBytes, minCommit: minCommit)
+        if case .prewrite(let prewrite) = step {
+            admission.noteDecided(
+                id, commitBytes: decision.reservedBytes, minCommit: minCommit,
+                intents: rules.intentsKept(after: prewrite, decision, among: admission.locks))
             // What has expired for the prewrite must have expired at the commit timestamp, even if
             // another leader issues that.
             recordBound(for: time.issuePresent(at: now.wall))
@@ -76,6 +80,32 @@ extension Region {
         injectBug(afterStepOf: id)
         shard.writes[write]?.attempt.noteStored(decision)
         joinNext(write, outcome, at: now, on: &shard)
+    }
+
+    /// Whether the write is a finish that waits for the next entry (`WaitingFinishes`).
+    mutating func letsWait(_ write: WriteTask.Handle, _ command: Command, at now: Now) -> Bool {
+        guard case .commitStep(.finishLater(let id, _)) = command,
+            admission.locks.intents(of: id) != nil,
+            leadership?.finishes.add(write, at: now.instant) == true
+        else { return false }
+        admission.noteEnding(id)
+        return true
+    }
+
+    mutating func noteLockWait(at now: Now, on shard: inout ShardState) {
+        shard.counters.lockWaits += 1
+        leadership?.finishes.hurry(at: now.instant)
+    }
+
+    /// Called at the end of each turn, before the next entry is proposed.
+    mutating func admitWaitingFinishes(at now: Now, on shard: inout ShardState) {
+        guard let due = leadership?.finishes.deadline, due < .distantFuture,
+            due <= now.instant || hasNext && !proposals.waitsForMore
+        else { return }
+        for write in leadership?.finishes.takeAll() ?? [] {
+            proposeIfFull(at: now, on: &shard)
+            resume(write, isLatched: false, at: now, on: &shard)
+        }
     }
 
     /// The entry of a step is applied.
@@ -89,7 +119,7 @@ extension Region {
         // The time of versions, because the clock of this region may be far ahead of region 1.
         // The cleanup would then repeat its rounds until the safe point had reached that time.
         var settledAt = max(time.ofCommit(at: now), id.start.wall)
-        if case .finish(_, .committed(let version), _) = step {
+        if case .finish(_, .committed(let version), _) = step.atOnce {
             settledAt = max(settledAt, version.wall)
         }
         let expiries = task.attempt.expiries

@@ -1,6 +1,8 @@
 /// All parts of a two-phase transaction end as its primary part did, with the same version. A
 /// verdict never changes, and a part is not locked after its verdict (docs/bugs.md rows 83 to 87).
 ///
+/// The primary commits first, unless the locks of an async commit have decided.
+///
 /// This checker reads only the log, so it also covers transactions whose client got no response.
 /// `Serializability` checks that the versions of all parts together are those of the request.
 package struct CommitPart: Hashable, Sendable, CustomStringConvertible {
@@ -20,6 +22,8 @@ package struct CommitPart: Hashable, Sendable, CustomStringConvertible {
 /// A record of two-phase commit in the log.
 package enum CommitRecord: Hashable, Sendable {
     case locked(CommitPart)
+    /// Follows `locked` for a lock of an async commit.
+    case hasMinCommit(CommitPart)
     case unlocked(CommitPart)
     /// The version is nil unless the part has committed.
     case verdict(CommitPart, version: UInt64?)
@@ -33,16 +37,22 @@ struct AtomicCommit {
         var finished: Set<CommitPart> = []
         // The first verdict of any part, by start timestamp.
         var verdicts: [UInt64: UInt64?] = [:]
+        // Whether each lock has a `minCommit`, by start timestamp and part.
+        var locks: [UInt64: [Int: Bool]] = [:]
         for record in changes.flatMap(\.commitRecords) {
             switch record {
             case .locked(let part) where finished.contains(part):
                 messages.append("\(part) was locked after its verdict")
-            case .locked, .unlocked: break
+            case .locked(let part): locks[part.start, default: [:]][part.number] = false
+            case .hasMinCommit(let part): locks[part.start]?[part.number] = true
+            case .unlocked: break
             case .verdict(let part, let version):
                 finished.insert(part)
                 guard let first = verdicts[part.start] else {
                     verdicts[part.start] = .some(version)
-                    if version != nil, part.number != 0 {
+                    let found = locks[part.start] ?? [:]
+                    let isDecided = found[0] == true && !found.values.contains(false)
+                    if version != nil, part.number != 0, !isDecided {
                         messages.append("\(part) was committed before its primary")
                     }
                     continue

@@ -1,5 +1,5 @@
 /// An outcome is kept for the promised time, measured by the clock of region 1, which issues the
-/// versions. The verdict of a committed primary is kept while any other part is locked.
+/// versions. The verdict of a committed part is kept while any other part is locked.
 package import Base
 
 /// A record under the prefix `o`.
@@ -39,8 +39,8 @@ package struct OutcomeRetention {
         switch record {
         case .locked(let part): locked.append(part)
         case .unlocked(let part): locked.removeAll { $0 == part }
-        case .verdict(let part, let version):
-            if version != nil, part.number == 0 { committed.insert(part) }
+        case .verdict(let part, let version): if version != nil { committed.insert(part) }
+        case .hasMinCommit: break
         }
     }
 

@@ -39,7 +39,7 @@ import Transactions
         case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant):
             "timestamp"
         case .commitStep(.prewrite): "prewrite"
-        case .commitStep(.finish): "finish"
+        case .commitStep(.finish), .commitStep(.finishLater): "finish"
         default: "other"
         }
     }
@@ -54,6 +54,12 @@ import Transactions
         gateway.dropHeld()
         gateway.holds = { _ in false }
         #expect(try ["a", "z"].map(gateway.value) == ["1", "1"])
+    }
+
+    @Test func theNextTransactionStartsWithASpareTimestamp() throws {
+        let gateway = try ClusterGateway.divided()
+        try gateway.run(.post, "/v1/txn", Self.increments)
+        #expect(try roundTrips(of: Self.increments, gateway) == ["prewrite prewrite", "timestamp"])
     }
 
     @Test func aLargeTransactionWaitsForBothPhases() throws {
@@ -75,9 +81,9 @@ import Transactions
 
     @Test func theNextTransactionWaitsForLocksThatAreEnding() throws {
         let gateway = try ClusterGateway.divided()
-        gateway.holds = { if case .commitStep(.finish) = $0 { true } else { false } }
+        gateway.holds = { if case .commitStep(.finishLater) = $0 { true } else { false } }
         try gateway.run(.post, "/v1/txn", Self.increments)
-        gateway.holds = { if case .commitStep(.timestamp) = $0 { false } else { true } }
+        gateway.holds = { _ in true }
         try gateway.ask(.post, "/v1/txn", Self.increments)
         gateway.holds = { _ in false }
         try gateway.pass { gateway.responses.count == 2 && gateway.isIdle }

@@ -1,0 +1,58 @@
+/// The timestamps with which the small transactions of one gateway start, without a request of
+/// their own to region 1.
+///
+/// A start timestamp has to be unique, and below the commit timestamp. Nothing is read at it, so it
+/// may be older than its request. It only is a lower bound of the time for the prewrites, which
+/// `TwoPhaseCommit` allows for.
+///
+/// A transaction that finds no spare one asks for many. Like a leader it asks for a grant, which
+/// seldom waits for a log entry of region 1, and it does so for its commit timestamp too.
+package import Base
+internal import Commands
+package import Coordination
+package import Transactions
+
+extension Limits {
+    /// Number of start timestamps that a gateway requests at once. It is small beside the 262,144
+    /// of a millisecond.
+    package static let spareTimestamps = 256
+    /// How long they are used. A lock appears older by this much in `GET /v1/locks`.
+    package static let spareTimestampsLast = Duration.milliseconds(500)
+}
+
+package struct SpareTimestamps: Sendable {
+    private var spare: Range<UInt64> = 0..<0
+    private var usedUntil = Instant.origin
+
+    package init() {}
+
+    package mutating func take(at now: Instant) -> Timestamp? {
+        guard now < usedUntil else { return nil }
+        return spare.popFirst().map { Timestamp(rawValue: $0) }
+    }
+
+    /// What is sent for a step of a small transaction.
+    package static func request(for step: CommitStep) -> CommitStep {
+        switch step {
+        case .timestamp:
+            .grant(TimestampRequest(count: Limits.spareTimestamps, holds: [], writes: []))
+        case .commitTimestamp(let writes):
+            .grant(TimestampRequest(count: 1, holds: [], writes: writes))
+        default: step
+        }
+    }
+
+    /// Gives the coordinator the first timestamp of a grant, and keeps the others.
+    package mutating func receive(
+        _ event: TwoPhaseCommit.Event, at now: Instant
+    ) -> TwoPhaseCommit.Event {
+        guard case .answered(.grant(let request), .commitStep(.granted(let grant))) = event else {
+            return event
+        }
+        if request.count > 1 {
+            spare = grant.first.rawValue + 1..<grant.first.rawValue + UInt64(request.count)
+            usedUntil = now + Limits.spareTimestampsLast
+        }
+        return .answered(.timestamp, .commitStep(.timestamp(grant.first)))
+    }
+}

@@ -1,0 +1,30 @@
+/// The rules of the shortcuts of two-phase commit that a known bug breaks, each named after the
+/// correct rule.
+internal import Base
+internal import Coordination
+internal import Transactions
+
+extension RegionRules {
+    /// A revision replaces the intents, unless its entry is refused. Only the data knows which.
+    func intentsKept(
+        after prewrite: Prewrite, _ decision: StepDecision, among locks: LockTable
+    ) -> KeptIntents? {
+        guard prewrite.revisedAt != nil else { return decision.intents }
+        return mutations.has(.replacedIntentsAreCommitted) ? locks.intents(of: prewrite.id) : nil
+    }
+
+    /// A commit is left out of the index only if that was off at its version or later.
+    func isUnindexed(_ version: Timestamp, by commits: UnappliedCommits) -> Bool {
+        guard mutations.has(.finishTrustsOldGrant) else { return version <= commits.unindexedUpTo }
+        return !commits.isIndexGranted
+    }
+
+    var keepsSecondaryVerdicts: Bool { !mutations.has(.secondaryVerdictGoesEarly) }
+}
+
+extension GatewayRules {
+    /// A coordinator knows that a spare timestamp is older than its request.
+    func start(at spare: Timestamp) -> TwoPhaseCommit.Event {
+        .startedAt(spare, isOld: !mutations.has(.oldStartDecidesFailure))
+    }
+}
