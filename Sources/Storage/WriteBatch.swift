@@ -99,13 +99,18 @@ package struct WriteBatch: Hashable, Sendable {
         let base = arena.count
         arena.append(contentsOf: other.arena)
         rangeBytes += other.rangeBytes
-        operations.reserveCapacity(operations.count + other.operations.count)
         for operation in other.operations {
             var moved = operation
             moved.key = operation.key.lowerBound + base..<operation.key.upperBound + base
             moved.value = operation.value.lowerBound + base..<operation.value.upperBound + base
             operations.append(moved)
         }
+    }
+
+    /// Makes room for that many operations and bytes in all.
+    package mutating func reserve(count: Int, byteCount: Int) {
+        operations.reserveCapacity(count)
+        arena.reserveCapacity(byteCount)
     }
 
     /// The operations on some of the families.

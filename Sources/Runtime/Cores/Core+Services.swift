@@ -14,8 +14,8 @@ extension Core {
         var apply: @Sendable ([StoreWorkers.DataItem]) -> Void
         /// Reports that a replica has found its log damaged.
         var damaged: @Sendable (StorageError) -> Void
-        /// Applies the batch at once, or returns nil if that is not possible.
-        var applyAtOnce: @Sendable (LogApply) -> Event?
+        /// Applies the batches at once, or returns false if that is not possible.
+        var applyAtOnce: @Sendable ([LogApply]) -> Bool
         /// Reports that a write was refused because the disk is full.
         var refusedForSpace: @Sendable () -> Void
         var readers: ReaderPool

@@ -45,10 +45,7 @@ final class Core: Serving, @unchecked Sendable {
     private var turnWall = Clocks.wall()
     private var expiryNotedAt = Instant.origin
     private var logged: [StoreWorkers.LogItem] = []
-    private var applied: [StoreWorkers.DataItem] = []
-    /// The number of batches to apply that are in `applied` or with the worker and not yet reported
-    /// as done.
-    private var appliesUnderWay = 0
+    private var applies = CoreApplies()
     /// The stop flags of the reads on reader threads.
     private var stopFlags: [ReadToken: StopFlag] = [:]
     private var outgoing: [[Envelope]]
@@ -158,20 +155,20 @@ final class Core: Serving, @unchecked Sendable {
     private func takeInbox() {
         loop.assertInEventLoop()
         services.failpoints.reached(.coreInbox)
-        let events = inbox.withLock { inbox in
-            let events = inbox.events
-            inbox.events = []
-            return events
+        var place = queue.count
+        inbox.withLock { inbox in
+            guard place > 0 else { return swap(&queue, &inbox.events) }
+            queue.append(contentsOf: exchange(&inbox.events, with: []))
         }
         // Usually there are none of these, and checking an event costs as much as its size.
-        for delivery in events where appliesUnderWay > 0 || !stopFlags.isEmpty {
-            switch delivery.event {
+        while applies.isWaitingForThread || !stopFlags.isEmpty, place < queue.count {
+            switch queue[place].event {
             case .readFinished(let token, _): stopFlags[token] = nil
-            case .applied: appliesUnderWay -= 1
+            case .applied: applies.threadHasApplied()
             default: break
             }
+            place += 1
         }
-        if queue.isEmpty { queue = events } else { queue.append(contentsOf: events) }
         run()
     }
 
@@ -198,7 +195,8 @@ final class Core: Serving, @unchecked Sendable {
         var now = Now(instant: Clocks.monotonic(), wall: turnWall)
         while let next = queue.popFirst() {
             units.step(next.event, of: next.unit, at: now) { execute($0) }
-            if queue.first?.unit == .gateway { now.instant = Clocks.monotonic() }
+            if queue.isEmpty { writeApplies() }
+            if !queue.isEmpty, queue[0].unit == .gateway { now.instant = Clocks.monotonic() }
         }
     }
 
@@ -273,11 +271,13 @@ final class Core: Serving, @unchecked Sendable {
     private func execute(_ apply: LogApply) {
         services.failpoints.reached(.dataQueue)
         if let split = apply.split { services.peers.note(split) }
-        if appliesUnderWay == 0, let done = services.applyAtOnce(apply) {
-            queue.append(Delivery(to: .shard, done))
-        } else {
-            appliesUnderWay += 1
-            applied.append(.apply(core: index, apply))
+        if applies.isFull(for: apply) { writeApplies() }
+        applies.add(apply)
+    }
+
+    private func writeApplies() {
+        applies.write(core: index, atOnce: services.applyAtOnce) {
+            queue.append(Delivery(to: .shard, $0))
         }
     }
 
@@ -355,10 +355,7 @@ final class Core: Serving, @unchecked Sendable {
     }
 
     private func submit() {
-        if !applied.isEmpty {
-            services.apply(applied)
-            applied.removeAll(keepingCapacity: true)
-        }
+        applies.submit(to: services.apply)
         if !logged.isEmpty {
             services.failpoints.reached(.logQueue)
             services.append(logged)

@@ -219,14 +219,19 @@ final class StoreWorkers: Sendable {
         return isDone
     }
 
-    /// Applies a batch on the core's own thread if this does not block. For small writes it saves
-    /// waking two threads. The caller ensures that none of its earlier batches is pending.
-    /// - Returns: nil if the batch has to be applied by the worker.
-    func applyAtOnce(_ apply: LogApply) -> Event? {
-        guard apply.batch.byteCount <= Limits.appliedAtOnceBytes, apply.split == nil,
+    /// Applies batches as one on the core's own thread if this does not block. For small writes it
+    /// saves waking two threads. The caller ensures that none of its earlier batches is pending.
+    /// - Returns: false if they have to be applied by the worker.
+    func applyAtOnce(_ applies: [LogApply]) -> Bool {
+        let byteCount = applies.reduce(0) { $0 + $1.batch.byteCount }
+        guard byteCount <= Limits.appliedAtOnceBytes, applies.allSatisfy({ $0.split == nil }),
             !failpoints.isSet(.dataWrite), !failpoints.isSet(.dataApplied)
-        else { return nil }
-        return writeAtOnce(apply.batch) ? event(of: apply) : nil
+        else { return false }
+        if applies.count == 1 { return writeAtOnce(applies[0].batch) }
+        var batch = WriteBatch()
+        batch.reserve(count: applies.reduce(0) { $0 + $1.batch.count }, byteCount: byteCount)
+        for apply in applies { batch.append(apply.batch) }
+        return writeAtOnce(batch)
     }
 
     private func writeAtOnce(_ batch: WriteBatch) -> Bool {
