@@ -184,6 +184,9 @@ package enum Limits {
     /// Maximum size of a batch that a core applies on its event loop. This takes about 0.1 ms, less
     /// than waking another thread and being woken by it.
     package static let appliedAtOnceBytes = 32 << 10
+    /// Maximum number of committed entries that a follower collects for one write to the data.
+    /// More would save little.
+    package static let entriesAppliedLater: UInt64 = 32
     /// Maximum size of the writes that share a sync. The batch is in memory twice while it is
     /// written.
     package static let mergedWriteBytes = 16 << 20

@@ -35,7 +35,7 @@ package enum Event: Sendable {
     /// sent anything above its level.
     case levels(ClusterLevel)
     /// Requests a change of a group. The table of stores, if given, is proposed first.
-    case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
+    indirect case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
     /// A snapshot at that index was delivered to that replica; nil if the delivery failed.
     case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
     indirect case placement(PlacementEvent)
@@ -43,7 +43,7 @@ package enum Event: Sendable {
     case readFinished(ReadToken, Result<Outcome, StorageError>)
     case request(ExchangeID, Request)
     /// A failpoint of the host rejects the request with this problem before any work is done.
-    case refused(ExchangeID, Request, Problem)
+    indirect case refused(ExchangeID, Request, Problem)
     /// The client of that exchange has gone.
     case cancelled(ExchangeID)
     /// The streamed response of that exchange has room for its next part.
@@ -53,9 +53,9 @@ package enum Event: Sendable {
     case diskSpace(DiskGuard)
     /// A write has failed permanently; the host stops the node.
     case storeFailed(StorageError)
-    case scraped(ScrapeToken, Scrape)
+    indirect case scraped(ScrapeToken, Scrape)
     case failpoints(ScrapeToken, [FailpointState])
-    case stores(ScrapeToken, Result<ClusterReport, Problem>)
+    indirect case stores(ScrapeToken, Result<ClusterReport, Problem>)
     /// The cluster has removed this store permanently; the text tells the operator what to do.
     case removed(String)
     /// Another cluster claims this store or its address; nil: it no longer does.

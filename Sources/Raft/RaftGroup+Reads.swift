@@ -55,13 +55,18 @@ extension RaftGroup {
     /// reads. An immediate read, without a `.read` event, is complete only after this replica has
     /// applied an entry of its own term.
     package var leaseEnd: Instant? {
-        guard let leadership else { return nil }
-        if leadership.followers.isEmpty { return membership.isVoter(id) ? .distantFuture : nil }
+        // Only the array, because this runs after every step.
+        guard let followers = leadership?.followers else { return nil }
+        if followers.isEmpty { return membership.isVoter(id) ? .distantFuture : nil }
         guard hasLease else { return nil }
         // A copy of the id, so that the closure does not copy the whole group.
         let id = id
         let promised = membership.reached { voter in
-            voter == id ? .distantFuture : leadership.progress(of: voter)?.promisedSince ?? .origin
+            if voter == id { return Instant.distantFuture }
+            for place in followers.indices where followers[place].id == voter {
+                return followers[place].promisedSince
+            }
+            return .origin
         }
         guard let promised, promised > .origin else { return nil }
         return promised == .distantFuture ? promised : endOfLease(since: promised)
@@ -81,7 +86,7 @@ extension RaftGroup {
 
     /// Answers the reads whose broadcast, or a later one, a majority has answered.
     mutating func finishConfirmedReads(at now: Instant, into effects: inout RaftEffects) {
-        guard let leadership, !leadership.reads.isEmpty else { return }
+        guard leadership?.reads.isEmpty == false, let leadership else { return }
         let confirmed = membership.reached { voter in
             voter == id ? .max : leadership.progress(of: voter)?.answeredRound ?? 0
         }

@@ -37,9 +37,8 @@ extension RaftGroup {
 
     /// Sends each follower as many entries as its window allows.
     mutating func replicate(at now: Instant, into effects: inout RaftEffects) {
-        guard var leadership else { return }
         // Moved out while it changes, so that Swift does not copy its arrays.
-        self.leadership = nil
+        guard var leadership = leadership.take() else { return }
         let beat = Beat(round: leadership.round, sentAt: now)
         for place in leadership.followers.indices {
             sendAppends(to: &leadership.followers[place], beat, into: &effects)

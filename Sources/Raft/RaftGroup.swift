@@ -197,8 +197,9 @@ package struct RaftGroup: Sendable {
         into effects: inout RaftEffects
     ) {
         let message = RaftMessage(from: id, to: receiver, term: term, body: body)
-        let tokens = [token, writes.hardStateToken].compactMap { $0 }
-        effects.append(.send(message, after: tokens.max()))
+        var last = writes.hardStateToken ?? token
+        if let token, let other = last, token > other { last = token }
+        effects.append(.send(message, after: last))
     }
 
     mutating func withProgress(of id: ReplicaID, _ change: (inout Progress) -> Void) {

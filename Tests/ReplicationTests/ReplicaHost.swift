@@ -29,15 +29,15 @@ struct ReplicaHost {
     /// None, unless the log was damaged on purpose.
     var failures: [StorageError]?
 
-    init(_ id: UInt64, of members: [UInt64]) {
+    init(_ id: UInt64, of members: [UInt64], in group: GroupID = .first) {
         self.id = ReplicaID(id)
         self.members = members.map { ReplicaID($0) }
-        replica = Self.started(self.id, self.members, .initial, [], applied: 0, at: now)
+        replica = Self.started(self.id, self.members, .initial, [], applied: 0, in: group, at: now)
     }
 
     private static func started(
         _ id: ReplicaID, _ members: [ReplicaID], _ hardState: HardState, _ log: [Bytes],
-        applied: LogIndex, at now: Instant
+        applied: LogIndex, in group: GroupID, at now: Instant
     ) -> Replica {
         let entries = log.map { record in
             guard let entry = try? EntryRecord.decode(record).entry else {
@@ -50,7 +50,7 @@ struct ReplicaHost {
             snapshot: SnapshotIdentity(position: .start, membership: Membership(voters: members)),
             entries: entries, applied: applied)
         return Replica(
-            group: GroupID(1), id: id, settings: RaftSettings(), recovered: recovered,
+            group: group, id: id, settings: RaftSettings(), recovered: recovered,
             records: Array(log.dropFirst(Int(applied))),
             logBytesKept: LogBytesKept(byLeader: 1_000, byFollower: 0),
             generator: SeededGenerator(seed: id.number), at: now)
@@ -68,7 +68,7 @@ struct ReplicaHost {
                 guard case .append(let append) = message.body else { continue }
                 let first = Int(append.previous.index)
                 let records = Array(log[first..<first + append.entries.count])
-                sent.append(PeerMessage(group: GroupID(1), message: message, entries: records))
+                sent.append(PeerMessage(group: replica.group, message: message, entries: records))
             case .compact(let base): bases.append(base)
             case .sendSnapshot(let follower, _, _, let index): lagging.append((follower, index))
             case .discardSnapshot(let position): discarded.append(position)
@@ -127,7 +127,7 @@ struct ReplicaHost {
         applies = []
         sent = []
         replica = Self.started(
-            id, members, hardState, log, applied: dataApplied, at: now)
+            id, members, hardState, log, applied: dataApplied, in: replica.group, at: now)
     }
 
     /// Lets those in `reach` talk until they are silent.

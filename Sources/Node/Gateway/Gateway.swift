@@ -30,6 +30,7 @@ internal import Telemetry
 package import Transactions
 
 package struct Gateway {
+    private let inPlace = InPlace()
     let address: UnitAddress
     let cores: Int
     let info: NodeInfo
@@ -103,7 +104,7 @@ package struct Gateway {
         }
         let waiting = min(parked.nextDeadline, turn.nextDeadline, streams.nextDeadline)
         let watching = min(watches.nextDeadline, feed.nextDeadline)
-        let next = min(requests.nextDeadline, coordinatorsDeadline, waiting, watching)
+        let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
         // Streams that wait for their clients have no deadline.
         return requests.isEmpty && next == .distantFuture ? nil : next
     }
@@ -333,7 +334,8 @@ package struct Gateway {
         _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?
     ) {
         guard let stamp = reply.stamp, let region = requests[handle]?.route.region else { return }
-        requests[handle]?.note(stamp, of: store ?? info.store, in: region)
+        let own = info.store
+        requests[handle]?.note(stamp, of: store ?? own, in: region)
     }
 
     /// Takes the final outcomes of a run, and sends the next run or the response.

@@ -7,11 +7,11 @@ internal import Replication
 extension Region {
     mutating func receive(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
         guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else { return }
-        time.hear(message, in: replica?.raft.term ?? .max, at: now.instant)
+        time.hear(message, in: hasReplica ? status.term : .max, at: now.instant)
         stepReplica(.received(message), at: groupTime(now), on: &shard)
     }
 
-    func send(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
+    mutating func send(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
         var message = message
         if message.message.body.tellsTime, time.clock.isKnown { message.time = now.wall }
         if case .readIndex = message.message.body, reads.needsTime { message.time = now.wall }
@@ -23,8 +23,9 @@ extension Region {
         shard.send(.raft(message), to: peer)
     }
 
-    private func isProbed(_ id: ReplicaID) -> Bool {
-        isNumbered && replica?.raft.followers.contains { $0.id == id && $0.match == 0 } == true
+    private mutating func isProbed(_ id: ReplicaID) -> Bool {
+        guard isNumbered, let followers = replica?.raft.followers else { return false }
+        return followers.contains { $0.id == id && $0.match == 0 }
     }
 
     /// Tells Raft that messages to that store may have been lost.
@@ -39,19 +40,21 @@ extension Region {
         _ event: consuming ReplicaEvent, at now: Now, on shard: inout ShardState
     ) {
         guard shard.failure == nil, hasReplica else { return }
-        replica?.step(event, at: now.instant, into: &shard.replicaEffects)
-        if replica?.status.epoch != range.descriptor.route.epoch, let new = replica?.region {
+        status = replica!.step(event, at: now.instant, into: &shard.replicaEffects)
+        if status.epoch != range.descriptor.route.epoch, let new = replica?.region {
             // Before the effects, which may continue reads of keys that the region has lost.
             adopt(new)
             admission.keepLocks(inside: range.keys.versioned, on: &shard.work)
             goOnWithVersionReads(at: now, on: &shard)
             shard.isSplit = true
         }
-        var made: [ReplicaEffect] = []
-        swap(&made, &shard.replicaEffects)
-        for effect in made { execute(effect, at: now, on: &shard) }
-        made.removeAll(keepingCapacity: true)
-        swap(&made, &shard.replicaEffects)
+        if !shard.replicaEffects.isEmpty {
+            var made: [ReplicaEffect] = []
+            swap(&made, &shard.replicaEffects)
+            for effect in made { execute(effect, at: now, on: &shard) }
+            made.removeAll(keepingCapacity: true)
+            swap(&made, &shard.replicaEffects)
+        }
         updateLeadership(at: now, on: &shard)
         if reads.awaitsData { goOnWithData(at: now, on: &shard) }
     }
@@ -62,7 +65,7 @@ extension Region {
         switch effect {
         case .append(let append):
             // The writes of a replica that installs a snapshot wait for that, not for the disk.
-            if shard.syncPace.isIdle, replica?.status.isReadable == true {
+            if shard.syncPace.isIdle, status.isReadable {
                 shard.timedGroup = group
             }
             if shard.timedGroup == group { shard.syncPace.began(append.write, at: now.instant) }
@@ -75,7 +78,7 @@ extension Region {
         case .split(let child, let start):
             let new = NewRegion(
                 descriptor: child, start: start, parent: group, clock: time.clock,
-                campaigns: replica?.status.isLeader == true)
+                campaigns: status.isLeader)
             shard.tellDirectory(.split(new))
         case .compact(let base): shard.effects.append(.compact(group, base))
         case .settled(GroupChanges.proposal, let fate):

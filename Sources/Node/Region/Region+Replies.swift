@@ -33,7 +33,7 @@ extension Region {
 
     /// Without a replica a region is read only while the group's leader is alone, and on its store.
     var servingRole: ServingRole {
-        replica?.status.isLeader ?? true ? .leader : .follower
+        status.isLeader || !hasReplica ? .leader : .follower
     }
 
     /// Notes one command's outcome and replies once the request has all of them.

@@ -23,6 +23,8 @@ struct Region {
     var replica: Replica?
     /// Stored, because a comparison of `replica` with nil copies it.
     let hasReplica: Bool
+    /// The status of the replica after its last step, stored for the same reason.
+    var status: Replica.CachedStatus
 
     var range: RegionRange
     var standing: Standing
@@ -51,6 +53,7 @@ struct Region {
         self.settings = settings
         hasReplica = replica != nil
         self.replica = replica
+        status = replica?.status ?? .none
         range = RegionRange(replica?.region ?? .whole, mutations: settings.mutations)
         standing = Standing(own: replica?.raft.id, core: core, of: settings.cores)
         time = RegionTime(of: range.descriptor.route.region, settings: settings)
@@ -61,7 +64,7 @@ struct Region {
     var group: GroupID { range.descriptor.route.region }
     var isSplit: Bool { range.isSplit }
     var isServing: Bool { standing.isServing }
-    var term: Term { replica?.raft.term ?? 0 }
+    var term: Term { status.term }
 
     /// Begins or ends the leadership, and returns the one before.
     @discardableResult
@@ -72,8 +75,13 @@ struct Region {
 
     // MARK: What the shard asks
 
-    var hasWorkForNextTurn: Bool {
-        hasNext && !proposals.waitsForMore || reads.hasUnasked || leadership?.oracle.isDue == true
+    // Hot path: after every step. These are `mutating` only so that they read the region and its
+    // leadership in place, and do not copy them.
+
+    mutating func hasWorkForNextTurn() -> Bool {
+        if reads.hasUnasked { return true }
+        if leadership?.oracle.isDue == true { return true }
+        return isNextDue() ? !proposals.waitsForMore : false
     }
 
     /// False for an empty replica, and for region 1 on the cores without its replica.
@@ -86,21 +94,22 @@ struct Region {
     }
 
     @inline(__always)
-    var usage: WriteUsage {
-        let applying = replica?.byteCountUnderWay ?? 0
-        return WriteUsage(backlogBytes: max(decidedBytes, applying), applyingBytes: applying)
+    mutating func usage() -> WriteUsage {
+        let (applying, stamping) = (status.byteCountUnderWay, leadership?.oracle.decidedBytes)
+        let decided = proposals.bytesInFlight + proposals.nextByteCount + (stamping ?? 0)
+        return WriteUsage(backlogBytes: max(decided, applying), applyingBytes: applying)
     }
 
     /// Returns nil without data. If the keys are missing on this store, the directory has a gap.
     @inline(__always)
-    func summary(after old: RegionSummary?) -> RegionSummary? {
+    mutating func summary(after old: RegionSummary?) -> RegionSummary? {
         guard hasData else { return nil }
         var epoch = descriptor.route.epoch
         if epoch != old?.epoch, replica?.isRangeChanging == true { epoch = old?.epoch ?? 0 }
         let leader = changes.transferTarget ?? standing.leader
         var summary = RegionSummary(
             epoch: epoch, leader: leader?.store, isCatchingUp: !standing.hasCaughtUp)
-        guard let status = replica?.status, status.membershipNumber > 0 else { return summary }
+        guard status.membershipNumber > 0 else { return summary }
         summary.membershipNumber = status.membershipNumber
         if isServing { summary.termAsLeader = status.term }
         if summary.isCatchingUp, let id = replica?.raft.id {
@@ -109,10 +118,10 @@ struct Region {
         return summary
     }
 
-    /// It is `mutating` only so that the leadership is read in place, and not copied.
-    // Hot path: after every step.
     mutating func nextDeadline(hasFailed: Bool) -> Instant {
-        let raft = hasFailed || isCampaignHeld ? nil : replica?.status.nextDeadline
+        var raft = status.nextDeadline
+        if hasFailed { raft = nil }
+        if standing.isCampaignHeld(at: raft) { raft = nil }
         let (pause, isBusy) = (settings.timeRecordedEvery, proposals.countInFlight > 0)
         let leader = leadership?.deadline(
             in: range, recordsEvery: pause, hasEntriesInFlight: isBusy)
@@ -121,7 +130,8 @@ struct Region {
             min(readsDeadline, min(locksDeadline, admission.timeoutDeadline)))
     }
 
-    var isCampaignHeld: Bool { standing.isCampaignHeld(at: replica?.status.nextDeadline) }
+    @inline(__always)
+    var isCampaignHeld: Bool { standing.isCampaignHeld(at: status.nextDeadline) }
 
     /// Whether reads and, where the replica is, writes are taken.
     var takesRequests: Bool {
@@ -135,7 +145,7 @@ struct Region {
         askOracle(on: &shard)
         answerPolls(at: now, on: &shard)
         admitWaitingFinishes(at: now, on: &shard)
-        if !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
+        if isNextDue(), !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)
         askForIndex(at: now, on: &shard)
         promoteLearners(at: now, on: &shard)
@@ -192,6 +202,7 @@ struct Region {
     }
 
     /// False if the request is passed on to core 0 or refused, so that it is counted elsewhere.
+    @inline(__always)
     private func servesItself(_ request: RegionRequest, at now: Now) -> Bool {
         guard !hasReplica else { return isServing || request.rule != nil }
         return request.rule == nil && !request.commands[0].isWrite && !request.needsTimestamp

@@ -21,13 +21,14 @@ struct CampaignQueue: Sendable {
 extension Shard {
     /// Lets a region whose election deadline has passed campaign, or holds the deadline.
     mutating func queueCampaign(of slot: RegionSlot, at now: Instant) {
-        guard table.regions[slot].replica?.raft.electionDeadline ?? .distantFuture <= now,
+        guard !table.regions[slot].status.isLeader,
+            table.regions[slot].replica?.raft.electionDeadline ?? .distantFuture <= now,
             !campaigns.running.contains(where: { $0.slot == slot })
         else { return }
         if campaigns.waiting.isEmpty, hasRoomForCampaign(at: now) {
             return campaigns.running.append((slot, now + Limits.campaignTurn))
         }
-        let deadline = table.regions[slot].replica?.status.nextDeadline
+        let deadline = table.regions[slot].status.nextDeadline
         if table.regions[slot].standing.holdCampaign(at: deadline) {
             campaigns.waiting.append(slot)
         }

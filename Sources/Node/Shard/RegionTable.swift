@@ -5,6 +5,7 @@
 /// core, with or without a replica. It is stepped in every turn, so a shard without splits uses
 /// none of the indexes.
 internal import Base
+internal import Commands
 internal import Replication
 
 typealias RegionSlot = Int
@@ -84,7 +85,7 @@ struct RegionTable {
     /// - Returns: the region's summary if it has changed.
     mutating func update(_ slot: RegionSlot, hasFailed: Bool) -> RegionSummary? {
         let old = entries[slot].summary
-        let (used, summary) = Self.read(&regions[slot]) { ($0.usage, $0.summary(after: old)) }
+        let (used, summary) = Self.read(&regions[slot]) { ($0.usage(), $0.summary(after: old)) }
         if slot != Self.firstSlot {
             let deadline = Self.read(&regions[slot]) { $0.nextDeadline(hasFailed: hasFailed) }
             deadlines.set(deadline, of: slot)
@@ -96,6 +97,10 @@ struct RegionTable {
         if let store = old?.leader { leaderCounts[store, default: 0] -= 1 }
         if let store = new.leader { leaderCounts[store, default: 0] += 1 }
         return new
+    }
+
+    mutating func accepts(_ command: Command, by route: RegionRoute, in slot: RegionSlot) -> Bool {
+        Self.read(&regions[slot]) { $0.range.accepts(command, by: route) }
     }
 
     func usage(besides slot: RegionSlot) -> WriteUsage { usage - entries[slot].usage }
@@ -122,7 +127,7 @@ struct RegionTable {
         var kept = 0
         for index in touched.indices {
             let slot = touched[index]
-            entries[slot].isTouched = Self.read(&regions[slot]) { $0.hasWorkForNextTurn }
+            entries[slot].isTouched = Self.read(&regions[slot]) { $0.hasWorkForNextTurn() }
             guard entries[slot].isTouched else { continue }
             touched[kept] = slot
             kept += 1

@@ -42,8 +42,7 @@ extension Shard {
         -> RegionSlot?
     {
         if let slot = table.slot(of: request.route.region),
-            request.commands.allSatisfy({ table.regions[slot].range.accepts($0, by: request.route) }
-            )
+            request.commands.allSatisfy({ table.accepts($0, by: request.route, in: slot) })
         {
             return slot
         }

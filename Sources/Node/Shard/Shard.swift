@@ -14,6 +14,7 @@ package import Replication
 package import Storage
 
 package struct Shard {
+    private let inPlace = InPlace()
     var state: ShardState
     var table = RegionTable()
     var sweep = CoreSweep()
@@ -82,10 +83,11 @@ package struct Shard {
         // History: (1) the end of a turn asks for a timestamp, (2) the grant arrives at once, and
         // the write joins the next batch, (3) only the next heartbeat ends another turn.
         if isTurnOpen { return .origin }
-        var next = min(state.peerDeadline, firstDeadline, placement.deadline, access.deadline)
+        var next = min(state.peerDeadline, firstDeadline)
+        next = min(next, min(placement.deadline, access.deadline))
         if state.isSplit {
             let regions = max(table.deadlines.earliest, state.clusterTime.electionsBegin)
-            next = min(next, regions, sweepDeadline, campaigns.nextDeadline)
+            next = min(min(next, regions), min(sweepDeadline, campaigns.nextDeadline))
         }
         return next < .distantFuture ? next : nil
     }
@@ -117,8 +119,7 @@ package struct Shard {
     mutating func readAtOnce(
         _ command: Command, in route: RegionRoute, at now: Now
     ) -> ShardRead? {
-        guard let slot = table.slot(of: route.region),
-            table.regions[slot].range.accepts(command, by: route)
+        guard let slot = table.slot(of: route.region), table.accepts(command, by: route, in: slot)
         else { return nil }
         if state.isSplit { table.visits[slot] = nil }
         return table.regions[slot].readAtOnce(command, at: now, on: &state)

@@ -6,10 +6,10 @@ internal import Raft
 extension Membership {
     package func append(_ number: UInt32, to bytes: inout Bytes) {
         bytes.appendMessage(number) { bytes in
-            bytes.appendField(1, packed: voters.ids.lazy.map(\.number))
-            bytes.appendField(2, packed: outgoing.ids.lazy.map(\.number))
-            bytes.appendField(3, packed: learners.lazy.map(\.number))
-            bytes.appendField(4, packed: learnersNext.lazy.map(\.number))
+            bytes.appendField(1, replicas: voters.ids)
+            bytes.appendField(2, replicas: outgoing.ids)
+            bytes.appendField(3, replicas: learners)
+            bytes.appendField(4, replicas: learnersNext)
             bytes.appendField(5, varint: UInt64(self.number))
         }
     }
@@ -53,5 +53,13 @@ extension Membership {
 
     private func outgoingOnly(_ id: ReplicaID) -> Bool {
         outgoing.contains(id) && !voters.contains(id)
+    }
+}
+
+extension Bytes {
+    /// Writes a packed field. Hot path: the generic function is not specialised across modules.
+    fileprivate mutating func appendField(_ number: UInt32, replicas: [ReplicaID]) {
+        guard !replicas.isEmpty else { return }
+        appendMessage(number) { for id in replicas { $0.appendVarint(id.number) } }
     }
 }

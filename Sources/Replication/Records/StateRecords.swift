@@ -72,6 +72,7 @@ package struct AppliedRecord: Hashable, Sendable {
 
     package var encoded: Bytes {
         var bytes = Bytes()
+        bytes.reserveCapacity(64)
         RecordVersion.append(to: &bytes)
         bytes.appendField(2, varint: group.number)
         snapshot.append(from: 3, to: &bytes)
@@ -85,7 +86,9 @@ package struct AppliedRecord: Hashable, Sendable {
 
     /// The key in the meta family, which never changes.
     package static func key(of group: GroupID) -> Key {
-        var bytes = Bytes("applied/".utf8)
+        var bytes = Bytes()
+        bytes.reserveCapacity(16)
+        bytes.append(contentsOf: "applied/".utf8)
         bytes.appendUInt64(group.number)
         return Key(bytes)
     }

@@ -49,6 +49,9 @@ package struct Freshness: Sendable {
         }
     }
 
+    /// Whether applying more entries would make the data fresher.
+    var awaitsEntries: Bool { !coming.isEmpty }
+
     /// Nil if nothing is known.
     package func age(at now: Instant) -> Duration? { asOf.map { now.since($0) } }
 }

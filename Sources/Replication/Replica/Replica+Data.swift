@@ -51,7 +51,7 @@ extension Replica {
         guard let command = try CommandRecord.batch(ofEntry: items[place].record) else {
             return nil
         }
-        batch.append(command)
+        if batch.isEmpty { batch = command } else { batch.append(command) }
         return try RegionSplit(in: command, of: region)
     }
 

@@ -64,6 +64,7 @@ extension Replica {
             Append(previous: logged, entries: [], commit: logged.index, beat: beat))
         raft.step(.received(message), at: now, into: &raftEffects)
         executeRaftEffects(into: &effects)
+        applyPostponed(into: &effects)
     }
 
     mutating func addStart(to append: inout LogAppend) {

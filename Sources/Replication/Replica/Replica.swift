@@ -53,6 +53,7 @@ package struct Replica: Sendable {
         package var membershipNumber: UInt32 = 0
         package var hasFollowers = false
         package var hasLearners = false
+        package var byteCountUnderWay = 0
         /// See `Replica.leaseEnd`.
         package var leaseEnd: Instant?
         package var nextDeadline: Instant?
@@ -109,6 +110,8 @@ package struct Replica: Sendable {
     var itemBytes = 0
     /// The last entry that was passed to the host.
     var handedOver: LogIndex
+    /// The core has reported the entries up to here, and a follower applies them later.
+    var postponed: LogIndex = 0
     /// The last entry that the host has applied.
     package internal(set) var applied: LogIndex
     /// The batches between the two, oldest first, which the host has in memory.
@@ -199,10 +202,14 @@ package struct Replica: Sendable {
         reads.remove(at: place)
     }
 
+    /// - Returns: the new `status`.
+    @discardableResult
     package mutating func step(
         _ event: consuming ReplicaEvent, at now: Instant, into effects: inout [ReplicaEffect]
-    ) {
-        if isRetired, !event.concernsRetired { return }
+    ) -> CachedStatus {
+        if isRetired, !event.concernsRetired { return status }
+        let urgency = event.urgency
+        if urgency == .before { applyPostponed(into: &effects) }
         switch consume event {
         case .propose(let id, var batch):
             let isSplit = batch.isSplit
@@ -244,11 +251,16 @@ package struct Replica: Sendable {
         case .deadlineReached: raft.step(.deadlineReached, at: now, into: &raftEffects)
         }
         executeRaftEffects(into: &effects)
+        if postponed > handedOver, !mayPostpone() || urgency != .none {
+            applyPostponed(into: &effects)
+        }
         if isRetired { giveUpProposalsWhenAtRest(into: &effects) }
         cacheStatus()
+        return status
     }
 
     mutating func executeRaftEffects(into effects: inout [ReplicaEffect]) {
+        guard !raftEffects.isEmpty else { return }
         var made: RaftEffects = []
         swap(&made, &raftEffects)
         for effect in made { execute(effect, into: &effects) }
@@ -257,15 +269,19 @@ package struct Replica: Sendable {
     }
 
     private mutating func cacheStatus() {
-        status = CachedStatus(
-            isLeader: raft.role == .leader, isServing: isServing,
-            isHandingOver: raft.isHandingOver, isCurrent: isCurrent,
-            isReadable: isReadable, isSettled: isSettled, applied: applied,
-            term: raft.term, epoch: region.route.epoch,
-            membershipNumber: raft.membership.number == 0 ? 0 : appliedMembership.number,
-            hasFollowers: raft.hasFollowers,
-            hasLearners: !raft.membership.learners.isEmpty, leaseEnd: leaseEnd,
-            nextDeadline: nextDeadline)
+        let core = raft.summary(applied: applied)
+        status.isLeader = raft.role == .leader
+        status.isServing = core.hasAppliedOwnEntry
+        status.isHandingOver = core.isHandingOver
+        status.isCurrent = applied >= raft.commit
+        status.isReadable = snapshotsUnderWay.isEmpty ? true : isReadable
+        status.isSettled = applied == handedOver
+        (status.applied, status.term) = (applied, raft.hardState.term)
+        status.epoch = region.route.epoch
+        status.membershipNumber = core.membershipNumber == 0 ? 0 : appliedMembership.number
+        (status.hasFollowers, status.hasLearners) = (core.hasFollowers, core.hasLearners)
+        status.byteCountUnderWay = byteCountUnderWay
+        (status.leaseEnd, status.nextDeadline) = (core.leaseEnd, core.nextDeadline)
     }
 
     private mutating func execute(_ effect: RaftEffect, into effects: inout [ReplicaEffect]) {
@@ -276,7 +292,9 @@ package struct Replica: Sendable {
             effects.append(.settled(id, .refused(refusal)))
         case .persist(let write): append(write, into: &effects)
         case .send(let message, let token): send(message, after: token, into: &effects)
-        case .apply(let index): apply(through: index, into: &effects)
+        case .apply(let index):
+            postponed = index
+            if !mayPostpone() { applyPostponed(into: &effects) }
         case .roleChanged(let report):
             if report.role != .leader {
                 doubtful += proposals

@@ -46,7 +46,8 @@ extension Gateway {
             let outcome = reply.outcomes.first
         else { return }
         if let stamp = reply.stamp, let exchange = exchange(of: owner) {
-            requests[exchange]?.note(stamp, of: store ?? info.store)
+            let own = info.store
+            requests[exchange]?.note(stamp, of: store ?? own)
         }
         let report = steps.receive(outcome, of: handle, by: &routing, at: now.instant)
         deliver(report, at: now, into: &effects)

@@ -82,8 +82,8 @@ extension Gateway {
         _ rule: ReadRule, _ reply: RegionReply, _ handle: CommandExchange.Handle,
         from store: StoreID?, at now: Now, into effects: inout Effects
     ) -> Bool {
-        let hasTime = requests[handle]?.retries.leaveReplica(
-            on: store ?? info.store, at: now.instant)
+        let own = info.store
+        let hasTime = requests[handle]?.retries.leaveReplica(on: store ?? own, at: now.instant)
         guard let exchange = requests[handle] else { return false }
         let (command, refusers) = (exchange.run[0], exchange.retries.refusers)
         if hasTime == true,

@@ -17,6 +17,7 @@ package import Commands
 package import Replication
 
 package struct RoutingTable: Sendable {
+    private let inPlace = InPlace()
     /// Which region has a key.
     package private(set) var regions = RegionMap()
     /// The feature levels of other stores.

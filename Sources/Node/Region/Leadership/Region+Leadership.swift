@@ -9,7 +9,7 @@ internal import Transactions
 extension Region {
     /// Called after each step of the replica.
     mutating func updateLeadership(at now: Now, on shard: inout ShardState) {
-        switch (replica?.status.isServing == true, hasLeadership) {
+        switch (status.isServing, hasLeadership) {
         case (true, false): beginLeadership(at: now, on: &shard)
         case (false, true): endLeadership(at: now, on: &shard)
         case (true, true), (false, false): break
@@ -130,7 +130,7 @@ extension Region {
 
     /// Reports a change of the leader to the gateways and to the shards of other cores.
     mutating func noteLeader(at now: Now, on shard: inout ShardState) {
-        var status = replica?.status ?? .none
+        var status = status
         status.isServing = status.isServing && hasLeadership
         let hasMoved = standing.update(rules.trusted(status))
         if isServing { caughtUp(on: &shard) }

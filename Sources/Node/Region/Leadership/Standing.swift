@@ -84,8 +84,8 @@ package struct Standing: Sendable {
     // MARK: Elections
 
     /// A hold ends by itself when the replica has another deadline, such as after a heartbeat.
-    package func isCampaignHeld(at deadline: @autoclosure () -> Instant?) -> Bool {
-        heldDeadline != nil && heldDeadline == deadline()
+    package func isCampaignHeld(at deadline: Instant?) -> Bool {
+        heldDeadline != nil && heldDeadline == deadline
     }
 
     /// Holds that deadline, or with nil ends the hold. Returns whether there was none before.

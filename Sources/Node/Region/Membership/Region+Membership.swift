@@ -80,7 +80,7 @@ extension Region {
     /// Promotes all learners that have nearly caught up in one change, because two voters are less
     /// available than one or three.
     mutating func promoteLearners(at now: Now, on shard: inout ShardState) {
-        guard isServing, changes.isIdle, replica?.status.hasLearners == true,
+        guard isServing, changes.isIdle, status.hasLearners,
             let raft = replica?.raft, !raft.membership.isJoint, raft.membership.number == 0
         else { return }
         let ready = raft.readyLearners.filter { !shard.store.demands.leaving.contains($0.store) }

@@ -11,7 +11,7 @@ internal import Transactions
 
 extension Region {
     /// Whether the planner decides on the members, and not region 1 by its example.
-    var isNumbered: Bool { replica?.status.membershipNumber ?? 0 > 0 }
+    var isNumbered: Bool { status.membershipNumber > 0 }
 
     var location: RegionLocation? {
         guard isNumbered, let membership = replica?.appliedMembership else { return nil }

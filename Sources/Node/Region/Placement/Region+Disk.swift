@@ -50,13 +50,13 @@ extension Region {
     /// Entries are also dropped while too many wait in memory to be applied. History: (1) the data
     /// of a follower takes its time, (2) its log does not, and acknowledges what comes, (3) the
     /// rest waits in memory until there is none.
-    func hasRoom(for message: PeerMessage, on shard: inout ShardState) -> Bool {
+    mutating func hasRoom(for message: PeerMessage, on shard: inout ShardState) -> Bool {
         guard case .append(let append) = message.message.body else { return true }
         let byteCount = append.entries.reduce(0) { $0 + $1.byteCount }
         guard byteCount > 0 else { return true }
         // Uncommitted proposals do not count. History: (1) A and B each lead a region whose
         // proposals reach the limit, (2) each drops the other's entries, (3) neither ever commits.
-        let backlog = shard.usageOfOthers.applyingBytes + (replica?.byteCountUnderWay ?? 0)
+        let backlog = shard.usageOfOthers.applyingBytes + status.byteCountUnderWay
         let isBehind = backlog >= settings.unsyncedBytesLimit
         guard isBehind || shard.disk?.admitReplicated(byteCount) == false else { return true }
         shard.counters.appendsWithoutRoom += 1

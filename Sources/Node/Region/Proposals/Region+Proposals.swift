@@ -13,6 +13,12 @@ extension Region {
     /// Whether there is something for the next entry.
     var hasNext: Bool { proposals.hasNext || leadership?.time.isDue == true }
 
+    /// The same as `hasNext`, without a copy of the leadership.
+    mutating func isNextDue() -> Bool {
+        if proposals.hasNext { return true }
+        return leadership?.time.isDue == true
+    }
+
     var isNextFull: Bool {
         proposals.nextByteCount + unapplied.nextByteCount >= settings.entryBytes
             && rules.boundsEntries
@@ -35,7 +41,7 @@ extension Region {
     /// Returns the proposal if it is in flight afterwards.
     @discardableResult
     mutating func proposeNext(at now: Now, on shard: inout ShardState) -> ProposalID? {
-        guard hasNext else { return nil }
+        guard isNextDue() else { return nil }
         if let failure = shard.failure {
             refuseNext(Refusal(failure), at: now, on: &shard)
             return nil

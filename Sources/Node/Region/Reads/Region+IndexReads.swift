@@ -68,8 +68,9 @@ extension Region {
     }
 
     /// Reads at a leader do not time out, because no other replica could serve them.
+    @inline(__always)
     var readsDeadline: Instant {
-        replica?.status.isLeader == false ? reads.deadline : .distantFuture
+        hasReplica && !status.isLeader ? reads.deadline : .distantFuture
     }
 
     mutating func expireReads(at now: Now, on shard: inout ShardState) {

@@ -46,9 +46,11 @@ extension Region {
     mutating func readAtOnce(
         _ command: Command, at now: Now, on shard: inout ShardState
     ) -> ShardRead? {
-        guard hasLease(at: now.instant), !isBeingWritten(command, on: shard),
-            let outcome = readInline(
-                command, looksAgain: true, by: firstTime(at: groupTime(now)), on: &shard),
+        guard hasLease(at: now.instant), !isBeingWritten(command, on: shard) else { return nil }
+        // As an argument, this mutating call would make the next one copy the region.
+        let shown = groupTime(now)
+        let time = firstTime(at: shown)
+        guard let outcome = readInline(command, looksAgain: true, by: time, on: &shard),
             !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
         else { return nil }
         shard.counters.leaseReads += 1
@@ -103,7 +105,7 @@ extension Region {
     /// it and shows what was there before.
     func hasLease(at now: Instant) -> Bool {
         now < standing.leaseEnd
-            && (!standing.hasFollowers || replica?.status.isCurrent != false
+            && (!standing.hasFollowers || status.isCurrent
                 || !rules.leaseReadsWaitForApply)
     }
 

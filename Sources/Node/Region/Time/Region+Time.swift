@@ -91,7 +91,7 @@ extension Region {
 
     /// Ends the waits for a record that was not written. Followers retry by themselves.
     mutating func refuseTimeWaiters(_ refusal: Refusal, on shard: inout ShardState) {
-        let isServing = replica?.status.isServing == true
+        let isServing = status.isServing
         for case .request(let handle) in leadership?.timeWaiters.takeAll() ?? [] {
             guard let request = shard.requests[handle], let reads = request.reads else { continue }
             if reads.rule == nil || isServing || shard.failure != nil {

@@ -128,6 +128,7 @@ extension Region {
         if let first = expiries?.lowerBound { leadership?.expiries.noteLate(first, at: now) }
     }
 
+    @inline(__always)
     var locksDeadline: Instant { rules.resolvesLocks ? admission.locks.nextCheck : .distantFuture }
 
     /// The primary may be in another region, so the gateway of this core asks for the verdict.

@@ -17,8 +17,7 @@ extension Region {
     /// False during a leadership transfer too: the write could not be proposed, and later writes of
     /// its key would be decided without it.
     var mayDecide: Bool {
-        let status = replica?.status ?? .none
-        return status.isServing && !status.isHandingOver && hasLeadership
+        status.isServing && !status.isHandingOver && hasLeadership
             || !rules.appliesBeforeDeciding(status)
     }
 
@@ -44,7 +43,7 @@ extension Region {
     func isOfThisTerm(_ task: WriteTask) -> Bool { task.read == nil || leads(in: task.term) }
 
     private func leads(in term: Term) -> Bool {
-        replica?.raft.role == .leader && replica?.raft.term == term
+        status.isLeader && status.term == term
     }
 
     // MARK: Memory and disk space
