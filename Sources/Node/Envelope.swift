@@ -6,6 +6,7 @@
 package import Base
 package import Commands
 package import Placement
+internal import Raft
 package import Replication
 package import Transactions
 
@@ -23,6 +24,8 @@ package struct UnitAddress: Hashable, Sendable {
     package var connection: UInt32 = 0
     private var coreNumber: UInt16
     package var unit: Unit
+    /// Whether a message of another store goes to this core without having passed core 0.
+    var skipsDirectory = false
 
     /// `0 ..< cores`
     package var core: Int { Int(coreNumber) }
@@ -86,6 +89,19 @@ package struct Envelope: Sendable {
         self.from = from
         self.to = to
         self.body = body
+    }
+
+    /// Sends a request or a Raft message of another store straight to the core of its region.
+    package mutating func addressRegion(cores: Int) {
+        guard cores > 1 else { return }
+        switch body {
+        case .request(let request):
+            to = UnitAddress(core: request.route.region.core(of: cores), unit: .shard)
+        case .raft(let message):
+            to = UnitAddress(core: message.group.core(of: cores), unit: .shard)
+            to.skipsDirectory = to.core != 0
+        default: break
+        }
     }
 }
 

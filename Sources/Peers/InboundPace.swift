@@ -1,6 +1,6 @@
 /// Limits the data of other stores that waits in the inboxes of the cores.
 ///
-/// Core 0 passes messages on without waiting, so its own progress proves nothing about the others.
+/// A core passes messages on without waiting, so its own progress proves nothing about the others.
 /// After each step of bytes, the host asks all cores to confirm that they have taken their inboxes.
 /// If another step arrives first, the flow-control windows stay closed until they have. History
 /// otherwise: (1) a core hangs, (2) other stores time out and forward new requests, (3) the inbox
@@ -22,7 +22,7 @@ package struct InboundPace<Stream: Hashable & Sendable>: Sendable {
 
     package init() {}
 
-    /// Core 0 has taken these bytes of a stream.
+    /// The core of a stream has taken these bytes of it.
     package mutating func taken(_ count: Int, of stream: Stream, into effects: inout [Effect]) {
         guard !isAsking || byteCount < Limits.peerBytesUnconfirmed else {
             guard let place = held.firstIndex(where: { $0.stream == stream }) else {

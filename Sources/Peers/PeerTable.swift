@@ -1,8 +1,7 @@
 /// The streams that other stores have opened to this one.
 ///
-/// Each connection has a number. A response is sent only on the connection of its request, so a
-/// restarted store never receives responses to requests of its previous process. Each store has one
-/// connection. A new one shows that the end of the old one has not been noticed yet.
+/// Each store has one connection. A new one shows that the end of the old one has not been noticed
+/// yet.
 package import Base
 package import Replication
 
@@ -37,7 +36,6 @@ package struct PeerTable: Sendable {
     private var streams: [StreamID: Stream] = [:]
     /// The streams of each store that has any, oldest first: at most one for each lane.
     private var streamsByStore: [StoreID: [StreamID]] = [:]
-    private var streamsByPlace: [Place: StreamID] = [:]
     /// Stores with differing clocks or logs, which are refused until the given time.
     private var heldBack: [StoreID: (fault: PeerFault, until: Instant)] = [:]
     /// The incarnation of each store that was accepted last.
@@ -84,7 +82,6 @@ package struct PeerTable: Sendable {
         let place = Place(connection: connection, lane: hello.lane)
         streams[stream] = Stream(store: hello.store, place: place)
         streamsByStore[hello.store, default: []].append(stream)
-        streamsByPlace[place] = stream
         return .welcome(ending: ending)
     }
 
@@ -120,7 +117,6 @@ package struct PeerTable: Sendable {
         guard let closed = streams.removeValue(forKey: stream) else { return nil }
         let others = streams(of: closed.store).filter { $0 != stream }
         streamsByStore[closed.store] = others.isEmpty ? nil : others
-        if streamsByPlace[closed.place] == stream { streamsByPlace[closed.place] = nil }
         return closed.place.lane == .snapshot ? nil : closed.store
     }
 
@@ -128,11 +124,6 @@ package struct PeerTable: Sendable {
     package var connected: some Collection<StoreID> { streamsByStore.keys }
 
     package func streams(of store: StoreID) -> [StreamID] { streamsByStore[store] ?? [] }
-
-    /// The stream for responses on a connection; nil if the connection has ended.
-    package func stream(of connection: UInt32, _ lane: PeerLane) -> StreamID? {
-        streamsByPlace[Place(connection: connection, lane: lane)]
-    }
 
     /// The number of streams, without those of snapshots.
     package var streamCount: Int { streams.values.count { $0.place.lane != .snapshot } }

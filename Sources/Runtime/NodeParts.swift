@@ -85,7 +85,9 @@ struct NodeParts {
             failpoints: failpoints,
             access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
             scrape: scraper.scrape, peers: peers, stores: stores, splits: splits,
-            outbox: PeerOutbox(log: store.log, thread: threads.catchUp, peers: peers),
+            makeOutbox: { [log = store.log] in
+                PeerOutbox(log: log, thread: threads.catchUp, port: $0)
+            },
             tokens: tokens)
         let info = Self.info(settings, directory, memoryBound: storeMemoryBound)
         let frontSettings = Self.front(settings, tls, failpoints)

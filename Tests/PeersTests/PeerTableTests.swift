@@ -131,11 +131,10 @@ import Testing
             let verdict = table.open(Self.name(number), on: 5, Self.hello(lane), at: .origin)
             #expect(verdict == .welcome(ending: []))
         }
-        #expect(table.stream(of: 5, .urgent) == Self.name(1))
-        #expect(table.stream(of: 5, .bulk) == Self.name(2))
+        #expect(table.streams(of: StoreID(2)) == [Self.name(1), Self.name(2)])
         #expect(table.close(Self.name(2)) == StoreID(2))
         #expect(table.close(Self.name(2)) == nil)
-        #expect(table.stream(of: 5, .bulk) == nil)
+        #expect(table.streams(of: StoreID(2)) == [Self.name(1)])
     }
 
     @Test func aNewConnectionEndsTheOldOne() {
@@ -144,7 +143,7 @@ import Testing
         _ = table.open(Self.name(2), on: 5, Self.hello(.bulk), at: .origin)
         let verdict = table.open(Self.name(3), on: 6, Self.hello(.urgent), at: .origin)
         #expect(verdict == .welcome(ending: [Self.name(1), Self.name(2)]))
-        #expect(table.stream(of: 5, .urgent) == nil, "no answer goes to an earlier life")
+        #expect(table.streams(of: StoreID(2)) == [Self.name(3)])
         #expect(table.close(Self.name(1)) == nil, "it is not the store that is lost")
     }
 

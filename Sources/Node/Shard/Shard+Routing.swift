@@ -1,7 +1,7 @@
 /// Delivers envelopes to the regions, on this core or on another one.
 ///
-/// Local gateways send to the core of a region. Everything from other stores arrives on core 0,
-/// because a store does not know how many cores another one has.
+/// Requests and Raft messages arrive on the core of their region. A message that may create or
+/// destroy a replica passes core 0 first, which knows the replicas of all cores.
 internal import Base
 internal import Commands
 internal import DequeModule
@@ -17,6 +17,8 @@ extension Shard {
         case .request(let request): slot = route(request, from: envelope.from)
         case .expire(let number): return expire(number, from: envelope.from, at: now)
         case .oracle(let call): slot = table.slot(of: call.region)
+        case .raft(let message) where envelope.to.skipsDirectory:
+            slot = route(direct: message, from: envelope.from)
         case .raft(let message): slot = route(message, from: envelope.from, at: now)
         case .shard(let message): return receive(message.content, at: now)
         case .access(let message):
@@ -111,6 +113,21 @@ extension Shard {
         return slot(for: message, at: now)
     }
 
+    /// Returns the region if core 0 would only pass the message on: it is for a replica that has its
+    /// data and has not been told to stop. Otherwise core 0 gets it.
+    private mutating func route(direct message: PeerMessage, from sender: UnitAddress)
+        -> RegionSlot?
+    {
+        if case .heartbeatReply = message.message.body {
+            sweep.findings.loadsOfOthers[message.message.from.store] = message.load
+        }
+        if let slot = table.slot(of: message.group), table.regions[slot].takesDirectly(message) {
+            return slot
+        }
+        state.passOn(.raft(message), from: sender)
+        return nil
+    }
+
     /// Handles the parts of a message that concern the whole store.
     /// - Returns: whether the message goes on to its region as it is.
     private mutating func passesDirectory(_ message: PeerMessage, at now: Now) -> Bool {
@@ -189,5 +206,13 @@ extension Shard {
         }
         guard let slot = table.slot(of: parent) else { return }
         withRegion(slot, at: now) { $0.split(allocation.parent, into: child, at: $1, on: &$2) }
+    }
+}
+
+extension Region {
+    fileprivate func takesDirectly(_ message: PeerMessage) -> Bool {
+        if case .snapshot = message.message.body { return false }
+        return hasData && !range.isClosed && replica?.raft.id == message.message.to
+            && message.allocation == nil
     }
 }

@@ -36,11 +36,7 @@ extension PeerHub {
 
     /// Shows the secret on a connection whose greetings may have lacked it.
     func prove(on client: PeerClient) {
-        guard let secret = peerSecret, client.level >= .services else { return }
-        _ = client.collect(PeerEnvelope(core: 0, body: .proof(secret)), at: Clocks.monotonic()) {
-            0
-        }
-        client.flush()
+        if let secret = peerSecret { client.send(.proof(secret)) }
     }
 
     func faultAmongTokens(of hello: PeerHello) -> PeerFault? {

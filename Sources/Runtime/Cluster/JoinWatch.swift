@@ -5,6 +5,7 @@ internal import NIOCore
 internal import Node
 internal import Placement
 internal import Replication
+internal import Synchronization
 
 package struct JoinProgress: Sendable {
     package var regionCount: Int
@@ -32,7 +33,7 @@ struct JoinWatch: Sendable {
         reader.stores(about: reader.own) { result in
             var progress = JoinProgress(
                 regionCount: regions.count { !$0.isSystem },
-                receivedBytes: reader.peers.counters.bytesReceived)
+                receivedBytes: reader.peers.totals.bytesReceived.load(ordering: .relaxed))
             var quietCount = quietCount
             if case .success(.stores(let report)) = result,
                 let own = report.stores.first(where: { $0.store == reader.own })

@@ -140,22 +140,8 @@ final class Surveyor: @unchecked Sendable {
                 }
                 return
             }
-            if peers.send(PeerEnvelope(core: 0, body: .survey(message)), by: client) { return }
+            if client.send(.survey(message)) { return }
         }
         if case .question = message.body { take(nil, from: store, for: message.number) }
-    }
-}
-
-extension PeerHub {
-    /// Returns false if the connection is closed or full, or the store runs an earlier program.
-    fileprivate func send(_ envelope: PeerEnvelope, by client: PeerClient) -> Bool {
-        guard client.isOpen, envelope.level <= client.level else { return false }
-        let byteCount = client.collect(envelope, at: Clocks.monotonic()) {
-            clients.values.reduce(0) { $0 + $1.queuedBytes }
-        }
-        guard let byteCount else { return false }
-        counters.bytesSent += UInt64(byteCount)
-        client.flush()
-        return true
     }
 }

@@ -29,7 +29,7 @@ extension Core {
         var peers: PeerHub
         var stores: StoreDirectory
         var splits: SplitChecker
-        var outbox: PeerOutbox
+        var makeOutbox: @Sendable (PeerPort) -> PeerOutbox
         var tokens: KeptTokens
     }
 }

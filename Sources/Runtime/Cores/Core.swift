@@ -32,6 +32,8 @@ final class Core: Serving, @unchecked Sendable {
     let index: Int
     let loop: any EventLoop
     let front: Front
+    let port: PeerPort
+    private let outbox: PeerOutbox
     /// Exclusively accessed during a step and its effects. Calls from the effects use only `queue`.
     private var units: Units
     private let services: Services
@@ -75,6 +77,9 @@ final class Core: Serving, @unchecked Sendable {
         (self.services, self.accessHost) = (services, accessHost)
         parser = TransactionParser(
             loop: loop, thread: services.parserThread, failpoints: services.failpoints)
+        port = PeerPort(
+            core: index, of: services.coreCount, loop: loop, front: front, hub: services.peers)
+        outbox = services.makeOutbox(port)
         outgoing = Array(repeating: [], count: services.coreCount)
         serving = loop.makePromise()
     }
@@ -119,16 +124,14 @@ final class Core: Serving, @unchecked Sendable {
     func open(_ exchange: ExchangeID, from source: StreamSource) {
         peerStreams.insert(exchange)
         guard services.failpoints.reached(.peerAccept) == nil else { return front.close(exchange) }
-        services.peers.opened(core: index, exchange, from: source)
+        port.opened(exchange, from: source)
     }
 
-    func receive(_ bytes: Bytes, _ exchange: ExchangeID) {
-        services.peers.received(bytes, core: index, exchange)
-    }
+    func receive(_ bytes: Bytes, _ exchange: ExchangeID) { port.received(bytes, exchange) }
 
     func cancel(_ exchange: ExchangeID) {
         guard peerStreams.isEmpty || peerStreams.remove(exchange) == nil else {
-            return services.peers.closed(core: index, exchange)
+            return port.closed(exchange)
         }
         services.failpoints.reached(.gatewayCancel)
         guard !parser.cancel(exchange) else { return front.release(exchange) }
@@ -204,8 +207,7 @@ final class Core: Serving, @unchecked Sendable {
         if accessHost.awaitsStatus { accessHost.observe(effect) }
         switch consume effect {
         case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
-        case .sendFromLog(let group, let message):
-            services.peers.onLoop { [outbox = services.outbox] _ in outbox.send(group, message) }
+        case .sendFromLog(let group, let message): outbox.send(group, message)
         case .changed(SplitChecker.changeID, let result): services.splits.changed(result)
         case .changed(let id, let result): services.stores.changed(id, result)
         case .commandStores(let token, let command):
@@ -334,7 +336,7 @@ final class Core: Serving, @unchecked Sendable {
             outgoing[core].removeAll(keepingCapacity: true)
         }
         if !leaving.isEmpty {
-            services.peers.onLoop { [outbox = services.outbox, leaving] _ in outbox.send(leaving) }
+            outbox.send(leaving)
             leaving.removeAll(keepingCapacity: true)
         }
         if let call = whenPeersAreAnswered, !units.shard.owesPeers {

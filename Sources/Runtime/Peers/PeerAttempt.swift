@@ -2,13 +2,23 @@
 ///
 /// Two streams are open as long as the connection. A snapshot has its own stream, whose failure
 /// does not affect the others.
+///
+/// It lives on the event loop of its `PeerPort`. The `PeerClient` on that of the hub gives it
+/// commands and hears its events, each in their order.
 internal import API
 internal import Base
+internal import Failpoints
 internal import HTTP
+internal import Injection
+internal import NIOCore
+internal import Node
 internal import Peers
 internal import Replication
+internal import Synchronization
 
-final class PeerAttempt: ClientReceiver {
+/// `@unchecked Sendable`: `client` is used only on the loop of the hub, and the other variables only
+/// on that of the port.
+final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     private struct Answer {
         var status = 0
         var reader = RecordReader(limit: Limits.peerGreetingBytes)
@@ -17,54 +27,139 @@ final class PeerAttempt: ClientReceiver {
         var body: Bytes = []
     }
 
+    /// Replies prove that the store is alive. The hub need not hear of each.
+    private static let heardPause = Limits.peerPingInterval / 5
+
+    let store: StoreID
+    let port: PeerPort
     private weak var client: PeerClient?
-    private(set) var connection: ClientConnection?
+    private var connection: ClientConnection?
+    /// Whether nothing is sent or delivered any more.
+    private var isOver = false
+    private var heardAt = Instant.origin
+    private let usedNanoseconds = Atomic<UInt64>(0)
     /// The program level from the welcomes on its streams.
     private(set) var level = ProgramLevel.first
     /// The responses by lane. The number of a stream is that of its lane; each snapshot has a new
     /// number.
     private var answers = [Answer(), Answer(), Answer()]
-    private var snapshotStream = Int(PeerLane.snapshot.rawValue)
+    private var snapshotStream: Int?
     /// The records for the next flush of the two permanent streams, by lane.
     private var collected: [Bytes] = PeerLane.standing.map { _ in [] }
 
-    init(_ client: PeerClient) { self.client = client }
+    init(_ client: PeerClient, on port: PeerPort) {
+        (self.client, store, self.port) = (client, client.store, port)
+    }
 
     let wantsHeaders = false
 
-    func greet(_ hub: PeerHub, _ store: StoreID) {
-        for lane in PeerLane.standing { open(lane, Int(lane.rawValue), hub, store) }
-        connection?.flush()
+    /// See `PeerClient.usedUntil`. Can be read from any thread.
+    var usedUntil: Instant { Instant(nanoseconds: usedNanoseconds.load(ordering: .relaxed)) }
+
+    // MARK: Commands of the client
+
+    func connect(to origin: Origin, options: ClientOptions, tls: TLSContext?) {
+        port.onLoop { [self] port in
+            ClientConnection.connect(
+                to: origin, options: options, tls: tls, on: port.loop, receiver: self
+            ).whenFailure { [self] error in tell { $0.failed(error) } }
+        }
     }
 
-    private func open(_ lane: PeerLane, _ stream: Int, _ hub: PeerHub, _ store: StoreID) {
-        guard let hello = hub.hello(to: store, lane) else { return }
-        connection?.open(ClientRequest("POST", PeerStream.path), stream)
-        connection?.send(.record(hello.encoded), stream)
+    func greet(_ hellos: [PeerHello]) {
+        port.onLoop { [self] _ in
+            for hello in hellos { open(Int(hello.lane.rawValue), hello) }
+            connection?.flush()
+        }
     }
 
-    func openSnapshot(_ hub: PeerHub, _ store: StoreID) {
-        closeSnapshot()
-        answers[Int(PeerLane.snapshot.rawValue)] = Answer()
-        open(.snapshot, snapshotStream, hub, store)
-        connection?.flush()
+    /// Lets the port send envelopes.
+    func open() { port.onLoop { [self] in if !isOver { $0.open(self) } } }
+
+    func send(_ envelope: PeerEnvelope) {
+        port.onLoop { [self] port in
+            let count = collect(envelope, at: Clocks.monotonic(), total: port.countQueuedBytes)
+            port.hub.totals.count(sent: count ?? 0)
+            flush()
+        }
+    }
+
+    func ping() {
+        port.onLoop { [self] port in
+            connection?.ping()
+            let now = Clocks.monotonic()
+            _ = collect(PeerEnvelope(core: 0, body: .clock(now)), at: now) { 0 }
+            flush()
+            port.refreshQueuedBytes()
+        }
+    }
+
+    func openSnapshot(_ hello: PeerHello, as stream: Int) {
+        port.onLoop { [self] _ in
+            (snapshotStream, answers[Int(PeerLane.snapshot.rawValue)]) = (stream, Answer())
+            open(stream, hello)
+            connection?.flush()
+        }
     }
 
     func sendChunk(_ record: Bytes) {
-        connection?.send(record, snapshotStream)
-        connection?.flush()
+        port.onLoop { [self] _ in
+            if let snapshotStream { connection?.send(record, snapshotStream) }
+            connection?.flush()
+        }
     }
 
     /// Closes the snapshot stream. Its later responses are ignored.
     func closeSnapshot() {
-        let last = snapshotStream
-        snapshotStream += 1
-        connection?.cancel(last, .streamReset(code: 0))
+        port.onLoop { [self] _ in
+            if let last = snapshotStream.take() { connection?.cancel(last, .streamReset(code: 0)) }
+        }
+    }
+
+    func close() {
+        port.onLoop { [self] _ in
+            withdraw()
+            connection?.close()
+        }
+    }
+
+    private func open(_ stream: Int, _ hello: PeerHello) {
+        connection?.open(ClientRequest("POST", PeerStream.path), stream)
+        connection?.send(.record(hello.encoded), stream)
+    }
+
+    private func withdraw() {
+        isOver = true
+        port.withdraw(self)
+    }
+
+    /// The replies that were read before reach their gateways first.
+    private func tell(_ event: @escaping @Sendable (PeerClient) -> Void) {
+        port.postArrivals()
+        port.hub.onLoop { [self] _ in if let client, client.isCurrent(self) { event(client) } }
+    }
+
+    private func end(because reason: String) {
+        withdraw()
+        tell { $0.ended(reason) }
+        connection?.close()
     }
 
     private func lane(_ stream: Int) -> Int? {
         if stream < PeerLane.standing.count { return stream }
         return stream == snapshotStream ? Int(PeerLane.snapshot.rawValue) : nil
+    }
+
+    // MARK: Envelopes of the port
+
+    /// Whether the store accepts requests. A stopping store finishes its requests but accepts no
+    /// new ones.
+    var takesRequests: Bool { connection?.isOpen == true }
+
+    var hasCollected: Bool { !collected.allSatisfy(\.isEmpty) }
+
+    func use(until time: Instant) {
+        if time > usedUntil { usedNanoseconds.store(time.nanoseconds, ordering: .relaxed) }
     }
 
     /// Adds an envelope to the next flush.
@@ -115,9 +210,9 @@ final class PeerAttempt: ClientReceiver {
 
     func connected(_ connection: ClientConnection) {
         // The attempt may have been abandoned before the connection existed.
-        guard let client, client.isCurrent(self) else { return connection.close() }
+        guard !isOver else { return connection.close() }
         self.connection = connection
-        client.connected(self)
+        tell { $0.connected() }
     }
 
     func received(status: Int, _ exchange: Int) {
@@ -136,71 +231,89 @@ final class PeerAttempt: ClientReceiver {
             }
             return
         }
-        client?.heard(self)
+        let now = Clocks.monotonic()
+        if now >= heardAt + Self.heardPause {
+            heardAt = now
+            tell { $0.heard() }
+        }
         answers[lane].reader.append(Bytes(bytes))
         do throws(DecodeError) {
-            while lane == self.lane(exchange), let record = try answers[lane].reader.next() {
-                try take(record, lane)
+            while !isOver, lane == self.lane(exchange), let record = try answers[lane].reader.next()
+            {
+                try take(record, lane, of: exchange, at: now)
             }
+            port.postArrivals()
         } catch {
-            client?.ended(self, "it sent invalid data: \(error)")
-            connection?.close()
+            let reason = "it sent invalid data: \(error)"
+            tell { $0.complain(reason) }
+            end(because: reason)
         }
     }
 
-    private func take(_ record: WireReader, _ lane: Int) throws(DecodeError) {
+    private func take(_ record: WireReader, _ lane: Int, of stream: Int, at now: Instant)
+        throws(DecodeError)
+    {
         let isSnapshot = lane == Int(PeerLane.snapshot.rawValue)
         guard answers[lane].isWelcome else {
             level = try PeerWelcome(decoding: record.rest).level
             answers[lane].isWelcome = true
             answers[lane].reader.limit = Limits.peerRecordBytes
             if isSnapshot {
-                client?.snapshot(self, .welcomed)
+                tell { $0.snapshot(on: stream, .welcomed) }
             } else if let lane = PeerLane(rawValue: UInt64(lane)) {
-                client?.welcomed(self, lane)
+                tell { [level] in $0.welcomed(lane, by: level) }
             }
             return
         }
-        if isSnapshot {
-            let answer = try SnapshotAnswer(decoding: record.rest)
-            if let refusal = answer.refusal { client?.refusedSnapshot(self, because: refusal) }
-            client?.snapshot(self, .answered(answer))
-        } else {
-            client?.received(self, record)
+        guard isSnapshot else { return try take(reply: record, at: now) }
+        let answer = try SnapshotAnswer(decoding: record.rest)
+        if let refusal = answer.refusal { tell { $0.refusedSnapshot(because: refusal) } }
+        tell { $0.snapshot(on: stream, .answered(answer)) }
+    }
+
+    private func take(reply record: WireReader, at now: Instant) throws(DecodeError) {
+        port.hub.totals.count(received: record.end - record.offset)
+        let envelope = try PeerEnvelope(decoding: record, at: now)
+        switch envelope.body {
+        case .farewell(let sentence):
+            withdraw()
+            tell { $0.dismissed(because: sentence) }
+        case .reply(let reply):
+            if port.hub.settings.failpoints.reached(.forwardAnswered) != nil { return }
+            let from = UnitAddress(core: 0, unit: .shard, store: store)
+            let to = UnitAddress(core: envelope.core, unit: .gateway)
+            port.arrive(Envelope(from: from, to: to, body: .reply(reply)))
+        default: throw DecodeError(expected: "an answer to a request", offset: 0)
         }
     }
 
     func completed(_ exchange: Int) {
         guard let lane = lane(exchange) else { return }
+        let (status, body) = (answers[lane].status, answers[lane].body)
         if lane == Int(PeerLane.snapshot.rawValue) {
-            if answers[lane].status != 200 {
-                let sentence = PeerAttempt.sentence(answers[lane].status, answers[lane].body)
-                client?.refusedSnapshot(self, because: sentence)
-            }
-            client?.snapshot(self, .lost)
-        } else if answers[lane].status == 200 {
-            client?.ended(self, "it ended the stream")
-            connection?.close()
+            if status != 200 { tell { $0.refusedSnapshot(because: Self.sentence(status, body)) } }
+            tell { $0.snapshot(on: exchange, .lost) }
+        } else if status == 200 {
+            end(because: "it ended the stream")
         } else {
-            client?.refused(self, answers[lane].status, answers[lane].body)
+            withdraw()
+            tell { $0.refused(status, body) }
         }
     }
 
     func failed(_ exchange: Int, _ error: ClientError) {
         guard let lane = lane(exchange) else { return }
         guard lane != Int(PeerLane.snapshot.rawValue) else {
-            client?.snapshot(self, .lost)
-            return
+            return tell { $0.snapshot(on: exchange, .lost) }
         }
-        client?.ended(self, "\(error)")
-        connection?.close()
+        end(because: "\(error)")
     }
 
-    func ponged() { client?.heard(self) }
+    func ponged() { tell { $0.heard() } }
 
     func disconnected(_ connection: ClientConnection, _ error: ClientError?) {
-        client?.ended(self, error.map { "\($0)" } ?? "it closed the connection")
         self.connection = nil
+        end(because: error.map { "\($0)" } ?? "it closed the connection")
     }
 
     /// The detail of a problem, or a description of any other response.

@@ -1,4 +1,5 @@
-/// The connection to another store: executes the decisions of its `PeerLink` with sockets.
+/// The connection to another store: executes the decisions of its `PeerLink` with sockets,
+/// which may be on another event loop (`PeerAttempt`).
 ///
 /// Each attempt has its own receiver, so that late events of an abandoned connection are not
 /// attributed to the next one.
@@ -23,8 +24,11 @@ final class PeerClient {
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
     private var complaint: String?
     private var isSought = false
-    /// The last time of an envelope, or the deadline of a request if that is later.
-    private(set) var usedUntil = Clocks.monotonic()
+    private var wantedUntil = Clocks.monotonic()
+    /// The program level of the other store, from the greeting of this connection.
+    private var greetedLevel = ProgramLevel.first
+    /// The number of the stream of the current snapshot. Late events of others are ignored.
+    private var snapshotStream = Int(PeerLane.snapshot.rawValue)
     /// The envelopes that wait for the first attempt, in order; nil when the wait is over.
     private var held: [Envelope]? = []
     private var heldTimer: Scheduled<Void>?
@@ -38,12 +42,10 @@ final class PeerClient {
 
     var isOpen: Bool { link.isOpen }
 
-    /// The program level of the other store, from the greeting of this connection.
-    var level: ProgramLevel { attempt?.level ?? .first }
+    var level: ProgramLevel { attempt == nil ? .first : greetedLevel }
 
-    /// Whether the store accepts requests. A stopping store finishes its requests but accepts no
-    /// new ones.
-    var takesRequests: Bool { isOpen && attempt?.connection?.isOpen == true }
+    /// The last time of an envelope, or the deadline of a request if that is later.
+    var usedUntil: Instant { max(wantedUntil, attempt?.usedUntil ?? .origin) }
 
     func want() { step(.wanted) }
 
@@ -59,12 +61,7 @@ final class PeerClient {
     /// Sets the address for the next attempt.
     func move(to address: String) { self.address = address }
 
-    func use(until time: Instant) { usedUntil = max(usedUntil, time) }
-
-    func use(for envelope: Envelope, at now: Instant) {
-        guard case .request(let request) = envelope.body else { return use(until: now) }
-        use(until: max(now, request.deadline))
-    }
+    func use(until time: Instant) { wantedUntil = max(wantedUntil, time) }
 
     /// Keeps an envelope until the first attempt has ended; returns false if it is not kept.
     func hold(_ envelope: Envelope) -> Bool {
@@ -84,38 +81,54 @@ final class PeerClient {
         if let envelopes = held.take(), !envelopes.isEmpty { hub.release(envelopes, of: self) }
     }
 
-    /// See `PeerAttempt.collect`.
-    func collect(_ envelope: PeerEnvelope, at now: Instant, total: () -> Int) -> Int? {
-        attempt?.collect(envelope, at: now, total: total)
+    /// Sends a message of the hub, which is lost if the queue is full.
+    /// - Returns: false if the connection is closed, or the store runs an earlier program.
+    @discardableResult
+    func send(_ body: PeerEnvelope.Body) -> Bool {
+        let envelope = PeerEnvelope(core: 0, body: body)
+        guard let attempt, isOpen, envelope.level <= level else { return false }
+        attempt.send(envelope)
+        return true
     }
-
-    var queuedBytes: Int { attempt?.queuedBytes ?? 0 }
-
-    func flush() { attempt?.flush() }
 
     /// Opens an additional stream for a snapshot and closes an earlier one.
     func openSnapshot() -> Bool {
         guard let attempt, link.isOpen else { return false }
-        attempt.openSnapshot(hub, store)
+        closeSnapshot()
+        if let hello = hub.hello(to: store, .snapshot) {
+            attempt.openSnapshot(hello, as: snapshotStream)
+        }
         return true
     }
 
     func sendChunk(_ record: Bytes) { attempt?.sendChunk(record) }
 
-    func closeSnapshot() { attempt?.closeSnapshot() }
+    func closeSnapshot() {
+        snapshotStream += 1
+        attempt?.closeSnapshot()
+    }
 
-    func snapshot(_ attempt: PeerAttempt, _ event: SnapshotSending.Event) {
-        guard isCurrent(attempt) else { return }
-        hub.snapshot(to: store, event)
+    func snapshot(on stream: Int, _ event: SnapshotSending.Event) {
+        if stream == snapshotStream { hub.snapshot(to: store, event) }
     }
 
     func stop() {
         timer?.task.cancel()
         let last = attempt
         attempt = nil
-        last?.connection?.close()
+        last?.close()
         link.stop()
         releaseHeld()
+    }
+
+    /// Stops without a loss, unless the port has sent something at this very moment.
+    func stopUnused() {
+        let (last, usedUntil) = (attempt, usedUntil)
+        stop()
+        guard let last else { return }
+        last.port.onLoop {
+            if last.usedUntil > usedUntil { $0.hub.tellGateways(.peerLost(last.store)) }
+        }
     }
 
     // MARK: Decisions of the link
@@ -131,12 +144,13 @@ final class PeerClient {
     private func execute(_ effect: PeerLink.Effect) {
         switch effect {
         case .connect: connect()
-        case .greet: attempt?.greet(hub, store)
+        case .greet: attempt?.greet(PeerLane.standing.compactMap { hub.hello(to: store, $0) })
         case .opened:
             complaint = nil
             isSought = false
             if hub.tokens?.guardsPeers == false { hub.prove(on: self) }
             hub.opened(store, level)
+            attempt?.open()
             hub.logger.notice(
                 "connected to another store", metadata: metadata("peer_connected"))
         case .broke:
@@ -145,16 +159,13 @@ final class PeerClient {
             hub.broke(store)
             hub.snapshot(to: store, .lost)
         case .close:
+            use(until: usedUntil)
             let last = attempt
             attempt = nil
-            last?.connection?.close()
+            last?.close()
             // A store whose greeting timed out was not reached.
             if isSought { want() }
-        case .ping:
-            attempt?.connection?.ping()
-            let now = Clocks.monotonic()
-            _ = collect(PeerEnvelope(core: 0, body: .clock(now)), at: now) { 0 }
-            flush()
+        case .ping: attempt?.ping()
         }
     }
 
@@ -163,43 +174,35 @@ final class PeerClient {
     }
 
     private func connect() {
-        let attempt = PeerAttempt(self)
+        guard let port = hub.port(for: store) else { return }
+        let attempt = PeerAttempt(self, on: port)
         self.attempt = attempt
         guard hub.settings.failpoints.reached(.peerConnect) == nil else {
-            return ended(attempt, "the failpoint peer.connect is set to closed")
+            return ended("the failpoint peer.connect is set to closed")
         }
         var origin: Origin
         do throws(ClientError) {
             origin = try Origin.parse(address).origin
         } catch {
-            return ended(attempt, "\(error)")
+            return ended("\(error)")
         }
         guard hub.settings.trust != .noStore else {
-            return ended(
-                attempt, "this store has TLS but no --peer-ca; start it with --peer-ca FILE")
+            return ended("this store has TLS but no --peer-ca; start it with --peer-ca FILE")
         }
         let tls = hub.settings.makeContext()
         // The address that the store sent may be older than the certificates of the cluster.
         origin.scheme = tls == nil ? .http : .https
         var options = ClientOptions(version: .http2)
         options.connectTimeout = Limits.peerConnectTimeout
-        let bound = NIOLoopBound((self, attempt), eventLoop: hub.loop)
-        ClientConnection.connect(
-            to: origin, options: options, tls: tls, on: hub.loop, receiver: attempt
-        ).whenFailure { error in
-            let (client, attempt) = bound.value
-            client.failed(attempt, error)
-        }
+        attempt.connect(to: origin, options: options, tls: tls)
     }
 
-    private func failed(_ attempt: PeerAttempt, _ error: any Error) {
-        guard isCurrent(attempt), let error = error as? ClientError else {
-            return ended(attempt, "\(error)")
-        }
+    func failed(_ error: any Error) {
+        guard let error = error as? ClientError else { return ended("\(error)") }
         if case .certificateRejected = error {
             hub.counters.refused[PeerFault.unauthenticated("").label, default: 0] += 1
         }
-        ended(attempt, error.sentenceAboutStore)
+        ended(error.sentenceAboutStore)
     }
 
     private func schedule() {
@@ -218,31 +221,18 @@ final class PeerClient {
 
     func isCurrent(_ attempt: PeerAttempt) -> Bool { attempt === self.attempt }
 
-    func connected(_ attempt: PeerAttempt) { step(.connected) }
+    func connected() { step(.connected) }
 
-    func heard(_ attempt: PeerAttempt) {
-        guard isCurrent(attempt) else { return }
-        step(.heard)
-    }
+    func heard() { step(.heard) }
 
-    func welcomed(_ attempt: PeerAttempt, _ lane: PeerLane) {
-        guard isCurrent(attempt) else { return }
+    func welcomed(_ lane: PeerLane, by level: ProgramLevel) {
+        greetedLevel = level
         step(.welcomed(lane))
     }
 
-    func received(_ attempt: PeerAttempt, _ record: WireReader) {
-        guard isCurrent(attempt) else { return }
-        do throws(DecodeError) {
-            guard let farewell = try hub.received(record, from: store) else { return }
-            refused(.dismissed, because: farewell)
-        } catch {
-            complain("it sent invalid data: \(error)")
-            attempt.connection?.close()
-        }
-    }
+    func dismissed(because sentence: String) { refused(.dismissed, because: sentence) }
 
-    func refused(_ attempt: PeerAttempt, _ status: Int, _ body: Bytes) {
-        guard isCurrent(attempt) else { return }
+    func refused(_ status: Int, _ body: Bytes) {
         let problem = Problem.read(body)
         if let detail = problem.detail {
             switch ProblemCode(rawValue: problem.code ?? "") {
@@ -255,8 +245,7 @@ final class PeerClient {
         refused(.refused, because: PeerAttempt.sentence(status, body))
     }
 
-    func refusedSnapshot(_ attempt: PeerAttempt, because sentence: String) {
-        guard isCurrent(attempt) else { return }
+    func refusedSnapshot(because sentence: String) {
         var metadata = metadata("snapshot_refused")
         metadata["reason"] = "\(sentence)"
         hub.logger.warning("another store refused a snapshot", metadata: metadata)
@@ -268,9 +257,9 @@ final class PeerClient {
         step(event)
     }
 
-    func ended(_ attempt: PeerAttempt, _ reason: String) {
-        guard isCurrent(attempt) else { return }
-        self.attempt = nil
+    func ended(_ reason: String) {
+        use(until: usedUntil)
+        attempt = nil
         if !link.isOpen {
             hub.counters.connectionsFailed += 1
             complain(reason)
@@ -279,7 +268,7 @@ final class PeerClient {
         if isSought { want() }
     }
 
-    private func complain(_ reason: String) {
+    func complain(_ reason: String) {
         guard complaint != reason else { return }
         complaint = reason
         var metadata = metadata("peer_unreachable")

@@ -1,6 +1,7 @@
 /// Counters of the traffic with other stores.
 internal import Base
 internal import Peers
+internal import Synchronization
 internal import Telemetry
 
 struct PeerCounters: Sendable {
@@ -19,8 +20,6 @@ struct PeerCounters: Sendable {
         case outdated
     }
 
-    var bytesSent: UInt64 = 0
-    var bytesReceived: UInt64 = 0
     var messagesLost: [Loss: UInt64] = [:]
     var requestsRefused: [Loss: UInt64] = [:]
     var repliesLost: [Loss: UInt64] = [:]
@@ -37,11 +36,11 @@ struct PeerCounters: Sendable {
     var snapshotPause = Duration.zero
     var snapshotDuration = Histogram(.requestDuration)
 
-    func measure(into scrape: inout Scrape, open: Int, streams: Int) {
+    func measure(into scrape: inout Scrape, _ totals: PeerTotals, open: Int, streams: Int) {
         scrape.add(.peerConnections, UInt64(open))
         scrape.add(.peerStreams, UInt64(streams))
-        scrape.add(.peerBytes, bytesSent, ["sent"])
-        scrape.add(.peerBytes, bytesReceived, ["received"])
+        scrape.add(.peerBytes, totals.bytesSent.load(ordering: .relaxed), ["sent"])
+        scrape.add(.peerBytes, totals.bytesReceived.load(ordering: .relaxed), ["received"])
         for loss in Loss.allCases {
             scrape.add(.peerLost, messagesLost[loss] ?? 0, ["raft", loss.rawValue])
             scrape.add(.peerLost, requestsRefused[loss] ?? 0, ["request", loss.rawValue])

@@ -46,6 +46,7 @@ extension PeerHub {
 
     private func refuseEarlierPrograms() {
         table.levelMin = settings.levelMin()
+        publishLevelMin()
         for (name, stream) in inbound {
             guard let hello = stream.hello, hello.level < .placement else { continue }
             refuse(name, .lacksPlacement(hello.store))
@@ -65,7 +66,7 @@ extension PeerHub {
             }
             let wasOpen = client.isOpen
             clients[store] = nil
-            client.stop()
+            client.stopUnused()
             if wasOpen { note(nil, of: store) }
         }
     }

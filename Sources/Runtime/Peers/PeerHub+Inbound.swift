@@ -1,8 +1,5 @@
-/// The streams that other stores have opened to this one. The first record is checked, and then the
-/// envelopes are read. Responses are sent on the stream of the request's connection.
-///
-/// The flow control window of a stream is extended after the cores have taken the envelopes. The
-/// windows therefore limit the queued data in the node (`InboundPace`).
+/// Decides on the streams that other stores have opened to this one: it checks the first record,
+/// takes the envelopes that concern the whole store, and ends a stream. A `PeerPort` reads them.
 internal import API
 internal import Base
 internal import Failpoints
@@ -15,13 +12,13 @@ internal import Peers
 internal import Placement
 internal import Raft
 internal import Replication
+internal import Synchronization
 
 struct InboundStream {
     var place: StreamPlace
     var connection: UInt32
     /// The address of the other store, for the log.
     var address: String
-    var reader = RecordReader(limit: Limits.peerGreetingBytes)
     /// nil until the hello was accepted.
     var hello: PeerHello?
     /// What it has shown as the peer secret.
@@ -35,31 +32,11 @@ struct InboundStream {
 }
 
 extension PeerHub {
-    // MARK: Calls from the fronts, on any event loop
-
-    func opened(core: Int, _ exchange: ExchangeID, from source: StreamSource) {
-        let place = StreamPlace(core: core, exchange: exchange)
-        onLoop { $0.begin(place, from: source) }
-    }
-
-    func received(_ bytes: Bytes, core: Int, _ exchange: ExchangeID) {
-        let place = StreamPlace(core: core, exchange: exchange)
-        onLoop { $0.read(bytes, from: place) }
-    }
-
-    func closed(core: Int, _ exchange: ExchangeID) {
-        let place = StreamPlace(core: core, exchange: exchange)
-        onLoop { $0.end(place) }
-    }
-
     // MARK: Start and end
 
-    private func begin(_ place: StreamPlace, from source: StreamSource) {
+    func begin(_ place: StreamPlace, on number: UInt32, from source: StreamSource) {
         lastStream += 1
         let name = PeerTable.StreamID(lastStream)
-        if connections[place.connection] == nil { lastConnection &+= 1 }
-        let (number, streams) = connections[place.connection] ?? (lastConnection, 0)
-        connections[place.connection] = (number, streams + 1)
         streamNames[place] = name
         var stream = InboundStream(place: place, connection: number, address: source.address)
         let hub = NIOLoopBound(self, eventLoop: loop)
@@ -71,11 +48,11 @@ extension PeerHub {
         if let fault = settings.trust.fault(of: .init(source.certificate)) { refuse(name, fault) }
     }
 
-    private func end(_ place: StreamPlace) {
+    func end(_ place: StreamPlace) {
         guard let name = streamNames.removeValue(forKey: place) else { return }
         inbound.removeValue(forKey: name)?.timer?.cancel()
-        connections[place.connection]?.streams -= 1
-        if connections[place.connection]?.streams == 0 { connections[place.connection] = nil }
+        with(place) { $0.port.inbound.remove(place.exchange) }
+        defer { totals.callers.store(table.connected.count, ordering: .relaxed) }
         guard let store = table.close(name) else { return }
         logger.info(
             "a stream of another store has ended",
@@ -85,94 +62,58 @@ extension PeerHub {
 
     // MARK: Input
 
-    private func read(_ bytes: Bytes, from place: StreamPlace) {
-        counters.bytesReceived += UInt64(bytes.count)
-        guard let name = streamNames[place], var stream = inbound.removeValue(forKey: name) else {
-            return consume(bytes.count, of: place)
-        }
-        stream.reader.append(bytes)
-        var deliveries: [Delivery] = []
-        let fault = read(&stream, name, into: &deliveries)
-        inbound[name] = stream
-        if let fault { refuse(name, fault) }
-        if !deliveries.isEmpty { switchboard.post(0, deliveries) }
-        consume(bytes.count, of: place)
+    func receive(_ hello: PeerHello, on place: StreamPlace) {
+        withStream(place) { judge(hello, &$0, $1) }
     }
 
-    private func read(
-        _ stream: inout InboundStream, _ name: PeerTable.StreamID,
-        into deliveries: inout [Delivery]
-    ) -> PeerFault? {
-        let now = Clocks.monotonic()
-        do throws(DecodeError) {
-            while let record = try stream.reader.next() {
-                let fault: PeerFault?
-                if stream.hello?.lane == .snapshot {
-                    fault = take(chunk: record.rest, &stream, name)
-                } else if let hello = stream.hello {
-                    let envelope = try PeerEnvelope(decoding: record, at: now)
-                    fault = take(envelope, from: hello.store, &stream, at: now, into: &deliveries)
-                } else {
-                    fault = judge(try PeerHello(decoding: record.rest), &stream, name)
-                }
-                if let fault { return fault }
-            }
-            return nil
-        } catch {
-            return .malformed("\(error)")
+    func receive(chunk: Bytes, on place: StreamPlace) {
+        withStream(place) { take(chunk: chunk, &$0, $1) }
+    }
+
+    /// - Parameter now: when the port has read the envelope.
+    func receive(_ envelope: PeerEnvelope, on place: StreamPlace, at now: Instant) {
+        withStream(place) { stream, _ in
+            guard let store = stream.hello?.store else { return nil }
+            return take(envelope, from: store, &stream, at: now)
         }
+    }
+
+    private func withStream(
+        _ place: StreamPlace, _ body: (inout InboundStream, PeerTable.StreamID) -> PeerFault?
+    ) {
+        guard let name = streamNames[place], var stream = inbound.removeValue(forKey: name) else {
+            return
+        }
+        let fault = body(&stream, name)
+        inbound[name] = stream
+        if let fault { refuse(name, fault) }
     }
 
     private func take(
         _ envelope: PeerEnvelope, from store: StoreID, _ stream: inout InboundStream,
-        at now: Instant, into deliveries: inout [Delivery]
+        at now: Instant
     ) -> PeerFault? {
-        let shard = UnitAddress(core: 0, unit: .shard)
-        var gateway = UnitAddress(core: envelope.core, unit: .gateway, store: store)
-        gateway.connection = stream.connection
-        let delivery: Envelope
+        func deliver(_ body: Envelope.Body) {
+            let from = UnitAddress(core: 0, unit: .shard, store: store)
+            let delivery = Envelope(from: from, to: UnitAddress(core: 0, unit: .shard), body: body)
+            switchboard.post(0, [Delivery(to: .shard, .received(delivery))])
+        }
         switch envelope.body {
         case .raft(var message):
-            guard message.message.from.store == store else {
-                return .malformed("a message of store \(message.message.from.store)")
-            }
-            if settings.failpoints.reached(.peerReceive) != nil { return nil }
             // The replica must not be told of a snapshot that is not complete here. The leader
             // repeats the message.
-            if case .snapshot(let identity, _) = message.message.body {
-                guard isForReplica(message),
-                    let summary = settings.receiver.offer(identity, of: message.group)
-                else { return nil }
-                message.summary = summary
-            }
-            let from = UnitAddress(core: 0, unit: .shard, store: store)
-            delivery = Envelope(from: from, to: shard, body: .raft(message))
-        case .placement(let message):
-            let from = UnitAddress(core: 0, unit: .shard, store: store)
-            delivery = Envelope(from: from, to: shard, body: .placement(message))
-        case .access(let message):
-            let from = UnitAddress(core: 0, unit: .shard, store: store)
-            delivery = Envelope(from: from, to: shard, body: .access(message))
-        case .proof(let secret):
-            stream.secret = secret
-            return nil
-        case .request(let request):
-            if settings.failpoints.reached(.forwardArrived) != nil { return nil }
-            delivery = Envelope(from: gateway, to: shard, body: .request(request))
-            if let reply = settings.failpoints.reply(to: delivery) {
-                // Sent later, because this stream is not registered while it is being read.
-                loop.execute { [self] in send([reply]) }
-                return nil
-            }
-        case .expire(let number):
-            delivery = Envelope(from: gateway, to: shard, body: .expire(number))
-        case .survey(let message):
-            later { $0.surveyor?.receive(message, from: store) }
-            return nil
+            guard case .snapshot(let identity, _) = message.message.body, isForReplica(message),
+                let summary = settings.receiver.offer(identity, of: message.group)
+            else { break }
+            message.summary = summary
+            deliver(.raft(message))
+        case .placement(let message): deliver(.placement(message))
+        case .access(let message): deliver(.access(message))
+        case .proof(let secret): stream.secret = secret
+        case .survey(let message): later { $0.surveyor?.receive(message, from: store) }
         case .clock(let theirs): return stream.clock.observe(theirs, at: now)
-        case .reply, .farewell: return .malformed("an answer where requests come")
+        case .request, .expire, .reply, .farewell: invariant(false, "the port takes these itself")
         }
-        deliveries.append(Delivery(to: .shard, .received(delivery)))
         return nil
     }
 
@@ -193,6 +134,7 @@ extension PeerHub {
         if isRemoved { forget(hello.store) }
         let now = Clocks.monotonic()
         table.levelMin = settings.levelMin()
+        publishLevelMin()
         switch table.open(
             name, on: stream.connection, hello, isRemoved: isRemoved, at: now
         ) {
@@ -204,12 +146,13 @@ extension PeerHub {
             stream.timer?.cancel()
             stream.timer = nil
             stream.hello = hello
-            stream.reader.limit = Limits.peerRecordBytes
+            totals.callers.store(table.connected.count, ordering: .relaxed)
             // A known address stays valid if the store does not know its own.
             if !hello.address.isEmpty { addresses.learn(hello.store, hello.address) }
             let welcome = PeerWelcome(
                 incarnation: settings.identity.incarnation, wall: Clocks.wall(), level: .current)
-            answer(.record(welcome.encoded), by: stream.place)
+            let exchange = stream.place.exchange
+            with(stream.place) { $0.port.welcome(exchange, hello, with: welcome) }
             if hello.lane == .urgent {
                 logger.info(
                     "another store has connected",
@@ -314,7 +257,7 @@ extension PeerHub {
         record.appendRecord {
             PeerEnvelope(core: 0, body: .farewell(sentence)).encode(into: &$0, at: now)
         }
-        counters.bytesSent += UInt64(record.count)
+        totals.count(sent: record.count)
         let bytes = record
         with(stream.place) { core in
             core.front.answer(stream.place.exchange, bytes)
@@ -329,6 +272,10 @@ extension PeerHub {
             core.front.refuse(place.exchange, problem)
         }
         end(place)
+    }
+
+    func answer(_ bytes: Bytes, by place: StreamPlace) {
+        with(place) { $0.front.answer(place.exchange, bytes) }
     }
 
     func with(_ place: StreamPlace, _ body: @escaping @Sendable (Core) -> Void) {

@@ -85,7 +85,7 @@ extension PeerHub {
         let from = UnitAddress(core: 0, unit: .shard)
         let to = UnitAddress(core: 0, unit: .shard, store: wanted.to.store)
         let body = Envelope.Body.raft(PeerMessage(group: wanted.group, message: message))
-        send([Envelope(from: from, to: to, body: body)])
+        connect(for: [Envelope(from: from, to: to, body: body)])
     }
 
     private func report(_ wanted: SnapshotRequest, _ index: LogIndex?) {
@@ -110,7 +110,7 @@ extension PeerHub {
 
     func sendChunk(_ record: Bytes, of sender: SnapshotSender) {
         guard let client = client(of: sender) else { return }
-        counters.bytesSent += UInt64(record.count)
+        totals.count(sent: record.count)
         counters.snapshotBytesSent += UInt64(record.count)
         client.sendChunk(record)
     }

@@ -1,10 +1,10 @@
-/// The traffic with other stores: the connections to them, the streams that they have opened, and
-/// the delivery of envelopes between these and the cores.
+/// Decides on the traffic with other stores: the connections to them, the streams that they have
+/// opened, and snapshots.
 ///
-/// The hub runs on the event loop of core 0, so that the messages of region 1 need no thread
-/// change; envelopes of other cores need one. Connections open on demand, and envelopes wait
-/// briefly for a first attempt. After a failure nothing waits: Raft repeats its messages, and a
-/// request that was not sent is refused at once, so that the client knows that nothing happened.
+/// The hub runs on the event loop of core 0. The sockets and their envelopes are spread over all
+/// cores (`PeerPort`). Connections open on demand, and envelopes wait briefly for a first attempt.
+/// After a failure nothing waits: Raft repeats its messages, and a request that was not sent is
+/// refused at once, so that the client knows that nothing happened.
 internal import API
 internal import Base
 internal import Commands
@@ -51,6 +51,7 @@ final class PeerHub: @unchecked Sendable {
     let addresses: PeerAddresses
     let logger: Logger
     let switchboard: Switchboard
+    let totals = PeerTotals()
     var counters = PeerCounters()
     /// Set once, before the hub starts.
     weak var surveyor: Surveyor?
@@ -74,17 +75,11 @@ final class PeerHub: @unchecked Sendable {
     var idleCheck: RepeatedTask?
     var table: PeerTable
     /// nil while the cluster has no tokens. It is set before the port opens.
-    var tokens: TokenTable.Head?
+    var tokens: TokenTable.Head? { didSet { publishLevelMin() } }
     var notices = RefusalNotices()
     var inbound: [PeerTable.StreamID: InboundStream] = [:]
     var streamNames: [StreamPlace: PeerTable.StreamID] = [:]
-    /// The number of each incoming connection, and how many streams it has.
-    var connections: [StreamPlace: (number: UInt32, streams: Int)] = [:]
-    var inboundPace = InboundPace<StreamPlace>()
     var lastStream: UInt64 = 0
-    var lastConnection: UInt32 = 0
-    /// The buffer for the last encoded reply, which is reused.
-    var replyBytes: Bytes = []
     private var isRemoved = false
     /// Set while other stores claim this store or its address; see `isOutside`.
     private(set) var outside: Scheduled<Void>?
@@ -147,13 +142,15 @@ final class PeerHub: @unchecked Sendable {
     /// The event loop accepts no more tasks.
     func end() { hasEnded.store(true, ordering: .relaxed) }
 
+    var isRunning: Bool { !hasEnded.load(ordering: .relaxed) }
+
     func onLoop(_ body: @escaping @Sendable (PeerHub) -> Void) {
         if loop.inEventLoop { body(self) } else { later(body) }
     }
 
     /// Runs on the hub's loop, after the step of a unit that may be running there.
     func later(_ body: @escaping @Sendable (PeerHub) -> Void) {
-        if !hasEnded.load(ordering: .relaxed) { loop.execute { body(self) } }
+        if isRunning { loop.execute { body(self) } }
     }
 
     // MARK: Connections
@@ -199,24 +196,7 @@ final class PeerHub: @unchecked Sendable {
         return client
     }
 
-    // MARK: Incoming
-
-    /// Reads a record of the response to this store's streams. Returns the reason if the other
-    /// store ends the stream.
-    func received(_ record: WireReader, from store: StoreID) throws(DecodeError) -> String? {
-        counters.bytesReceived += UInt64(record.end - record.offset)
-        let envelope = try PeerEnvelope(decoding: record, at: Clocks.monotonic())
-        if case .farewell(let sentence) = envelope.body { return sentence }
-        guard case .reply(let reply) = envelope.body else {
-            throw DecodeError(expected: "an answer to a request", offset: 0)
-        }
-        if settings.failpoints.reached(.forwardAnswered) != nil { return nil }
-        let from = UnitAddress(core: 0, unit: .shard, store: store)
-        let to = UnitAddress(core: envelope.core, unit: .gateway)
-        let delivery = Envelope(from: from, to: to, body: .reply(reply))
-        switchboard.post(envelope.core, [Delivery(to: .gateway, .received(delivery))])
-        return nil
-    }
+    // MARK: Events of connections
 
     /// The units have to know the program level before they send anything on the connection.
     func opened(_ store: StoreID, _ level: ProgramLevel) {
@@ -234,9 +214,8 @@ final class PeerHub: @unchecked Sendable {
     func broke(_ store: StoreID) {
         counters.connectionsLost += 1
         note(nil, of: store)
-        for core in switchboard.all.indices {
-            switchboard.post(core, [Delivery(to: .gateway, .peerLost(store))])
-        }
+        // The port has closed the connection by then, so no reply follows.
+        port(for: store)?.onLoop { $0.hub.tellGateways(.peerLost(store)) }
         switchboard.post(0, [Delivery(to: .shard, .peerUnreachable(store))])
     }
 
@@ -284,7 +263,8 @@ final class PeerHub: @unchecked Sendable {
         }
     }
 
-    private func tellGateways(_ event: Event) {
+    /// Can be called from any thread.
+    func tellGateways(_ event: Event) {
         for core in switchboard.all.indices {
             switchboard.post(core, [Delivery(to: .gateway, event)])
         }
@@ -293,7 +273,7 @@ final class PeerHub: @unchecked Sendable {
     func measure(into scrape: inout Scrape) {
         loop.assertInEventLoop()
         let open = clients.values.count { $0.isOpen }
-        counters.measure(into: &scrape, open: open, streams: table.streamCount)
+        counters.measure(into: &scrape, totals, open: open, streams: table.streamCount)
         settings.receiver.counts.measure(into: &scrape)
     }
 
@@ -325,11 +305,4 @@ final class PeerHub: @unchecked Sendable {
 struct StreamPlace: Hashable, Sendable {
     var core: Int
     var exchange: ExchangeID
-
-    /// A value that all streams of the same connection share.
-    var connection: StreamPlace {
-        let exchange = ExchangeID(
-            slot: exchange.slot, generation: exchange.generation, stream: 0)
-        return StreamPlace(core: core, exchange: exchange)
-    }
 }

@@ -1,5 +1,5 @@
-/// Sends the messages of the replicas to other stores. Entries for slow followers may no longer be
-/// in memory. A separate thread reads them from the log, because it may have to wait for the disk.
+/// Sends the envelopes of one core to other stores. Entries for slow followers may no longer be in
+/// memory. A separate thread reads them from the log, because it may have to wait for the disk.
 /// If reading fails, the message is lost, and the leader repeats it or sends a snapshot.
 ///
 /// The appends of a region keep their order, so those from memory wait for those that are being
@@ -17,8 +17,7 @@ internal import Replication
 internal import RocksStorage
 internal import Storage
 
-/// `@unchecked Sendable`: all variables are used only on the event loop of `peers`, which is that
-/// of core 0.
+/// `@unchecked Sendable`: all variables are used only on the event loop of `port`.
 final class PeerOutbox: @unchecked Sendable {
     private struct Follower: Hashable {
         var group: GroupID
@@ -28,16 +27,14 @@ final class PeerOutbox: @unchecked Sendable {
     private let log: any RaftLogStore
     /// One thread, so that the order is kept.
     private let thread: NIOThreadPool
-    private let peers: PeerHub
+    private let port: PeerPort
     /// The number of appends on the thread, by follower.
     private var underWay: [Follower: Int] = [:]
-    /// Set after the first failure is logged, so that retries do not repeat it.
-    private var isUnreadable = false
 
-    init(log: any RaftLogStore, thread: NIOThreadPool, peers: PeerHub) {
+    init(log: any RaftLogStore, thread: NIOThreadPool, port: PeerPort) {
         self.log = log
         self.thread = thread
-        self.peers = peers
+        self.port = port
     }
 
     func send(_ group: GroupID, _ message: RaftMessage) {
@@ -55,7 +52,7 @@ final class PeerOutbox: @unchecked Sendable {
 
     /// Sends envelopes that need no entries from the log.
     func send(_ envelopes: [Envelope]) {
-        guard !underWay.isEmpty else { return peers.send(envelopes) }
+        guard !underWay.isEmpty else { return port.send(envelopes) }
         var free: [Envelope] = []
         for envelope in envelopes {
             if case .raft(let message) = envelope.body, case .append = message.message.body,
@@ -67,44 +64,45 @@ final class PeerOutbox: @unchecked Sendable {
                 free.append(envelope)
             }
         }
-        peers.send(free)
+        port.send(free)
     }
 
     private func pass(
         to follower: Follower, _ make: @escaping @Sendable () throws(StorageError) -> Envelope?
     ) {
-        peers.loop.assertInEventLoop()
+        port.loop.assertInEventLoop()
         underWay[follower, default: 0] += 1
         thread.submit { [self] state in
             let made = Result { () throws(StorageError) in state == .active ? try make() : nil }
-            peers.loop.execute { [self] in
+            port.later { [self] port in
                 let left = underWay[follower, default: 1] - 1
                 underWay[follower] = left > 0 ? left : nil
                 switch made {
-                case .success(let envelope?): peers.send([envelope])
+                case .success(let envelope?): port.send([envelope])
                 case .success(nil): break
-                case .failure(let error): lost(to: follower.store, error)
+                case .failure(let error): port.hub.onLoop { $0.lost(to: follower.store, error) }
                 }
             }
         }
-    }
-
-    /// Logs the first read error, because the follower cannot catch up and no other message
-    /// explains it.
-    private func lost(to store: StoreID, _ error: StorageError) {
-        peers.counters.messagesLost[.unreadable, default: 0] += 1
-        guard !isUnreadable else { return }
-        isUnreadable = true
-        peers.logger.error(
-            "entries that another store lacks cannot be read from the log",
-            metadata: ["event": "log_unreadable", "store": "\(store)", "error": "\(error)"])
     }
 
     /// Returns nil if the log no longer has these entries.
     private func records(
         of group: GroupID, _ append: Append
     ) throws(StorageError) -> [Bytes]? {
-        try peers.settings.failpoints.check(.logRead)
+        try port.hub.settings.failpoints.check(.logRead)
         return try log.records(of: group, for: append)
+    }
+}
+
+extension PeerHub {
+    /// Logs the first read error, because the follower cannot catch up and no other message
+    /// explains it.
+    fileprivate func lost(to store: StoreID, _ error: StorageError) {
+        counters.messagesLost[.unreadable, default: 0] += 1
+        guard counters.messagesLost[.unreadable] == 1 else { return }
+        logger.error(
+            "entries that another store lacks cannot be read from the log",
+            metadata: ["event": "log_unreadable", "store": "\(store)", "error": "\(error)"])
     }
 }

@@ -157,6 +157,13 @@ extension World {
         events.schedule(.carries(payload, link), after: delay)
     }
 
+    private func arrivesAtRegion(_ envelope: Envelope, on node: SimNode) {
+        var envelope = envelope
+        envelope.to = UnitAddress(core: 0, unit: .shard)
+        envelope.addressRegion(cores: shape.cores)
+        arrives(node.place(envelope.to.core), .shard, .received(envelope))
+    }
+
     func carries(_ payload: Payload, _ link: Link) {
         if network.holds(payload, link) { return }
         let node = nodes[link.to]
@@ -175,7 +182,7 @@ extension World {
                 let envelope = Envelope(
                     from: UnitAddress(core: 0, unit: .shard, store: nodes[link.from].store),
                     to: UnitAddress(core: 0, unit: .shard), body: .raft(message))
-                arrives(node.place(0), .shard, .received(envelope))
+                arrivesAtRegion(envelope, on: node)
             } catch {
                 violate(.answers, "a peer's message cannot be read: \(error)")
             }
@@ -196,7 +203,7 @@ extension World {
                 request.deadline = node.clock.now(at: events.now).instant + timeLeft
                 arrived.body = .request(request)
             }
-            arrives(node.place(0), .shard, .received(arrived))
+            arrivesAtRegion(arrived, on: node)
         case .answer(let envelope, let asker, let connection):
             network.noteArrival()
             let way = Link(from: asker, to: link.from)

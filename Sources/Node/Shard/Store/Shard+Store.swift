@@ -132,6 +132,7 @@ extension Shard {
         if let findings = report.findings {
             rounds.findings.add(findings)
             rounds.coreLoads[report.core] = findings.load
+            state.store.loads.others.merge(findings.loadsOfOthers) { $1 }
         } else {
             rounds.cores.append(report.core)
         }

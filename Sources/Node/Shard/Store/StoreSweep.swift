@@ -67,6 +67,8 @@ struct SweepFindings: Sendable {
     var load: UInt64 = 0
     /// The regions that have this load, in an active cluster.
     var heat: [HeatReport.Region] = []
+    /// The loads that heartbeat replies have brought to one core since its last round.
+    var loadsOfOthers: [StoreID: UInt64] = [:]
     /// The leaving stores that a region may still have as a member.
     var remaining: Set<StoreID> = []
     var slowSince: Instant?

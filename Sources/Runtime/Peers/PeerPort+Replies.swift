@@ -5,6 +5,7 @@
 /// here. A response above the limit is sent without its keys and values: reads can be repeated, and
 /// writes are not reported as failed. Such responses are small, and there are no more than the
 /// requests that a leader accepts from other stores.
+internal import API
 internal import Base
 internal import Commands
 internal import Failpoints
@@ -13,13 +14,14 @@ internal import Injection
 internal import Node
 internal import Peers
 internal import Replication
+internal import Synchronization
 
 /// The responses of one turn for one stream, with large and small ones separated.
 struct PeerReplies: Sendable {
     let connection: UInt32
     let lane: PeerLane
     let areLarge: Bool
-    let place: StreamPlace
+    let exchange: ExchangeID
     fileprivate var replies: [(core: Int, reply: RegionReply)] = []
     fileprivate var bytes: Bytes = []
 
@@ -50,7 +52,7 @@ struct TurnReplies {
     fileprivate var indexes: [Stream: Int] = [:]
 }
 
-extension PeerHub {
+extension PeerPort {
     func answer(
         _ reply: RegionReply, _ to: UnitAddress, at now: Instant,
         into answers: inout TurnReplies
@@ -63,13 +65,12 @@ extension PeerHub {
         replyBytes.removeAll(keepingCapacity: replyBytes.count < Limits.peerUrgentBytes)
         replyBytes.appendRecord { envelope.encode(into: &$0, at: now) }
         let lane = envelope.lane(byteCount: replyBytes.count)
-        guard settings.failpoints.reached(.forwardReply) == nil,
+        guard hub.settings.failpoints.reached(.forwardReply) == nil,
             let index = place(
                 of: to.connection, lane,
                 areLarge: replyBytes.count >= Limits.peerLargeReplyBytes, in: &answers)
         else {
-            counters.repliesLost[.gone, default: 0] += 1
-            return
+            return hub.onLoop { $0.counters.repliesLost[.gone, default: 0] += 1 }
         }
         answers.all[index].add(reply, to.core, replyBytes)
     }
@@ -78,7 +79,7 @@ extension PeerHub {
     /// connection.
     private func readable(_ reply: RegionReply, by connection: UInt32) -> RegionReply {
         guard reply.outcomes.contains(where: { $0.level > .first }) else { return reply }
-        let level = table.stream(of: connection, .urgent).flatMap { inbound[$0]?.hello?.level }
+        let level = inbound.replyWays[connection]?.level
         var reply = reply
         reply.outcomes = reply.outcomes.map { $0.readable(at: level ?? .first) }
         return reply
@@ -95,34 +96,22 @@ extension PeerHub {
         }
         let stream = TurnReplies.Stream(connection: connection, lane: lane, areLarge: areLarge)
         if let known = answers.indexes[stream] { return known }
-        guard let name = table.stream(of: connection, lane), let place = inbound[name]?.place
-        else { return nil }
+        guard let exchange = inbound.replyWays[connection]?.exchanges[lane] else { return nil }
         answers.indexes[stream] = answers.all.count
         answers.all.append(
-            PeerReplies(connection: connection, lane: lane, areLarge: areLarge, place: place))
+            PeerReplies(connection: connection, lane: lane, areLarge: areLarge, exchange: exchange))
         return answers.all.count - 1
     }
 
     func answer(_ replies: PeerReplies) {
-        let place = replies.place
-        counters.bytesSent += UInt64(replies.bytes.count)
-        let share = QueueShare.replyBytes(among: table.connected.count)
-        with(place) { [self] core in
-            let limit = replies.areLarge ? share : 2 * share
-            guard !core.front.answer(place.exchange, replies.bytes, limit: limit) else { return }
-            onLoop { $0.hasNoRoom(for: replies, by: place) }
+        let share = QueueShare.replyBytes(among: hub.totals.callers.load(ordering: .relaxed))
+        let limit = replies.areLarge ? share : 2 * share
+        guard !front.answer(replies.exchange, replies.bytes, limit: limit) else {
+            return hub.totals.count(sent: replies.bytes.count)
         }
-    }
-
-    private func hasNoRoom(for replies: PeerReplies, by place: StreamPlace) {
-        let small = replies.withoutBytes(at: Clocks.monotonic())
-        counters.repliesLost[.full, default: 0] += UInt64(replies.replies.count)
-        counters.bytesSent -= UInt64(replies.bytes.count)
-        counters.bytesSent += UInt64(small.count)
-        answer(small, by: place)
-    }
-
-    func answer(_ bytes: Bytes, by place: StreamPlace) {
-        with(place) { $0.front.answer(place.exchange, bytes) }
+        let (small, count) = (replies.withoutBytes(at: Clocks.monotonic()), replies.replies.count)
+        hub.onLoop { $0.counters.repliesLost[.full, default: 0] += UInt64(count) }
+        hub.totals.count(sent: small.count)
+        front.answer(replies.exchange, small)
     }
 }

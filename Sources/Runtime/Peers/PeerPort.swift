@@ -1,0 +1,196 @@
+/// The part of the traffic with other stores that one core carries: it has the sockets of some
+/// connections, and encodes and decodes their envelopes. The `PeerHub` decides on all connections.
+///
+///     any core ─▶ port of the store's number ─▶ socket ─▶ port that has accepted it ─▶ region
+///     gateway ◀── the same port ◀────────────── socket ◀─ the same port ◀──────────────┘
+///
+/// The envelopes of one core for one store take one way, so they keep their order. An envelope for a
+/// store without an open connection goes to the hub, which opens one or refuses the envelope.
+internal import API
+internal import Base
+internal import Failpoints
+internal import HTTP
+internal import Injection
+internal import NIOCore
+internal import Node
+internal import Peers
+internal import Replication
+internal import Synchronization
+
+/// `@unchecked Sendable`: all variables are used only on `loop`, which each entry asserts or
+/// switches to.
+final class PeerPort: @unchecked Sendable {
+    let core: Int
+    let coreCount: Int
+    let loop: any EventLoop
+    let front: Front
+    let hub: PeerHub
+    var inbound: InboundLines
+    var windows = InboundPace<ExchangeID>()
+    /// The buffer for the last encoded reply, which is reused.
+    var replyBytes: Bytes = []
+    /// The open connections to other stores.
+    private var attempts: [StoreID: PeerAttempt] = [:]
+    /// This port's part of `PeerTotals.queuedBytes`.
+    private var publishedBytes = 0
+    /// What has been read and not passed on yet, by core.
+    private var arrivals: [[Delivery]]
+
+    init(core: Int, of coreCount: Int, loop: any EventLoop, front: Front, hub: PeerHub) {
+        (self.core, self.coreCount, self.loop) = (core, coreCount, loop)
+        (self.front, self.hub) = (front, hub)
+        inbound = InboundLines(core: core, of: coreCount)
+        arrivals = Array(repeating: [], count: coreCount)
+    }
+
+    /// The core that has the connection to a store.
+    static func core(for store: StoreID, of count: Int) -> Int { Int(store.number) % count }
+
+    func onLoop(_ body: @escaping @Sendable (PeerPort) -> Void) {
+        if loop.inEventLoop { body(self) } else { later(body) }
+    }
+
+    func later(_ body: @escaping @Sendable (PeerPort) -> Void) {
+        if hub.isRunning { loop.execute { body(self) } }
+    }
+
+    // MARK: Connections
+
+    func open(_ attempt: PeerAttempt) { attempts[attempt.store] = attempt }
+
+    func withdraw(_ attempt: PeerAttempt) {
+        guard attempts[attempt.store] === attempt else { return }
+        attempts[attempt.store] = nil
+        refreshQueuedBytes()
+    }
+
+    /// The bytes that wait for all connections of the node. A port counts its own only when one of
+    /// its queues is long, and from then on at each ping until they are empty.
+    func countQueuedBytes() -> Int {
+        let own = attempts.values.reduce(0) { $0 + $1.queuedBytes }
+        defer { publishedBytes = own }
+        return hub.totals.queuedBytes.add(own - publishedBytes, ordering: .relaxed).newValue
+    }
+
+    func refreshQueuedBytes() { if publishedBytes > 0 { _ = countQueuedBytes() } }
+
+    // MARK: Outgoing
+
+    /// Sends the envelopes of this core's turn.
+    func send(_ envelopes: [Envelope]) {
+        loop.assertInEventLoop()
+        guard coreCount > 1 else { return write(envelopes) }
+        var parts = [[Envelope]](repeating: [], count: coreCount)
+        for envelope in envelopes {
+            if case .reply = envelope.body {
+                parts[InboundLines.core(of: envelope.to.connection, in: coreCount)].append(envelope)
+            } else if let store = envelope.to.store {
+                parts[Self.core(for: store, of: coreCount)].append(envelope)
+            }
+        }
+        for (core, part) in zip(hub.switchboard.all, parts) where !part.isEmpty {
+            core.port.onLoop { $0.write(part) }
+        }
+    }
+
+    /// All envelopes for one store are written together.
+    /// - Parameter areFromHub: whether the hub has found their connection open.
+    func write(_ envelopes: [Envelope], areFromHub: Bool = false) {
+        var turn = Turn(levelMin: hub.totals.levelMin)
+        var answers = TurnReplies()
+        var unconnected: [Envelope] = []
+        for envelope in envelopes {
+            guard let store = envelope.to.store else { continue }
+            if case .reply(let reply) = envelope.body {
+                answer(reply, envelope.to, at: turn.now, into: &answers)
+            } else if let attempt = attempts[store] {
+                guard let loss = collect(envelope, on: attempt, &turn) else { continue }
+                hub.onLoop { $0.lose(envelope, loss) }
+            } else if areFromHub {
+                hub.onLoop { $0.lose(envelope, .unreachable) }
+            } else {
+                unconnected.append(envelope)
+            }
+        }
+        for attempt in turn.used { attempt.flush() }
+        hub.totals.count(sent: turn.sentBytes)
+        for replies in answers.all { answer(replies) }
+        if !unconnected.isEmpty { hub.onLoop { [unconnected] in $0.connect(for: unconnected) } }
+    }
+
+    /// The state of one call of `write`.
+    private struct Turn {
+        let now = Clocks.monotonic()
+        let levelMin: ProgramLevel
+        var used: [PeerAttempt] = []
+        var sentBytes = 0
+        /// The bytes that wait for all connections. They are counted only if a queue is long.
+        var queuedBytes: Int?
+    }
+
+    private func collect(_ envelope: Envelope, on attempt: PeerAttempt, _ turn: inout Turn)
+        -> PeerCounters.Loss?
+    {
+        guard let body = PeerEnvelope(envelope.body, core: envelope.from.core) else { return nil }
+        attempt.use(until: envelope.neededUntil(at: turn.now))
+        if let loss = hub.settings.failpoints.loss(of: envelope.body) { return loss }
+        guard !body.isRequest || attempt.takesRequests else { return .unreachable }
+        // An unknown record would end the connection with all its requests. The gateway has already
+        // checked the level, and checks it again after this refusal.
+        guard max(body.level, turn.levelMin) <= attempt.level else { return .outdated }
+        if !attempt.hasCollected { turn.used.append(attempt) }
+        let byteCount = attempt.collect(body, at: turn.now) {
+            let queued = turn.queuedBytes ?? countQueuedBytes()
+            turn.queuedBytes = queued
+            return queued
+        }
+        guard let byteCount else { return .full }
+        turn.queuedBytes? += byteCount
+        turn.sentBytes += byteCount
+        return nil
+    }
+
+    // MARK: Incoming
+
+    /// Keeps an envelope for `postArrivals`.
+    func arrive(_ envelope: Envelope) {
+        guard envelope.to.core < coreCount else { return }
+        arrivals[envelope.to.core].append(Delivery(to: envelope.to.unit, .received(envelope)))
+    }
+
+    /// Core 0 is last, because it passes on an `expire`, which must not overtake its request.
+    func postArrivals() {
+        for core in arrivals.indices.reversed() where !arrivals[core].isEmpty {
+            hub.switchboard.post(core, arrivals[core])
+            arrivals[core].removeAll(keepingCapacity: true)
+        }
+    }
+}
+
+/// What the hub and all ports share.
+final class PeerTotals: Sendable {
+    let bytesSent = Atomic<UInt64>(0)
+    let bytesReceived = Atomic<UInt64>(0)
+    /// The bytes that wait in long queues for other stores.
+    let queuedBytes = Atomic(0)
+    /// The stores that have a stream to this one.
+    let callers = Atomic(0)
+    private let level = Atomic(ProgramLevel.first.number)
+
+    /// A store of a lower level gets no envelope.
+    var levelMin: ProgramLevel {
+        get { ProgramLevel(level.load(ordering: .relaxed)) }
+        set { level.store(newValue.number, ordering: .relaxed) }
+    }
+
+    func count(sent count: Int) { bytesSent.wrappingAdd(UInt64(count), ordering: .relaxed) }
+
+    func count(received count: Int) { bytesReceived.wrappingAdd(UInt64(count), ordering: .relaxed) }
+}
+
+extension Envelope {
+    /// Until when the connection of this envelope has to stay open.
+    func neededUntil(at now: Instant) -> Instant {
+        if case .request(let request) = body { max(now, request.deadline) } else { now }
+    }
+}
