@@ -159,6 +159,7 @@ else
 	$(SIM) sweep
 	$(SIM) sweep --splits
 	$(SIM) sweep --moves
+	$(SIM) sweep --merges
 	$(SIM) --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 3 --seconds 4 --seeds $${SEEDS:-400} --coverage
 	$(SIM) --nodes 5 --seconds 4 --seeds $${SEEDS:-250} --coverage
@@ -166,6 +167,9 @@ else
 	$(SIM) --stores 6 --seconds 3 --seeds $${SEEDS:-40}
 	$(SIM) --stores 9 --seconds 3 --seeds $${SEEDS:-20}
 	$(SIM) --stores 6 --heat --splits 6 --seconds 10 --seeds $${SEEDS:-10}
+	$(SIM) --stores 4 --merges --seconds 4 --seeds $${SEEDS:-40}
+	$(SIM) --stores 6 --merges --seconds 4 --watchers 4 --seeds $${SEEDS:-12}
+	$(SIM) --stores 4 --merges --seconds 4 --backups --seeds $${SEEDS:-12}
 	$(SIM) --watchers 4 --seeds $${SEEDS:-50}
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --seeds $${SEEDS:-50}
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-50}

@@ -1686,8 +1686,8 @@ paths:
         region returns `wrong_region`. Send the request to the leader of the region; other stores
         respond with `not_leader` and its address.
 
-        A split cannot be undone. The first one needs all stores reachable and upgraded
-        (`membership_conflict`); afterwards no node can return to a version without regions.
+        The border stays until `/v1/regions/merge`. The first split needs all stores reachable and
+        upgraded (`membership_conflict`); afterwards no node can return to a version without regions.
       parameters:
         - { $ref: '#/components/parameters/RegionId' }
         - { $ref: '#/components/parameters/Pretty' }
@@ -1700,6 +1700,33 @@ paths:
         '200': { $ref: '#/components/responses/RegionList' }
         '400': { $ref: '#/components/responses/Problem' }
         '404': { $ref: '#/components/responses/Problem' }
+        '409': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
+  /v1/regions/merge:
+    post:
+      operationId: mergeRegions
+      tags: [Cluster]
+      summary: Merge the two regions at a key
+      description: |
+        Replaces the region that starts at `key` and the one before it by a new region, which the response
+        lists. If no region starts at the key, nothing changes, so the request can be repeated. Any node
+        accepts it. Requests for the keys of both regions wait for a moment.
+
+        The two may have at most 1 MiB together, and the setting `replicas` must be set
+        (`membership_conflict`). A merge needs a moment without a write or a lock in both regions. If none
+        comes in time, the response is `outcome_unknown`; repeat the request. After the first merge no node can
+        return to a version in which every store has every region.
+      parameters:
+        - { $ref: '#/components/parameters/Pretty' }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/RegionSplit' }
+      responses:
+        '200': { $ref: '#/components/responses/RegionList' }
+        '400': { $ref: '#/components/responses/Problem' }
         '409': { $ref: '#/components/responses/Problem' }
         '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
@@ -2857,6 +2884,12 @@ components:
           minimum: 5
           maximum: 31536000
           description: How long a store may be absent before its replicas are replaced; 600 by default.
+        merge_after_seconds:
+          type: integer
+          format: int64
+          minimum: 1
+          maximum: 31536000
+          description: How long nearly empty neighbours must be without a write until they merge; 600 by default.
         move_bytes_per_second:
           type: integer
           format: int64
@@ -2865,7 +2898,7 @@ components:
           description: The rate at which one store sends regions to others; 128 MiB/s by default.
         balance:
           type: boolean
-          description: With false, replicas move only to repair a region or to empty a store.
+          description: With false, replicas move only to repair a region or to empty a store, and regions merge only on request.
       additionalProperties: false
       example: { history_seconds: 3600 }
     Settings:
@@ -2881,6 +2914,7 @@ components:
         replica_count: { type: integer, format: int32, description: The setting `replicas`. Absent if every store keeps every region. }
         spread_by: { type: array, items: { type: string } }
         replace_after_seconds: { type: integer, format: int64 }
+        merge_after_seconds: { type: integer, format: int64 }
         move_bytes_per_second: { type: integer, format: int64 }
         balance: { type: boolean }
       example: { history_seconds: 600 }

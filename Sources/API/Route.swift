@@ -53,6 +53,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case region
     case transferLeader
     case split
+    case merge
     case move
     case moves
     case tokens
@@ -96,7 +97,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .limits, .status, .root, .openAPIYAML,
             .openAPIJSON, .liveness, .readiness, .metrics, .problem, .stores, .store, .drain,
-            .regions, .region, .transferLeader, .split, .move, .moves, .failpoints, .failpoint,
+            .regions, .region, .transferLeader, .split, .merge, .move, .moves, .failpoints,
+            .failpoint,
             .tokens, .token, .ownToken,
             .page, .unknown:
             nil
@@ -141,6 +143,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .region: "/v1/regions/{region_id}"
         case .transferLeader: "/v1/regions/{region_id}/transfer-leader"
         case .split: "/v1/regions/{region_id}/split"
+        case .merge: "/v1/regions/merge"
         case .move: "/v1/regions/{region_id}/move"
         case .moves: "/v1/moves"
         case .tokens: "/v1/tokens"
@@ -167,7 +170,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .restore: [.put]
         case .restoreByID: [.delete]
         case .rawBatch, .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement,
-            .transferLeader, .split, .move:
+            .transferLeader, .split, .merge, .move:
             [.post]
         case .rawScan, .rawCount, .limits, .status, .root, .openAPIYAML, .openAPIJSON,
             .liveness, .readiness, .metrics, .problem, .regions, .region, .moves, .page:
@@ -203,7 +206,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
+            .moves,
             .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             false

@@ -104,7 +104,8 @@ package struct Router: Sendable {
         case .readiness:
             let fields = try Fields(query: query, allowed: FieldNames(.verbose))
             return .readiness(verbose: try fields.flag(.verbose) ?? false)
-        case .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+        case .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
+            .moves,
             .load, .sizes:
             return try stores(route, request, tail: tail, query: query)
         case .tokens, .token, .ownToken: return try tokens(route, request, tail: tail, query: query)

@@ -4,12 +4,16 @@ package import Base
 package import Placement
 package import Raft
 package import Replication
+package import Storage
 
 package enum PlacementEvent: Sendable {
     /// A `destroy` has ended.
     case destroyed(GroupID)
     /// An `erase` has ended.
     case erased(KeyRange)
+    /// A `readPart` has ended, with the result of `MergePart.read`.
+    indirect case partRead(GroupID, MergeMessage?)
+    case planted(GroupID)
     /// The estimated sizes of some regions that this store leads.
     case measured([GroupID: UInt64])
     /// Gets exactly one `answer` with this number.
@@ -28,6 +32,10 @@ package enum PlacementEffect: Sendable {
     /// holding up the applies. Then report `erased`. The next start asks again, so no flush is
     /// needed.
     case erase(KeyRange)
+    /// Call `MergePart.read` on a thread that may wait for the disk, and report `partRead`.
+    case readPart(RegionDescriptor)
+    /// Write the data of a merged region, flush it, and report `planted`. A failure stops the node.
+    indirect case plant(GroupID, WriteBatch)
     /// A newer state of an active cluster. Save it for the next start (`StorePast.cluster`), and
     /// follow its addresses and its rate. From the first one on, refuse earlier programs.
     case keep(ClusterState)

@@ -11,6 +11,7 @@ package struct PlacementGauges: Hashable, Sendable {
     package var movesInProgress = 0
     package var movesFinished: [MoveCause: UInt64] = [:]
     package var movesCancelled: UInt64 = 0
+    package var merges: UInt64 = 0
     /// The share of the fullest store over the mean share, in thousandths. 1,000 is balance.
     package var imbalancePermille = 1_000
     package var stores: [ClusterOverview.Store.State: Int] = [:]

@@ -8,6 +8,7 @@ extension PlacementSettings {
         result.replicas = change.replicas ?? replicas
         result.spreadBy = change.spreadBy ?? spreadBy
         result.replaceAfterSeconds = change.replaceAfterSeconds ?? replaceAfterSeconds
+        result.mergeAfterSeconds = change.mergeAfterSeconds ?? mergeAfterSeconds
         result.moveBytesPerSecond = change.moveBytesPerSecond ?? moveBytesPerSecond
         result.balances = change.balances ?? balances
         return result
@@ -24,6 +25,7 @@ extension PlacementSettings.Change {
         }
         let numbers = [
             ("replace_after_seconds", replaceAfterSeconds, Limits.replaceAfterSeconds),
+            ("merge_after_seconds", mergeAfterSeconds, Limits.mergeAfterSeconds),
             ("move_bytes_per_second", moveBytesPerSecond, Limits.moveBytesPerSecond),
         ]
         for case (let name, let value?, let range) in numbers where !range.contains(value) {

@@ -17,6 +17,9 @@ extension Metric {
         help: "Moves that were completed, by their cause.")
     package static let movesCancelled = Metric(
         "martlet_placement_moves_cancelled_total", .counter, help: "Moves that were given up.")
+    package static let regionMerges = Metric(
+        "martlet_placement_merges_total", .counter,
+        help: "Merges of neighbouring regions that were committed.")
     package static let imbalance = Metric(
         "martlet_placement_imbalance_ratio", .gauge,
         help: "How full the fullest store is, divided by the mean; 1 is perfect balance.")
@@ -39,7 +42,7 @@ extension Metric {
 
     static let placement = [
         placedRegions, regionsLackingReplicas, regionsBlocked, movesInProgress, movesFinished,
-        movesCancelled, imbalance, placedStores, repairPaused, toleratedFailures,
+        movesCancelled, regionMerges, imbalance, placedStores, repairPaused, toleratedFailures,
         replicasDestroyed, regionLookups,
     ]
 }

@@ -32,6 +32,8 @@ struct Run: ParsableCommand {
     var calm = false
     @Flag(help: "With --stores: leaders and replicas also move because of their load.")
     var heat = false
+    @Flag(help: "With --stores: regions merge, by themselves and by hand, and split again.")
+    var merges = false
     @Option(help: "Failpoints, in the syntax of MARTLET_FAILPOINTS; random by default.")
     var failpoints: String?
     @Option(help: "Clients of the versioned key space; 12 cause frequent conflicts.")
@@ -65,8 +67,10 @@ struct Run: ParsableCommand {
         guard watchers == 0 && !backups || !steady else {
             throw ValidationError("--steady excludes --watchers and --backups")
         }
-        guard stores != nil || !calm else { throw ValidationError("--calm needs --stores") }
         guard stores != nil || !heat else { throw ValidationError("--heat needs --stores") }
+        guard stores != nil || !calm && !merges else {
+            throw ValidationError("--calm and --merges need --stores")
+        }
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes is from 1 to 9") }
     }
 
@@ -87,7 +91,7 @@ struct Run: ParsableCommand {
             load.map { " --load \($0)" }, stores.map { " --stores \($0)" }, calm ? " --calm" : nil,
             backups ? " --backups" : nil, watchers > 0 ? " --watchers \(watchers)" : nil,
             heat ? " --heat" : nil,
-            bug.map { " --bug \($0)" },
+            merges ? " --merges" : nil, bug.map { " --bug \($0)" },
         ]
         let again: String = given.compactMap { $0 }.joined()
         CrashMessage.prepare()
@@ -100,6 +104,7 @@ struct Run: ParsableCommand {
             options.nodes = stores ?? nodes
             (options.hasPlacement, options.isCalm) = (stores != nil, calm ? true : nil)
             options.hasHeat = heat
+            options.hasMerges = merges
             (options.isSteady, options.load) = (steady, load)
             options.versionedSplits = versionedSplits.map(Int.init)
             options.splits = splits.map(Int.init)
@@ -132,16 +137,19 @@ struct Sweep: ParsableCommand {
     @Flag(help: "Split regions during the workload.") var splits = false
 
     @Flag(help: "Crash at every step of the destruction of replicas instead.") var moves = false
+    @Flag(help: "Crash at every step on disk of a merge instead.") var merges = false
 
     func run() throws {
         let result =
-            moves
-            ? CrashSweep.runDestruction(seed: seed) : CrashSweep.run(seed: seed, hasSplits: splits)
+            moves || merges
+            ? CrashSweep.runDestruction(seed: seed, ofMerge: merges)
+            : CrashSweep.run(seed: seed, hasSplits: splits)
         let replay =
-            "martlet-sim sweep --seed \(seed)" + (moves ? " --moves" : splits ? " --splits" : "")
+            "martlet-sim sweep --seed \(seed)"
+            + (merges ? " --merges" : moves ? " --moves" : splits ? " --splits" : "")
         for report in result.bad { print(report.text(replay: replay)) }
         let crashes =
-            moves
+            moves || merges
             ? "\(result.clearSteps) steps, each crashed with and without the unflushed data"
             : "\(result.syncs) syncs, each crashed before, during, torn and after"
         print("\(result.worlds) worlds: \(crashes); \(result.bad.count) bad")

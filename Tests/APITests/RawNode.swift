@@ -73,7 +73,7 @@ struct RawNode {
                     store: StoreID(1), role: .leader, isReachable: true, matchIndex: 7)
             ])
         switch command {
-        case .regions, .split: return .regions([region], next: nil)
+        case .regions, .split, .merge: return .regions([region], next: nil)
         case .region, .transfer, .move: return .region(region)
         case .moves: return .moves(nil)
         case .load(let count): return .load(.init(), keyCount: count, missing: [])

@@ -154,6 +154,7 @@ OPERATIONS = {
         "operator",
         "PATCH /v1/stores/{store_id}",
         "POST /v1/regions/{region_id}/split",
+        "POST /v1/regions/merge",
         "POST /v1/regions/{region_id}/move",
         "POST /v1/regions/{region_id}/transfer-leader",
         body={},

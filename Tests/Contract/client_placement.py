@@ -41,6 +41,11 @@ fails(404, "store_not_found", cluster.move_region, region, to_nowhere)
 cluster.change_store(stores[1], models.StoreChange(empty=True))
 until(lambda: states() == ["up", "empty"], "the second store without replicas")
 same(list(homes().values()), [[stores[0]]] * len(homes()))
+for key in ("merge/a", "merge/b", "merge/c"):
+    (owner,) = cluster.list_regions(key=key).regions
+    cluster.split_region(owner.region_id, models.RegionSplit(key=key))
+(merged,) = cluster.merge_regions(models.RegionSplit(key="merge/b")).regions
+same((merged.start, merged.end), ("merge/a", "merge/c"))
 cluster.undrain_store(stores[1])
 same(states(), ["up", "up"])
 print("placement")

@@ -68,6 +68,7 @@ import Transactions
             .join(address: "a:1", nonce: nil), .join(address: "", nonce: ""), .remove(store),
             .setEmptying(store, true), .move(.first, from: store, to: other), .configure(change),
             .configure(.init()), .overview, .regions(from: Key([1]), limit: 2), .region(.first),
+            .merge(border: Key([1])),
         ]
         let answers: [AdminAnswer] = [
             .notActive, .done, .unanswered, .inProgress(""), .joined(store), .settings(.init()),

@@ -8,7 +8,11 @@ import Replication
 import Testing
 
 @Suite struct RuleTests {
-    @Test(arguments: PlacementMutation.allCases) func holds(_ rule: PlacementMutation) {
+    /// The simulator finds the bugs of merges, which follow these.
+    private static let ofMoves = Array(
+        PlacementMutation.allCases.prefix { $0 != .thawsDuringMerge })
+
+    @Test(arguments: ofMoves) func holds(_ rule: PlacementMutation) {
         #expect(endsWell(rule, bug: nil))
         #if MARTLET_MUTATIONS
             #expect(!endsWell(rule, bug: rule))
@@ -30,6 +34,9 @@ import Testing
         case .repairsEverything: repairWaitsWhileAThirdIsAbsent(cluster)
         case .promotesOnLeavingStores: lateLearnerOnALeavingStoreIsRemoved(cluster)
         case .removesStoresEarly: storeStaysWhileARemainderNamesIt(cluster)
+        case .thawsDuringMerge, .mergeRestartsLog, .mergeForgetsTime, .mergeForgetsSafePoint,
+            .mergeForgetsOutcomes, .mergeForgetsChanges:
+            false
         }
     }
 

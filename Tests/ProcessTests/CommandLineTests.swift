@@ -180,7 +180,7 @@ import Testing
         "kv increment", "kv export", "kv import", "kv undo", "kv txn", "import", "export",
         "kv query",
         "txn list", "region list", "region split", "region move", "moves", "settings", "undrain",
-        "du", "top", "kv history",
+        "du", "top", "kv history", "region merge",
     ])
     func helpIsWrittenForEightyColumns(command: String) throws {
         let words = command.split(separator: " ").map(String.init)

@@ -61,7 +61,8 @@ extension Route {
         case .settings: .role(method.isSafe ? .monitor : .operator)
         // A store that joins receives data and the peer secret.
         case .stores: .role(method.isSafe ? .monitor : .admin)
-        case .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves, .locks:
+        case .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move, .moves,
+            .locks:
             .role(.operator)
         case .tokens, .token, .failpoints, .failpoint: .role(.admin)
         }

@@ -9,7 +9,7 @@ internal import Transactions
 
 extension Router {
     private static let placementNames = FieldNames(
-        .replicas, .spreadBy, .replaceAfter, .moveRate, .balance)
+        .replicas, .spreadBy, .replaceAfter, .mergeAfter, .moveRate, .balance)
     private static let settingNames = placementNames.union(FieldNames(.historySeconds))
 
     /// Puts the question to the planner before the transaction of the request.
@@ -49,6 +49,7 @@ extension Router {
                 .map { Int($0) }
             change.replaceAfterSeconds = try fields.integer(
                 .replaceAfter, in: Limits.replaceAfterSeconds)
+            change.mergeAfterSeconds = try fields.integer(.mergeAfter, in: Limits.mergeAfterSeconds)
             change.moveBytesPerSecond = try fields.integer(.moveRate, in: Limits.moveBytesPerSecond)
             change.balances = try fields.flag(.balance)
             return change

@@ -69,6 +69,7 @@ extension JSONWriter {
         for label in settings.spreadBy { string(label) }
         endArray()
         member("replace_after_seconds", settings.replaceAfterSeconds)
+        member("merge_after_seconds", settings.mergeAfterSeconds)
         member("move_bytes_per_second", settings.moveBytesPerSecond)
         member("balance", settings.balances)
     }

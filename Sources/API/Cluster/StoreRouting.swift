@@ -19,6 +19,8 @@ package enum StoreCommand: Hashable, Sendable {
     case region(UInt64)
     /// Gives the keys before the border to a new region.
     case split(region: UInt64, border: Key)
+    /// Replaces the two regions at the border by one.
+    case merge(border: Key)
     case transfer(region: UInt64, to: StoreID)
     case move(region: UInt64, from: StoreID, to: StoreID)
     case moves
@@ -31,7 +33,7 @@ package enum StoreCommand: Hashable, Sendable {
     package var changes: Bool {
         switch self {
         case .list, .regions, .region, .moves, .load, .sizes: false
-        case .join, .remove, .drain, .undrain, .setEmptying, .transfer, .split, .move: true
+        case .join, .remove, .drain, .undrain, .setEmptying, .transfer, .split, .merge, .move: true
         case .settings(let change, _): !change.isEmpty
         }
     }
@@ -57,6 +59,7 @@ extension Router {
         case (.drain, _): return .drain(try store(tail))
         case (.region, _): return .region(try region(tail))
         case (.split, _): return .split(region: try region(tail), border: try splitBorder(request))
+        case (.merge, _): return .merge(border: try splitBorder(request))
         case (.transferLeader, _):
             let region = try region(tail)
             return try readBody(request, allowed: FieldNames(.storeID)) {

@@ -60,7 +60,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case less, atMost, greater, atLeast
     case stream
     case since, initial, previous, wait
-    case replicas, spreadBy, replaceAfter, moveRate, balance
+    case replicas, spreadBy, replaceAfter, mergeAfter, moveRate, balance
     case empty
     case fromStoreID, toStoreID
 
@@ -165,6 +165,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .replicas: "replicas"
         case .spreadBy: "spread_by"
         case .replaceAfter: "replace_after_seconds"
+        case .mergeAfter: "merge_after_seconds"
         case .moveRate: "move_bytes_per_second"
         case .balance: "balance"
         case .empty: "empty"

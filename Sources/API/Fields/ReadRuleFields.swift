@@ -60,7 +60,8 @@ extension Route {
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .query,
             .ranges, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
+            .moves,
             .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             false

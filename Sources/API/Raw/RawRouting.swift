@@ -31,7 +31,8 @@ extension Router {
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
-                .split, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint, .page,
+                .split, .merge, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint,
+                .page,
                 .backup, .restore, .restores, .restoreByID, .load, .sizes, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
@@ -116,7 +117,8 @@ extension Router {
             .watch, .changes, .query, .ranges,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .move, .moves,
+            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
+            .moves,
             .tokens, .token, .ownToken, .load, .sizes, .failpoints,
             .failpoint, .page, .unknown:
             return []

@@ -64,7 +64,7 @@ extension AdminRequest {
         switch self {
         case .overview, .regions, .region: true
         case .configure(let change): change.isEmpty
-        case .join, .remove, .setEmptying, .move: false
+        case .join, .remove, .setEmptying, .move, .merge: false
         }
     }
 }

@@ -19,6 +19,7 @@ extension Mutation {
         case .destroyedReplicaReturns, .outdatedMapDestroys, .erasureMeetsSnapshot,
             .splitRevivesChild, .skippedKeysStay, .staleReplicasAreNotNamed, .ordersAreUnchecked,
             .otherStoresHaveNoLocks, .leaderIgnoresClusterTime, .arrivalKeepsFilterTime,
+            .frozenRegionServesReads, .seedMeetsOldKeys,
             .lateCallsJoinGrant, .joinedCallsShareTimestamps:
             true
         default: false

@@ -303,6 +303,10 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case leaderIgnoresClusterTime
     /// Compactions keep their time when a region with an earlier one arrives.
     case arrivalKeepsFilterTime
+    /// The replicas of a region that is frozen for a merge go on answering reads.
+    case frozenRegionServesReads
+    /// A merged region is planted before the keys of its sources are erased.
+    case seedMeetsOldKeys
     /// A call for timestamps joins a request that was sent before it arrived.
     case lateCallsJoinGrant
     /// The calls of one request for timestamps all begin at its first timestamp.

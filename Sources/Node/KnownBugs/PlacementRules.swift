@@ -13,6 +13,8 @@ extension RegionRules {
     var checksOrders: Bool { !mutations.has(.ordersAreUnchecked) }
     var startsAtClusterTime: Bool { !mutations.has(.leaderIgnoresClusterTime) }
     var arrivalsSuspendExpiry: Bool { !mutations.has(.arrivalKeepsFilterTime) }
+    var frozenRegionsRefuse: Bool { !mutations.has(.frozenRegionServesReads) }
+    var seedsWaitForErasure: Bool { !mutations.has(.seedMeetsOldKeys) }
 
     func isRemoved(_ replica: ReplicaID, by membership: Membership) -> Bool {
         mutations.has(.outdatedMapDestroys)

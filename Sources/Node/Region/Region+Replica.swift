@@ -89,6 +89,7 @@ extension Region {
             if standing.hear(leader: report.leader) { shard.counters.leaderChanges += 1 }
             guard report.role == .leader else { return stepDown(at: now, on: &shard) }
             placement.noteMove(at: now.instant)
+            use = RegionUse(since: now.instant)
             if group != .first {
                 time.begin(at: shard.clusterTime.time(at: now.instant), now.instant)
             }

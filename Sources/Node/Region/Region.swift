@@ -37,6 +37,7 @@ struct Region {
     var changes = GroupChanges()
     var preference = LeadershipPreference()
     var placement = LeaderPlacement()
+    var use = RegionUse()
     /// nil unless this replica leads, and has applied everything that was acknowledged.
     var leadership: Leadership?
     /// Stored for the same reason as `hasReplica`.
@@ -111,7 +112,7 @@ struct Region {
             epoch: epoch, leader: leader?.store, isCatchingUp: !standing.hasCaughtUp)
         guard status.membershipNumber > 0 else { return summary }
         summary.membershipNumber = status.membershipNumber
-        if isServing { summary.termAsLeader = status.term }
+        if isServing || status.isServing && range.isFrozen { summary.termAsLeader = status.term }
         if summary.isCatchingUp, let id = replica?.raft.id {
             summary.isCatchingUp = replica?.raft.membership.isVoter(id) == true
         }
@@ -188,6 +189,7 @@ struct Region {
         if isCampaignHeld { stepReplica(.deadlineReached, at: now, on: &shard) }
         if isSplit, isServing {
             for command in request.commands { placement.record(command) }
+            use.note(request.commands[0], at: now.instant)
         }
         if servesItself(request, at: now) {
             for command in request.commands {

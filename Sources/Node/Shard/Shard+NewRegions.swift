@@ -42,7 +42,7 @@ extension Shard {
         guard let slot = table.slot(of: group) ?? addEmptyRegion(group, as: id, at: now) else {
             return invariant(false, "only a store with replicas applies a split")
         }
-        state.counters.splits += 1
+        if new.parent != nil { state.counters.splits += 1 }
         table.regions[slot].time.inherit(new.clock)
         table.regions[slot].reads.noteSplit(at: now.instant)
         withRegion(slot, at: now) { region, now, state in

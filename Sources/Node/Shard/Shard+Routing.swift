@@ -175,7 +175,7 @@ extension Shard {
     /// History without it: (1) this store compacts at time 5000, (2) it receives a region whose
     /// recorded time is 1000, and drops a value that expires at 2000, (3) as the leader it reports
     /// the key as missing, and the next leader returns it.
-    private mutating func suspendExpiry() {
+    mutating func suspendExpiry() {
         guard isPlaced, rules.arrivalsSuspendExpiry else { return }
         (rounds.expiredEverywhere, rounds.hasChangedRegions) = (WallTime(milliseconds: 0), true)
         state.tellHost(.suspendExpiry)
@@ -199,6 +199,9 @@ extension Shard {
             return withFirst(at: now) {
                 $0.allocate(allocation, of: sender, above: highest, at: $1, on: &$2)
             }
+        }
+        guard allocation.parent != RegionAllocation.ofMerge.parent else {
+            return stepDirector(.regionID(child), at: now)
         }
         let parent = allocation.parent.region
         guard parent.core(of: state.settings.cores) == state.address.core else {

@@ -49,6 +49,8 @@ package struct ShardMessage: Sendable {
 
         /// A request for a region id goes to core 0, and its grant to the core of the parent.
         case allocation(RegionAllocation)
+        /// An order goes to the core of its region, and the answer to core 0.
+        indirect case merge(MergeMessage)
         /// From any core to all others.
         case usage(change: WriteUsage, admittedBytes: Int)
     }
@@ -81,6 +83,7 @@ package struct ShardMessage: Sendable {
         case .sweep: ("sweep", nil)
         case .allocation(let allocation): ("allocation", allocation.parent.region)
         case .usage: ("usage", nil)
+        case .merge: ("merge", nil)
         }
     }
 }
@@ -89,7 +92,8 @@ package struct ShardMessage: Sendable {
 struct NewRegion: Sendable {
     var descriptor: RegionDescriptor
     var start: SnapshotIdentity
-    var parent: GroupID
+    /// nil for a merged region.
+    var parent: GroupID?
     var clock: GroupClock
     /// Whether this store leads the parent.
     var campaigns: Bool
@@ -134,6 +138,7 @@ extension Shard {
         case .peerUnreachable(let store): noteUnreachable(store, at: now)
         case .sweep(let view, let room): sweepPortion(view, room: room, at: now)
         case .allocation(let allocation): handle(allocation, from: nil, at: now)
+        case .merge(let message): pass(message, at: now)
         case .usage(let change, let admittedBytes):
             state.usage.others = state.usage.others + change
             state.disk?.charge(admittedBytes)

@@ -1,5 +1,6 @@
 /// The step from "every store has every region" to placement by the planner. It cannot be undone,
-/// so it waits until the cluster has more stores than a region should have replicas.
+/// so it waits until the cluster has more stores than a region should have replicas, or
+/// has to merge regions.
 
 internal import Base
 internal import Raft
@@ -39,6 +40,22 @@ struct Activation {
         guard surroundings.system.learners.count < Limits.storesJoining else { return false }
         return members.count >= replicas && !isRepeated && !isReplacement
             && table[surroundings.own] != nil
+    }
+
+    /// Whether a region ends at this key. Until the activation, this store has all regions.
+    func hasBorder(_ border: Key) throws(StorageError) -> Bool {
+        var records: [Bytes] = []
+        _ = try surroundings.data.scan(.meta, RegionDescriptor.keys, reverse: false, tier: .disk) {
+            records.append(Bytes($1))
+            return .more
+        }
+        do throws(DecodeError) {
+            return try records.map(RegionDescriptor.init(decoding:)).contains {
+                $0.range.end == border
+            }
+        } catch {
+            throw .corrupt("the descriptor of a region: \(error)")
+        }
     }
 
     /// Why the cluster cannot be activated now; nil if it can. A new cluster does not wait for

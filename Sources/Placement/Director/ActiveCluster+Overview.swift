@@ -37,6 +37,7 @@ extension ActiveCluster {
         gauges.movesInProgress = moves.count
         gauges.movesFinished = moves.finished
         gauges.movesCancelled = moves.cancelled
+        gauges.merges = merges.finished
         let fullest = chart.stores.lazy.filter { $0.isServing && $0.share > 0 }.map(\.fill).max()
         gauges.imbalancePermille = max(1_000, Int((fullest ?? 0) / (StoreChart.Store.even / 1_000)))
         for store in chart.stores where state.stores[store.id] != nil {

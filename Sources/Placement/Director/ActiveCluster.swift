@@ -24,6 +24,7 @@ struct ActiveCluster: Sendable {
     private(set) var planner: Planner
     private(set) var moves = Moves()
     private var heat: HeatRule
+    private(set) var merges: Merges
     private var bulletin = Bulletin()
     private var latestExpiry = WallTime(milliseconds: 0)
     private var nextTick: Instant
@@ -41,6 +42,7 @@ struct ActiveCluster: Sendable {
         chart = StoreChart(options: options)
         planner = Planner(term: term, options: options)
         heat = HeatRule(options: options)
+        merges = Merges(term: term, options: options)
         nextTick = now.instant
     }
 
@@ -77,6 +79,7 @@ struct ActiveCluster: Sendable {
             unread = records.count == Limits.recordsPerStep ? records.last?.region.range.end : nil
             nextTick = now.instant + options.portionPause / 10
             isChartOld = true
+            if isLoaded { try merges.load(from: data) }
             if isLoaded { plan(at: now.instant, into: &effects) }
         } else if now.instant >= nextTick {
             tick(at: now, into: &effects)
@@ -150,6 +153,7 @@ struct ActiveCluster: Sendable {
         drawChart(at: now.instant)
         bulletin.tick(state, chart, liveness, at: now.instant, into: &effects)
         planner.watch(chart, at: now.instant)
+        merges.tick(map, chart, moves, at: now.instant, into: &effects)
         if repeating.regions.isEmpty { repeating.regions = moves.regions[...] }
         repeatOrders(at: now.instant, into: &effects)
         relieveHotStores(at: now.instant, into: &effects)
@@ -158,6 +162,34 @@ struct ActiveCluster: Sendable {
         for report in reports.take(where: { now.instant >= $0.arrivedAt + pause }) {
             reply(to: report, at: now, into: &effects)
         }
+    }
+
+    // MARK: Merges
+
+    mutating func merge(at border: Key, at now: Instant) -> AdminAnswer {
+        drawChart(at: now)
+        return merges.merge(at: border, map, chart, moves, at: now)
+    }
+
+    mutating func receive(
+        _ message: MergeMessage, at now: Now, into effects: inout [Director.Effect]
+    ) {
+        merges.receive(message)
+        merges.advance(map, chart, moves, at: now.instant, into: &effects)
+    }
+
+    mutating func receive(regionID: GroupID) { merges.receive(regionID: regionID) }
+
+    /// Tells a store which of the replicas in its report belong to regions that have merged away.
+    func tellMerged(
+        in report: PlacementReport, to store: StoreID, reading data: any EngineView,
+        into effects: inout [Director.Effect]
+    ) throws(StorageError) {
+        var merged: [GroupID: Membership] = [:]
+        for region in report.replicas.keys where isLoaded && map[region] == nil {
+            if try StoredMerges.hasMerged(region, in: data) { merged[region] = .dissolved }
+        }
+        if !merged.isEmpty { effects.append(.send(.removed(merged), to: store)) }
     }
 
     // MARK: Reports
@@ -196,12 +228,18 @@ struct ActiveCluster: Sendable {
         }
     }
 
-    mutating func write(into batch: inout WriteBatch) { reports.write(to: map, into: &batch) }
+    mutating func write(into batch: inout WriteBatch) {
+        guard isLoaded, !merges.write(map, chart, into: &batch) else { return }
+        reports.write(to: map, into: &batch)
+    }
 
     mutating func finishWrite(
         isApplied: Bool, at now: Now, into effects: inout [Director.Effect]
     ) {
         let edits = reports.finishWrite()
+        let count = map.total.regions
+        merges.finishWrite(isApplied: isApplied, &map, at: now.instant, into: &effects)
+        if map.total.regions != count { isChartOld = true }
         guard isApplied else {
             for report in reports.take(where: { _ in true }) {
                 reply(to: report, at: now, into: &effects)
@@ -219,6 +257,7 @@ struct ActiveCluster: Sendable {
             note(region, from: store, at: now.instant, into: &effects)
         }
         for report in recorded.reports { reply(to: report, at: now, into: &effects) }
+        merges.advance(map, chart, moves, at: now.instant, into: &effects)
     }
 
     private mutating func note(

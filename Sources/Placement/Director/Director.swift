@@ -21,6 +21,8 @@ package struct Director: Sendable {
         package var isChanging: Bool
         package var levels: ClusterLevel
         package var data: any EngineView
+        /// Whether splits have made so many regions by themselves that some may have to merge.
+        package var needsMerges = false
 
         package init(
             own: StoreID, system: Membership, isChanging: Bool, levels: ClusterLevel,
@@ -37,6 +39,8 @@ package struct Director: Sendable {
         case received(PlacementMessage, from: StoreID)
         /// The last `write` has ended. If it was not applied, it never will be.
         case written(isApplied: Bool)
+        /// Region 1 has granted the id that `requestRegionID` has asked for.
+        case regionID(GroupID)
         case deadlineReached
     }
 
@@ -46,6 +50,8 @@ package struct Director: Sendable {
         /// The receiver may be this store.
         case send(PlacementMessage, to: StoreID)
         case note(PlacementNote)
+        /// The request may get no answer.
+        case requestRegionID
     }
 
     private let term: Term
@@ -91,6 +97,10 @@ package struct Director: Sendable {
         case .received(.report(let report), let store):
             record(report, of: store)
             cluster?.receive(report, from: store, at: now, into: &effects)
+            try cluster?.tellMerged(
+                in: report, to: store, reading: surroundings.data, into: &effects)
+        case .received(.merge(let message), _): cluster?.receive(message, at: now, into: &effects)
+        case .regionID(let id): cluster?.receive(regionID: id)
         case .received(.ask(let number, let request), let store):
             guard !ledger.isHolding(number, of: store) else { break }
             let request = request.identified(as: number, of: store)
@@ -117,6 +127,7 @@ package struct Director: Sendable {
         guard isActive else {
             guard let replicas = ledger.draft.settings.replicas, retryAt == nil,
                 surroundings.system.everyone.count > replicas
+                    || surroundings.needsMerges && ledger.draft.settings.balances
             else { return }
             let activation = try Activation(in: surroundings)
             if activation.obstacle(for: ledger.draft) == nil { ledger.change(activation.activate) }
@@ -215,6 +226,7 @@ extension Director {
         case .move(let region, let source, let target):
             return cluster?.move(region, from: source, to: target, at: now, into: &effects)
                 ?? Self.starting
+        case .merge(let border): return cluster?.merge(at: border, at: now) ?? Self.starting
         case .overview:
             cluster?.plan(at: now, into: &effects)
             return cluster.map { .overview($0.overview) } ?? Self.starting
@@ -250,6 +262,14 @@ extension Director {
                             : replicas == nil
                                 ? "Set the number of replicas first (\(lower))."
                                 : "Add stores first, or keep fewer replicas (\(lower))."))
+            }
+        case .merge(let border):
+            guard try activation.hasBorder(border) else { return .done }
+            guard replicas != nil else {
+                return .refused(
+                    .conflict,
+                    "Regions merge only in a cluster with a number of replicas. Set it first "
+                        + "(martlet settings --replicas \(min(members.count, 5))).")
             }
         case .remove, .setEmptying, .configure, .overview, .regions, .region: return .notActive
         }
@@ -318,7 +338,7 @@ extension AdminRequest {
     /// Whether the answer depends only on what is applied.
     fileprivate var onlyReads: Bool {
         switch self {
-        case .overview, .regions, .region, .move: true
+        case .overview, .regions, .region, .move, .merge: true
         case .configure(let change): change.isEmpty
         case .join, .remove, .setEmptying: false
         }

@@ -21,6 +21,18 @@ package enum PlacementMutation: String, CaseIterable, Hashable, Sendable {
     case promotesOnLeavingStores
     /// Completes the removal of a store that records of the map still name.
     case removesStoresEarly
+    /// Thaws a region although its merge may still commit.
+    case thawsDuringMerge
+    /// Begins the log of a merged region at a low index.
+    case mergeRestartsLog
+    /// Gives a merged region no recorded time.
+    case mergeForgetsTime
+    /// Gives a merged region no safe point.
+    case mergeForgetsSafePoint
+    /// Drops the outcomes and verdicts of the regions that merge.
+    case mergeForgetsOutcomes
+    /// Lets a merged region trust its empty index of changes.
+    case mergeForgetsChanges
 }
 
 package struct PlacementMutations: Hashable, Sendable {

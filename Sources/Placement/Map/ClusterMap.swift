@@ -72,6 +72,7 @@ struct ClusterMap: Sendable {
     private(set) var tallies: [StoreID: Tally] = [:]
     private(set) var total = Tally()
     private var remainderCounts: [GroupID: Int] = [:]
+    private(set) var frozen: Set<GroupID> = []
     /// The first key that no record has; nil if there is none.
     private var firstGap: Key? = .least
 
@@ -86,6 +87,8 @@ struct ClusterMap: Sendable {
     var isAnySplitUnreported: Bool { !remainderCounts.isEmpty }
 
     func hasRemainder(of region: GroupID) -> Bool { remainderCounts[region] != nil }
+
+    func entry(endingAt border: Key) -> MapEntry? { entries.last(before: border) }
 
     func entries(from key: Key, limit: Int) -> [MapEntry] {
         var found: [MapEntry] = []
@@ -158,6 +161,10 @@ struct ClusterMap: Sendable {
 
     private mutating func count(_ record: MapRecord, isAdded: Bool) {
         total.count(record, isAdded: isAdded)
+        if record.region.isFrozen {
+            let group = record.region.route.region
+            if isAdded { frozen.insert(group) } else { frozen.remove(group) }
+        }
         for member in record.membership.voters.ids + record.membership.learners {
             var tally = tallies[member.store] ?? Tally()
             tally.count(record, isAdded: isAdded)

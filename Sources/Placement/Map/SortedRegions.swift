@@ -52,6 +52,12 @@ struct SortedRegions: Sendable {
         }
     }
 
+    /// The last entry that ends at the key or before it.
+    func last(before key: Key) -> MapEntry? {
+        let (chunk, offset) = position(behind: key)
+        return offset > 0 ? chunks[chunk][offset - 1] : chunk > 0 ? chunks[chunk - 1].last : nil
+    }
+
     /// Adds an entry whose keys no other entry has.
     mutating func insert(_ entry: MapEntry) {
         var entry = entry

@@ -14,6 +14,8 @@ package enum AdminRequest: Hashable, Sendable {
     /// `done` means that the wish is recorded. The overview shows the progress.
     case setEmptying(StoreID, Bool)
     case move(GroupID, from: StoreID, to: StoreID)
+    /// Merges the two regions at this border. `done` means that there is no such border.
+    case merge(border: Key)
     /// An empty change only reads.
     case configure(PlacementSettings.Change)
     case overview

@@ -21,6 +21,9 @@ package enum PlacementMessage: Hashable, Sendable {
     /// Committed memberships that lack a replica of the receiver.
     case removed([GroupID: Membership])
 
+    /// In both directions.
+    indirect case merge(MergeMessage)
+
     /// From any store whose copy is newer than the receiver's.
     case state(ClusterState)
     /// The receiver of a report or a request does not lead region 1, and knows this leader.

@@ -159,5 +159,7 @@ struct Planner: Sendable {
 
 extension MapEntry {
     /// Whether the record is of a whole region. Region 1 first has to give up the keys of users.
-    var isMovable: Bool { !record.isRemainder && (id != .first || record.region.isSystem) }
+    var isMovable: Bool {
+        !record.isRemainder && !record.region.isFrozen && (id != .first || record.region.isSystem)
+    }
 }

@@ -8,6 +8,7 @@ extension AdminRequest {
     private enum Kind: UInt64 {
         case join = 1
         case remove, setEmptying, move, configure, overview, regions, region
+        case merge = 90
     }
 
     private var kind: Kind {
@@ -16,6 +17,7 @@ extension AdminRequest {
         case .remove: .remove
         case .setEmptying: .setEmptying
         case .move: .move
+        case .merge: .merge
         case .configure: .configure
         case .overview: .overview
         case .regions: .regions
@@ -38,6 +40,7 @@ extension AdminRequest {
                 bytes.appendField(4, store: source)
                 bytes.appendField(6, varint: region.number)
                 bytes.appendField(7, store: target)
+            case .merge(let border): bytes.appendField(9, bytes: border.bytes)
             case .configure(let change): bytes.appendMessage(8) { change.appendFields(to: &$0) }
             case .overview: break
             case .regions(let key, let limit):
@@ -73,6 +76,7 @@ extension AdminRequest {
         case .remove: self = .remove(store)
         case .setEmptying: self = .setEmptying(store, isEmptying)
         case .move: self = .move(region, from: store, to: target)
+        case .merge: self = .merge(border: key)
         case .configure: self = .configure(change)
         case .overview: self = .overview
         case .regions: self = .regions(from: key, limit: limit)

@@ -92,6 +92,9 @@ extension PlacementSettings {
         all.replaceAfterSeconds = replaceAfterSeconds
         all.moveBytesPerSecond = moveBytesPerSecond
         all.balances = balances
+        if mergeAfterSeconds != Self().mergeAfterSeconds {
+            all.mergeAfterSeconds = mergeAfterSeconds
+        }
         var bytes = RecordFrame.header
         all.appendFields(to: &bytes)
         return bytes
@@ -110,6 +113,7 @@ extension PlacementSettings.Change {
         bytes.appendField(4, optionalVarint: replaceAfterSeconds)
         bytes.appendField(5, optionalVarint: moveBytesPerSecond)
         bytes.appendField(6, optionalVarint: balances.map { $0 ? 1 : 0 })
+        bytes.appendField(90, optionalVarint: mergeAfterSeconds)
     }
 
     init(reading reader: WireReader) throws(DecodeError) {
@@ -122,6 +126,7 @@ extension PlacementSettings.Change {
             case 4: replaceAfterSeconds = try reader.varint(field)
             case 5: moveBytesPerSecond = try reader.varint(field)
             case 6: balances = try reader.bool(field)
+            case 90: mergeAfterSeconds = try reader.varint(field)
             default: try reader.skip(field)
             }
         }

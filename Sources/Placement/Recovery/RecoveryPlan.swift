@@ -180,12 +180,15 @@ private struct RegionMaker {
 
     mutating func region(for piece: BestCopies.Piece) -> RecoveryPlan.Region {
         let best = piece.copies.first
-        let stores = best == nil ? [firstStore] : piece.copies.map(\.replica.store)
+        let stores = best == nil ? [firstStore] : Set(piece.copies.map(\.replica.store)).sorted()
         let voters = stores.prefix(Membership.replicasMax)
             .map { ReplicaID(on: $0, generation: number) }
         let route = RegionRoute(region: id(for: piece), epoch: epoch)
+        var descriptor = RegionDescriptor(route: route, range: piece.range)
+        descriptor.hasAutomaticStart =
+            best?.region.hasAutomaticStart == true && best?.region.range.start == piece.range.start
         return RecoveryPlan.Region(
-            descriptor: RegionDescriptor(route: route, range: piece.range),
+            descriptor: descriptor,
             start: SnapshotIdentity(
                 position: LogPosition(index: (best?.last.index ?? lastIndex) + 1, term: term),
                 membership: Membership(voters: voters, number: number)),
@@ -210,6 +213,8 @@ private struct RegionMaker {
         let side =
             isSystem ? KeyRange(start: KeySpace.systemBorder) : KeyRange(end: KeySpace.systemBorder)
         guard copy.region.range.intersection(side) == range else { return .outdated }
+        // The region may have merged into one of which no copy is left.
+        if copy.region.isFrozen { return .lastWrites }
         // Every later commit would have needed one of these replicas.
         let alive = replicas[copy.region.route.region] ?? []
         let hasMajority = copy.membership.tally { alive.contains($0) } == .won

@@ -85,6 +85,7 @@ package struct RecoverySteps {
         if group == .first {
             try writeSystem(into: &batch)
         } else if let source = region.source {
+            if source.isFrozen { try unpack(source, for: region.descriptor) }
             guard source.route.region != group else { return }
             try InheritedRecords(of: region.descriptor, from: source)
                 .write(from: data.view(), into: &batch)
@@ -93,10 +94,31 @@ package struct RecoverySteps {
         }
     }
 
+    /// Writes the keys of a copy that this store has in a seed (`Survivor.copiesInSeeds`).
+    private func unpack(_ source: RegionDescriptor, for region: RegionDescriptor)
+        throws(StorageError)
+    {
+        let parts = try StoredMerges.seeds(in: data.view()).flatMap(\.parts)
+        guard let part = parts.first(where: { $0.region == source }) else { return }
+        let spans =
+            ReplicaDestruction(replica, of: source.route.region).spans
+            + RegionDescriptor.spansOfKeys(in: region.range)
+        try erase(spans)
+        var batch = part.content(in: spans)
+        if !source.versionedRange.isEmpty {
+            ExpiryIndex.addBacklog(
+                region.versionedRange, of: source.route.region.records, to: &batch)
+        }
+        try data.write(batch, sync: false)
+    }
+
     /// The safe point rises to the present, and the other regions follow it as far as their locks
     /// allow. So a client that continues from a lost version is refused.
     private func writeSystem(into batch: inout WriteBatch) throws(StorageError) {
-        try erase([KeySpan(.raw, StoredMap.all)])
+        try erase([KeySpan(.raw, StoredMap.all), KeySpan(.raw, StoredMerges.allMarks)])
+        for seed in try StoredMerges.seeds(in: data.view()) {
+            batch.delete(.raw, StoredMerges.key(ofSeed: seed.group))
+        }
         for region in plan.regions {
             let record = MapRecord(region.descriptor, membership: region.start.membership)
             StoredMap.put(record, into: &batch)

@@ -103,6 +103,7 @@ package struct Survivor: Hashable, Sendable {
             }
             copies.append(copy)
             if replica.group == .first { try readSystem(replica, data) }
+            if replica.group == .first { copies += try copiesInSeeds(of: replica, data) }
         }
         if state.table.addresses.isEmpty, let addresses { state.table = addresses }
         isActive = state.isActive || highest.number > 0 || !all.tombstones.isEmpty

@@ -76,6 +76,7 @@ extension RecoveredReplica {
             let record = AppliedRecord(group: group, snapshot: identity)
             batch.put(.meta, AppliedRecord.key(of: group), record.encoded)
             do throws(DecodeError) {
+                try region.followFreeze(in: command)
                 if let split = try RegionSplit(in: command, of: region) {
                     split.addPosition(identity, to: &batch)
                     region = split.parent

@@ -82,7 +82,9 @@ package struct RecoveredStore: Sendable {
             // Only the first generation of region 1 begins with all keys.
             if found.replica.generation > 0, next.applied == nil { next.region = .empty(group) }
             var replica = try RecoveredReplica(found, next, log: log, mending: mending)
-            var splits = unflushed.isEmpty && !assumesCommitted ? [] : try replica.loggedSplits()
+            var (splits, final) =
+                unflushed.isEmpty && !assumesCommitted
+                ? ([], replica.region) : try replica.loggedSplits()
             while !assumesCommitted, let last = splits.last,
                 !unflushed.contains(last.split.child.route.region)
             {
@@ -93,6 +95,7 @@ package struct RecoveredStore: Sendable {
                 replica.region = split.parent
                 pending.append(StoredRegion(split.child, at: replica.identity(at: index)))
             }
+            if assumesCommitted { replica.region = final }
             replicas.append(replica)
         }
         // The remaining logs belong to empty replicas; any other log is refused as corrupt.
@@ -135,21 +138,21 @@ extension RecoveredReplica {
         return groups
     }
 
-    /// The splits among the entries that are not applied.
-    fileprivate func loggedSplits() throws(StorageError) -> [LoggedSplit] {
-        var splits: [LoggedSplit] = []
+    /// The splits among the entries that are not applied, and the region after the last entry.
+    fileprivate func loggedSplits() throws(StorageError) -> ([LoggedSplit], RegionDescriptor) {
+        var (splits, region) = ([LoggedSplit](), region)
         for (index, record) in zip((applied + 1)..., records) {
             do throws(DecodeError) {
-                guard let command = try CommandRecord.batch(ofEntry: record),
-                    let split = try RegionSplit(
-                        in: command, of: splits.last?.split.parent ?? region)
-                else { continue }
+                guard let command = try CommandRecord.batch(ofEntry: record) else { continue }
+                try region.followFreeze(in: command)
+                guard let split = try RegionSplit(in: command, of: region) else { continue }
                 splits.append((split, index))
+                region = split.parent
             } catch {
                 throw unreadable(index, error)
             }
         }
-        return splits
+        return (splits, region)
     }
 
     /// Applies the entries up to a split. No sync is needed, because the next start repeats this.

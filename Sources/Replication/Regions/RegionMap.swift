@@ -34,6 +34,10 @@ package struct RegionDescriptor: Hashable, Sendable {
     package var route: RegionRoute
     /// The range of stored keys, which begin with the prefix of their key space.
     package var range: KeyRange
+    /// Whether the cluster has chosen the start by itself, and may therefore merge it away.
+    package var hasAutomaticStart = false
+    /// The term of the director that has frozen the region for a merge; 0 while it serves.
+    package var frozenIn: UInt64 = 0
 
     package init(route: RegionRoute, range: KeyRange) {
         self.route = route
@@ -44,8 +48,8 @@ package struct RegionDescriptor: Hashable, Sendable {
     package static let whole = RegionDescriptor(route: .first, range: .all)
 }
 
-/// The map may be coarser than the truth, but each of its borders is a real one. Keys of which it
-/// knows nothing have the route `first`, like the remainder of any outdated region.
+/// The map may be coarser than the truth, and after a merge finer. Keys of which it knows nothing
+/// have the route `first`, like the remainder of any outdated region.
 package struct RegionMap: Sendable {
     /// The position of a region. It is valid until the map changes.
     package struct Place: Hashable, Comparable, Sendable {

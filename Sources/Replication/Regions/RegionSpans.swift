@@ -130,6 +130,8 @@ extension RegionDescriptor {
         bytes.appendField(2, varint: route.region.number)
         bytes.appendField(3, varint: route.epoch)
         bytes.appendField(4, range: range)
+        bytes.appendField(90, bool: hasAutomaticStart)
+        bytes.appendField(91, varint: frozenIn)
         return bytes
     }
 
@@ -143,6 +145,8 @@ extension RegionDescriptor {
             case 2: route.region = GroupID(try reader.varint(field))
             case 3: route.epoch = try reader.varint(field)
             case 4: range = try reader.range(field)
+            case 90: hasAutomaticStart = try reader.bool(field)
+            case 91: frozenIn = try reader.varint(field)
             default: try reader.skip(field)
             }
         }

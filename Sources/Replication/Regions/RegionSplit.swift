@@ -34,15 +34,21 @@ package struct RegionSplit: Hashable, Sendable {
     package let child: RegionDescriptor
 
     /// - Parameter border: a stored key for which `region.canSplit` is true.
-    package init(of region: RegionDescriptor, border: Key, child id: GroupID) {
+    package init(
+        of region: RegionDescriptor, border: Key, child id: GroupID, isAutomatic: Bool = false
+    ) {
         invariant(region.canSplit(border: border), "both halves of a split have keys")
         let epoch = region.route.epoch + 1
-        parent = RegionDescriptor(
+        var parent = RegionDescriptor(
             route: RegionRoute(region: region.route.region, epoch: epoch),
             range: KeyRange(start: border, end: region.range.end))
-        child = RegionDescriptor(
+        var child = RegionDescriptor(
             route: RegionRoute(region: id, epoch: epoch),
             range: KeyRange(start: region.range.start, end: border))
+        (parent.hasAutomaticStart, child.hasAutomaticStart) = (
+            isAutomatic, region.hasAutomaticStart
+        )
+        (self.parent, self.child) = (parent, child)
     }
 
     /// Reads the split in a command of that region; nil for any other command.

@@ -46,12 +46,14 @@ extension Replica {
         if let own = items[place].batch {
             items[place].batch = nil
             if batch.isEmpty { batch = own } else { batch.append(own) }
+            try region.followFreeze(in: own)
             return try RegionSplit(in: own, of: region)
         }
         guard let command = try CommandRecord.batch(ofEntry: items[place].record) else {
             return nil
         }
         if batch.isEmpty { batch = command } else { batch.append(command) }
+        try region.followFreeze(in: command)
         return try RegionSplit(in: command, of: region)
     }
 

@@ -102,6 +102,14 @@ package struct RestoreRecord: Hashable, Sendable {
             versions: from..<max(oldest.versions.upperBound, next.versions.upperBound))
     }
 
+    /// Adds the record of a neighbour without closed keys.
+    package mutating func join(_ other: RestoreRecord) {
+        opened = max(opened, other.opened)
+        for gap in other.gaps {
+            open(Closure(gap.keys, in: .versioned, attempt: .zero), unreadable: gap.versions)
+        }
+    }
+
     /// Drops what a split has given away, and the gaps that the safe point has passed.
     package mutating func trim(to keys: RegionKeys, safePoint: Timestamp) {
         closures.removeAll { !$0.keys.overlaps(keys[$0.space]) }

@@ -12,6 +12,12 @@ extension RocksEngine {
         try options.failpoints.check(.destroyFlushed)
     }
 
+    /// Writes the data of a merged region in the place of its destroyed sources.
+    package func plant(_ data: WriteBatch) throws(StorageError) {
+        try write(data, sync: false)
+        try flushTogether()
+    }
+
     /// Follows the tombstone. The metadata is deleted last, because it is what makes a start repeat
     /// the destruction.
     package func finish(_ destruction: ReplicaDestruction) throws(StorageError) {

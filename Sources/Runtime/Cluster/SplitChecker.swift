@@ -19,8 +19,7 @@ internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
 final class SplitChecker: @unchecked Sendable {
-    /// The id of all automatic splits. `StoreChanges` counts its ids up from 1.
-    static let changeID = GroupChangeID(.max)
+    static let changeID = GroupChangeID.automatic
     /// The default region size. A snapshot of it takes eight seconds, and smaller regions would
     /// share fewer log entries between their writes.
     private static let regionBytesDefault: UInt64 = 1 << 30

@@ -97,6 +97,10 @@ final class StoreDirectory: @unchecked Sendable {
             carryOut(.move(GroupID(region), from: from, to: to), asker) { [self] in
                 reader.region(GroupID(region), reply(to: asker))
             }
+        case .merge(let border):
+            carryOut(.merge(border: border), asker) { [self] in
+                reader.regions(.key(border), reply(to: asker))
+            }
         case .join(let address, let nonce, _): try join(address, nonce, asker)
         case .remove(let store):
             guard isActive else { return try changeMembers(.remove(store), asker) }

@@ -45,6 +45,8 @@ extension Core.Services {
             peers.later { $0.stopSnapshots(of: destruction.group) }
             start(.destroy(destruction))
         case .erase(let range): start(.erase(range))
+        case .readPart(let region): start(.readPart(region))
+        case .plant(let group, let data): start(.plant(group, data))
         case .keep(let state):
             let before = peers.addresses.cluster.state
             peers.addresses.cluster.keep(state)

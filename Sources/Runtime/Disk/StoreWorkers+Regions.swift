@@ -8,6 +8,7 @@ internal import Failpoints
 internal import Injection
 internal import NIOPosix
 internal import Node
+internal import Placement
 internal import Raft
 internal import Replication
 internal import RocksStorage
@@ -22,6 +23,8 @@ extension StoreWorkers {
         case finishDestruction(ReplicaDestruction)
         /// The range is that of `PlacementEffect.erase`.
         case erase(KeyRange, KeyErasure? = nil)
+        case readPart(RegionDescriptor)
+        case plant(GroupID, WriteBatch)
     }
 
     func start(_ job: RegionJob) {
@@ -31,6 +34,8 @@ extension StoreWorkers {
             case .install(let next): install(next)
             case .destroy(let destruction): begin(destruction)
             case .finishDestruction(let destruction): finish(destruction)
+            case .readPart(let region): readPart(of: region)
+            case .plant(let group, let data): plant(data, of: group)
             case .erase(let range, let begun):
                 let ranges = RegionDescriptor.spansOfKeys(in: range).map(\.range)
                 erase(range, begun ?? KeyErasure(of: ranges, in: engine))
@@ -73,6 +78,22 @@ extension StoreWorkers {
         state.withLock { $0.order.forget(group) }
         flushed.withLock { $0.forget(group) }
         report(0, [.placement(.destroyed(group))])
+    }
+
+    private func readPart(of region: RegionDescriptor) {
+        var answer: MergeMessage?
+        let isRead = attempt { () throws(StorageError) in
+            answer = try MergePart.read(region, in: engine.view())
+        }
+        if isRead { report(0, [.placement(.partRead(region.route.region, answer))]) }
+    }
+
+    private func plant(_ data: WriteBatch, of group: GroupID) {
+        let isDone = attempt { () throws(StorageError) in
+            try directory.allowRegions()
+            try engine.plant(data)
+        }
+        if isDone { report(0, [.placement(.planted(group))]) }
     }
 
     /// Takes one step, so that a snapshot does not wait for a long erasure.

@@ -51,9 +51,12 @@ package struct CrashSweep: Sendable {
 
     /// Crashes a store after each step of the destruction of its replicas, once with all unflushed
     /// writes and once without any.
-    package static func runDestruction(seed: UInt64, bug: KnownBug? = nil) -> Result {
+    /// - Parameter ofMerge: whether a merge destroys them, which also plants the new region.
+    package static func runDestruction(seed: UInt64, ofMerge: Bool = false, bug: KnownBug? = nil)
+        -> Result
+    {
         var result = Result()
-        let text = "set seed \(seed)\n" + moves
+        let text = "set seed \(seed)\n" + (ofMerge ? merges : moves)
         guard let whole = Scenario.report(of: text, bug: bug, crash: nil) else { return result }
         result.clearSteps = whole.clearSteps
         result.add(whole, crashes: 0)
@@ -94,6 +97,28 @@ package struct CrashSweep: Sendable {
         move system from 1 to 4
         await placed
         read a b z at 1
+        """
+
+    /// The two sources are on different stores, and have raw and versioned keys.
+    private static let merges = """
+        set replicas 3
+        set cores 2
+        cluster 3 spare 1
+        join 4
+        await placed
+        split m
+        await splits
+        write a=1 at 1
+        write z=9 at 2
+        txn k=1 at 3
+        await answers
+        move z from 1 to 4
+        await placed
+        merge m
+        await placed
+        write z=2 at 3
+        await answers
+        read a z at 1
         """
 
     private static var shape: Shape {

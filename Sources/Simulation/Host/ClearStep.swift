@@ -1,4 +1,5 @@
-/// One step of the destruction of a replica, or of the erasure of keys that no replica has.
+/// One step of the destruction of a replica, of the erasure of keys that no replica has, or of the
+/// planting of a merged region.
 ///
 /// Each step passes through the queue of the log or of the data by itself. So the writes of other
 /// regions, and a crash, can come between any two.
@@ -11,6 +12,7 @@ struct ClearStep: Sendable {
     enum Job: Sendable {
         case destroy(ReplicaDestruction)
         case erase(KeyRange)
+        case plant(GroupID, WriteBatch)
     }
 
     enum Action: Sendable {
@@ -18,6 +20,7 @@ struct ClearStep: Sendable {
         case tombstone(ReplicaDestruction)
         case delete(KeySpan)
         case deleteMetadata(ReplicaDestruction)
+        case plant(WriteBatch)
 
         /// The word by which traces and scenarios name it.
         var name: String {
@@ -26,6 +29,7 @@ struct ClearStep: Sendable {
             case .tombstone: "tombstone"
             case .delete: "deletion"
             case .deleteMetadata: "metadata"
+            case .plant: "seed"
             }
         }
     }
@@ -56,6 +60,7 @@ struct ClearStep: Sendable {
         case .flush, .tombstone: break
         case .delete(let span): batch.deleteRange(span.family, span.range)
         case .deleteMetadata(let destruction): batch = destruction.metadata
+        case .plant(let data): batch = data
         }
         return batch
     }
@@ -64,6 +69,7 @@ struct ClearStep: Sendable {
         switch job {
         case .destroy(let old): "\(action.name) of replica \(old.replica)" + old.group.suffix
         case .erase(let range): "\(action.name) in \(range.shown)"
+        case .plant(let group, _): "\(action.name) of region \(group)"
         }
     }
 }

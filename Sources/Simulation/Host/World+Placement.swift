@@ -17,6 +17,7 @@ enum HostTask: Sendable {
     /// The table reaches its file.
     case saveTokens(TokenTable)
     case measure
+    case readPart(RegionDescriptor)
 }
 
 extension World {
@@ -27,6 +28,10 @@ extension World {
         switch effect {
         case .destroy(let destruction): begin(.destroy(destruction), on: node)
         case .erase(let range): begin(.erase(range), on: node)
+        case .readPart(let region): schedule(.readPart(region), on: node, after: drawHostDelay())
+        case .plant(let group, let data):
+            checkPlanting(data, of: group)
+            begin(.plant(group, data), on: node)
         case .keep(let state): schedule(.keep(state), on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
         case .answer(let number, let answer): answered(number, answer)
@@ -50,6 +55,7 @@ extension World {
             if state.revision >= node.disk.cluster?.revision ?? 0 { node.disk.cluster = state }
         case .saveTokens(let table): save(table, on: node)
         case .measure: measure(node)
+        case .readPart(let region): readPart(of: region, on: node)
         }
     }
 
@@ -97,6 +103,7 @@ extension World {
             tally.countChange("destroyed")
             event = .destroyed(destruction.group)
         case .erase(let range): event = .erased(range)
+        case .plant(let group, _): event = .planted(group)
         }
         post(.placement(event), to: node.place(0), .shard, from: -1, delay: 0)
     }

@@ -68,6 +68,7 @@ struct HostRules: Sendable {
         case .erase(let range):
             let spans = RegionDescriptor.spansOfKeys(in: range)
             return spans.dropLast(bug == .erasureEndsEarly ? 1 : 0).map { .delete($0) }
+        case .plant(_, let data): return [.plant(data), .flush]
         case .destroy(let old):
             return (bug == .destructionSkipsFlush ? [] : [.flush]) + [.tombstone(old)]
                 + old.spans.map { .delete($0) } + [.deleteMetadata(old), .flush]

@@ -109,6 +109,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
         if isOfTokens { return ["tokens"] }
+        if isOfMerges { return ["merges"] }
         if isOfBackups { return ["backups"] }
         return isOfWatches ? ["watches"] : isOfPlacement ? ["placement"] : Scenario.names
     }
@@ -137,6 +138,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// Simulations run longer if they need elections or expiry. Most clusters have three or five
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
+        guard !isOfMerges else { return optionsOfMerges(seed: seed) }
         guard !isOfWatches, !isOfBackups else { return optionsOfServices(seed: seed) }
         var (isOfExpiry, isOfVersions) = (false, false)
         if case .node(let mutation) = self {

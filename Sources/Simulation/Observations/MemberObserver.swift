@@ -34,6 +34,14 @@ package struct MemberObserver {
         if let membership = membership(of: parent) { regions.append((child, membership)) }
     }
 
+    mutating func noteMerge(
+        of sources: [GroupID], into group: GroupID, _ membership: Membership, at now: Instant
+    ) {
+        regions.removeAll { sources.contains($0.group) }
+        regions.append((group, membership))
+        changedAt = now
+    }
+
     package mutating func commit(
         _ membership: Membership, of group: GroupID, at now: Instant
     ) -> Violation? {

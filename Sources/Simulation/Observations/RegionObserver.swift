@@ -13,6 +13,7 @@ internal import Storage
 struct RegionObserver {
     private var coverage = RegionCoverage()
     private var intents = RangeIntents()
+    var merged = MergedRegions()
 
     /// The regions in key order.
     var current: [RegionDescriptor] { coverage.current }
@@ -30,6 +31,10 @@ struct RegionObserver {
 
     /// The plan of a recovery has made these regions.
     mutating func replace(by regions: [RegionDescriptor]) { coverage = RegionCoverage(regions) }
+
+    mutating func merge(_ sources: [RegionDescriptor], into new: RegionDescriptor) -> Violation? {
+        Violation(.regionCoverage, coverage.merge(sources, into: new))
+    }
 
     // MARK: The log
 

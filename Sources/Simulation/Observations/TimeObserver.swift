@@ -78,6 +78,13 @@ package struct TimeObserver {
         recorded[child] = Recorded(latest: expired, expired: expired)
     }
 
+    /// Returns the time up to which values of the new region have expired.
+    mutating func noteMerge(of sources: [GroupID], into group: GroupID) -> WallTime {
+        let expired = sources.compactMap { recorded[$0]?.expired }.reduce(Recorded().expired, max)
+        recorded[group] = Recorded(latest: expired, expired: expired)
+        return expired
+    }
+
     // MARK: Replicas
 
     /// The minimum and maximum of the time of any group on any node during an interval; nil if no

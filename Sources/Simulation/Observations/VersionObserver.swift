@@ -47,6 +47,15 @@ struct VersionObserver {
         }
     }
 
+    /// Returns the safe point of the new region.
+    mutating func noteMerge(of sources: [GroupID], into group: GroupID) -> UInt64 {
+        let inherited = changes.filter { sources.contains(GroupID($0.region)) }
+        var change = VersionedChange(safePoint: inherited.compactMap(\.safePoint).max())
+        change.region = group.number
+        changes.append(change)
+        return change.safePoint ?? 0
+    }
+
     mutating func notePrewrite(minCommit: UInt64) { minCommits.insert(minCommit) }
 
     /// The versions that were written and not removed, oldest first.

@@ -18,7 +18,7 @@ extension World {
 
     /// Sees every entry that a node submits to its log.
     func noteLogged(_ batch: WriteBatch, of group: GroupID, _ node: SimNode) {
-        guard !halves(in: batch).isEmpty else { return }
+        guard halves(in: batch).count > 1 else { return }
         if node.level < .regions {
             violate(.programLevels, "node \(node.id) receives a split that its program cannot read")
         }
@@ -31,9 +31,11 @@ extension World {
 
     /// Sees every committed entry once, in the order of its group.
     func noteRegions(in batch: WriteBatch, of group: GroupID) {
+        if group == .first { noteMerges(in: batch) }
         let halves = halves(in: batch)
         report(regions.apply(batch, halves: halves, of: group))
         guard !halves.isEmpty else { return }
+        guard halves.count > 1 else { return noteFreeze(halves[0]) }
         for half in halves where half.route.region != group {
             groups.noteSplit(of: group, child: half.route.region)
             members.noteSplit(of: group, child: half.route.region)

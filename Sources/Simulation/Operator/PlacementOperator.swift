@@ -18,6 +18,8 @@ struct PlacementOperator {
         var state: ClusterState?
         /// The committed membership of each region.
         var regions: [(group: GroupID, membership: Membership)]
+        /// The stored keys at which two regions of users meet.
+        var borders: [Key] = []
     }
 
     struct Request {
@@ -92,10 +94,10 @@ struct PlacementOperator {
         case .inProgress, .unanswered, .refused(.busy, _), .refused(.tooManyJoining, _),
             .refused(.outdated, _):
             // The planner may undo a move before the operator sees it done.
-            if case .move = request.content {
-                isFinal = now >= shape.healsAt
-            } else {
-                isFinal = false
+            switch request.content {
+            case .move: isFinal = now >= shape.healsAt
+            case .merge: isFinal = now >= shape.healsAt && shape.placement?.mergeAfterSeconds != nil
+            default: isFinal = false
             }
         case .notActive: isFinal = request.joiner == nil
         case .done, .joined, .settings, .overview, .regions, .refused: break
@@ -134,6 +136,11 @@ struct PlacementOperator {
             isOver || generator.chance(1, in: 2)
         {
             join(empty)
+        }
+        if placement.mergeAfterSeconds != nil, !isOver, requests.count < 4,
+            let border = view.borders.randomElement(using: &generator)
+        {
+            add(.merge(border: border))
         }
         guard !isOver, let state = view.state, requests.count < 4,
             let wish = placement.wishes.randomElement(using: &generator)
@@ -204,7 +211,7 @@ extension AdminRequest {
     fileprivate var keepsStores: Bool {
         switch self {
         case .remove, .setEmptying, .configure: false
-        case .join, .move, .overview, .regions, .region: true
+        case .join, .move, .merge, .overview, .regions, .region: true
         }
     }
 }

@@ -24,6 +24,8 @@ package struct PlacementShape: Sendable {
     /// For the planner, a second is one `reportPause`.
     var replaceAfterSeconds: UInt64 = 600
     var balances = false
+    /// nil: no split counts as automatic, and the operator merges nothing.
+    var mergeAfterSeconds: UInt64?
     /// How long outcomes and verdicts are kept; nil: as in production.
     var outcomeKept: Duration?
     /// Whether moves are the only disturbance, so that no request may fail.
@@ -43,17 +45,21 @@ package struct PlacementShape: Sendable {
         change.replicas = replicas
         change.replaceAfterSeconds = replaceAfterSeconds
         change.balances = balances
+        change.mergeAfterSeconds = mergeAfterSeconds
         return change
     }
 
     func options(ofNode node: Int, isFounder: Bool) -> PlacementOptions {
         var options = PlacementOptions()
         options.reportPause = reportPause
+        // The sizes of a world are scaled up, and its real content always fits.
+        (options.mergeBytes, options.mergeBytesByHand) = (1 << 40, 1 << 40)
         if zones > 0 { options.labels = ["zone": "z\(node % zones)"] }
         guard isFounded, isFounder else { return options }
         options.founding = PlacementSettings(replicas: replicas)
         options.founding?.replaceAfterSeconds = replaceAfterSeconds
         options.founding?.balances = balances
+        if let mergeAfterSeconds { options.founding?.mergeAfterSeconds = mergeAfterSeconds }
         return options
     }
 
@@ -62,6 +68,7 @@ package struct PlacementShape: Sendable {
         \(replicas) replicas, \(isFounded ? "founded" : "upgraded"), \(zones) zones, \
         reports \(reportPause.wholeMilliseconds) ms, replaced after \(replaceAfterSeconds), \
         \(balances ? "balanced, " : "")\(isCalm ? "calm, " : "")\
+        \(mergeAfterSeconds.map { "merges after \($0), " } ?? "")\
         wishes [\(wishes.map { "\($0)" }.joined(separator: " "))]/\(everyMilliseconds)ms, \
         faults at steps 1/\(targetedEvery),\u{20}
         """
@@ -107,6 +114,11 @@ extension Shape {
             removeDisturbances()
         }
         placement = drawn
+    }
+
+    mutating func drawMerges(from generator: inout SeededGenerator) {
+        placement?.mergeAfterSeconds = 1 + generator.next() % 4
+        splits.everyMilliseconds = max(splits.everyMilliseconds, 50)
     }
 
     private mutating func removeDisturbances() {

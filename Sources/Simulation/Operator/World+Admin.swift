@@ -35,7 +35,8 @@ extension World {
         if options.script == nil {
             let view = PlacementOperator.View(
                 stores: nodes.map { $0.hasStore ? $0.store : nil }, state: clusterState,
-                regions: members.regions)
+                regions: members.regions,
+                borders: regions.current.dropFirst().filter { !$0.isSystem }.map(\.range.start))
             perform(admin.decide(in: view, at: events.now))
         }
         // An operator does not ask a store that leaves about its own removal.

@@ -36,6 +36,11 @@ extension World {
             splits.begin()
             announceLevels()
         }
+        guard shape.placement?.mergeAfterSeconds == nil else {
+            guard let node = leader(of: group) else { return }
+            let change = Event.change(group, .automatic, .split(border: border), nil)
+            return arrives(node.place(0), .shard, change)
+        }
         ask(.split(border: border), in: group)
     }
 

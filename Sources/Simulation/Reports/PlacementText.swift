@@ -4,12 +4,16 @@ internal import Node
 internal import Placement
 internal import Raft
 internal import Replication
+internal import Storage
 
 extension PlacementEvent {
     var shown: String {
         switch self {
         case .destroyed(let group): "destroyed region \(group)"
         case .erased(let range): "erased \(range.shown)"
+        case .partRead(let group, let answer):
+            "read region \(group): \(answer?.shown ?? "too early")"
+        case .planted(let group): "planted region \(group)"
         case .measured(let sizes): "measured \(sizes.count) regions"
         case .asked(let number, let request): "asked \(number): \(request.shown)"
         case .undrained: "undrained"
@@ -23,6 +27,8 @@ extension PlacementEffect {
         switch self {
         case .destroy(let old): "destroy replica \(old.replica) of region \(old.group)"
         case .erase(let range): "erase \(range.shown)"
+        case .readPart(let region): "read the part of \(region.route)"
+        case .plant(let group, _): "plant region \(group)"
         case .keep(let state): "keep revision \(state.revision)"
         case .suspendExpiry: "suspend expiry"
         case .answer(let number, let answer): "answer \(number): \(answer.shown)"
@@ -42,12 +48,25 @@ extension PlacementMessage {
         case .answer(let number, let answer): "answer \(number): \(answer.shown)"
         case .order(let order):
             "order for \(order.route) at \(order.membershipNumber): \(order.step)"
+        case .merge(let message): message.shown
         case .removed(let proofs): "removed from \(proofs.keys.sorted())"
         case .state(let state): "state \(state.revision), region 1 has \(state.system)"
         case .notLeader(let leader): "not the leader; try \(leader?.description ?? "another")"
         case .allocate(let request): "id for a child of \(request.parent)"
         case .lookUp(let key): "look up \(key.shown)"
         case .located(_, let locations): "located \(locations.shown)"
+        }
+    }
+}
+
+extension MergeMessage {
+    var shown: String {
+        switch self {
+        case .order(let route, let step): "merge order for \(route): \(step)"
+        case .answer(let route, let obstacle):
+            "\(route) is \(obstacle.map { "\($0)" } ?? "willing")"
+        case .part(let part): "part of \(part.region.route) with \(part.content.count) records"
+        case .seed(let seed): "seed of \(seed.region.route) from \(seed.sources)"
         }
     }
 }
@@ -59,6 +78,7 @@ extension AdminRequest {
         case .remove(let store): "remove \(store)"
         case .setEmptying(let store, let isOn): "\(isOn ? "empty" : "fill") \(store)"
         case .move(let group, let from, let to): "move region \(group) from \(from) to \(to)"
+        case .merge(let border): "merge at \(KeySpace.position(of: border).key.shown)"
         case .configure(let change): "replicas \(change.replicas ?? 0)"
         case .overview: "overview"
         case .regions: "regions"

@@ -75,7 +75,7 @@ package struct Scenario {
         "elections", "replication", "snapshots", "membership", "reads", "partitions",
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
         "costs", "shortcuts",
-        "regions", "distributed", "async", "placement", "watches", "backups", "tokens",
+        "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.
@@ -166,6 +166,7 @@ package struct Scenario {
             shape.placement?.replicas = value
         case "zones": shape.placement?.zones = value
         case "replace-after": shape.placement?.replaceAfterSeconds = UInt64(value)
+        case "merge-after": shape.placement?.mergeAfterSeconds = UInt64(value)
         case "outcomes-kept": shape.placement?.outcomeKept = .milliseconds(value)
         case "balance": shape.placement?.balances = value != 0
         case "history": shape.historyKept = .milliseconds(value)

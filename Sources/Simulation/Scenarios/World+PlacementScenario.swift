@@ -7,6 +7,10 @@
 ///     join 4                the empty machine 4 joins
 ///     move a from 1 to 4    moves a replica of the region with a; `system` names region 1
 ///     await members of a    until that region commits its next membership
+///     merge m               merges the regions at m. With `set merge-after 5` (reports) and `set
+///                           balance 1`, splits count as automatic, and regions merge by themselves
+///     await frozen a        until the region with a has committed its freeze
+///     await regions 2       until so many regions are left, region 1 included
 ///     empty 2 / leave 2     the operator empties or removes store 2
 ///     lose 2                machine 2 stops, and its disk is gone
 ///     recover all           stops the machines that have a disk, and applies one plan to them
@@ -39,6 +43,14 @@ extension World {
             let group = region(named: words[2])
             let before = members.membership(of: group)
             waitFor("change") { members.membership(of: group) != before }
+        case ("await", _) where words.count == 2 && words[0] == "frozen":
+            let group = region(named: words[1])
+            waitFor("freeze") {
+                regions.current.contains { $0.route.region == group && $0.isFrozen }
+            }
+        case ("await", _) where words.first == "regions" && numbers.count == 1:
+            waitFor("regions") { regions.current.count == numbers[0] }
+        case ("merge", _) where words.count == 1: admin.add(.merge(border: border(words[0])))
         case ("join", let node?) where !node.hasStore: admin.join(node.id)
         case ("move", _) where numbers.count == 2:
             let (from, to) = (StoreID(numbers[0]), StoreID(numbers[1]))

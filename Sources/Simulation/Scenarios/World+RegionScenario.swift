@@ -28,8 +28,8 @@ extension World {
         case ("await", _, _) where words == ["splits"]:
             waitFor("result") { operation.askedInRegions.isEmpty }
         case ("await", _, _) where words == ["regions"]:
-            waitFor("leaders") { groups.ids.allSatisfy { isServed($0) } }
-            for group in groups.ids where !isServed(group) {
+            waitFor("leaders") { liveGroups.allSatisfy { isServed($0) } }
+            for group in liveGroups where !isServed(group) {
                 violate(.liveness, "region \(group) has no leader")
             }
         case ("lead", let node?, let group?):
@@ -55,9 +55,13 @@ extension World {
         word == "system" ? .first : regions.owner(ofStored: border(word))
     }
 
-    private func border(_ word: String) -> Key {
+    func border(_ word: String) -> Key {
         let space: KeySpace = word.hasPrefix("kv:") ? .versioned : .raw
         return space.border(at: Key(utf8: String(word.dropFirst(space == .raw ? 0 : 3))))
+    }
+
+    private var liveGroups: [GroupID] {
+        groups.ids.filter { regions.merged.freezes[$0] == nil || members.membership(of: $0) != nil }
     }
 
     private func isServed(_ group: GroupID) -> Bool {

@@ -11,6 +11,8 @@ package struct WorldOptions: Sendable {
     package var nodes = 1
     /// Whether regions are placed on a subset of the nodes, some of which join later.
     package var hasPlacement = false
+    /// Whether the regions of such a world merge, by themselves and by hand, and split again.
+    package var hasMerges = false
     /// Whether moves are the only disturbance of such a world; nil: drawn.
     package var isCalm: Bool?
     /// Whether any load of such a world is enough for the planner to even it out.
@@ -75,7 +77,8 @@ package struct WorldOptions: Sendable {
         let ofStops = generator.split()
         var ofSplits = generator.split()
         if shape == nil {
-            let splitCount = splits ?? (hasPlacement ? Int(ofSplits.next() % 5) : nil)
+            let splitCount =
+                splits ?? (hasPlacement ? Int(ofSplits.next() % 5) + (hasMerges ? 1 : 0) : nil)
             drawn.splits = SplitShape(for: drawn, count: splitCount, from: &ofSplits)
             drawn.splits.drawVersionedKeys(count: versionedSplits, from: &ofSplits)
             // The borders alone cut transactions into parts then.
@@ -87,6 +90,7 @@ package struct WorldOptions: Sendable {
             drawn.drawPlacement(on: nodes, isCalm: isCalm, from: &ofSplits)
             if hasHeat { drawn.placement?.balances = true }
         }
+        if shape == nil, hasMerges { drawn.drawMerges(from: &ofSplits) }
         if !drawn.splits.keys.isEmpty || drawn.placement != nil {
             // As in production, a single count must not exceed the limit.
             drawn.readsWaitingLimit = max(drawn.readsWaitingLimit, 2 * Limits.regionsCountedAtOnce)

@@ -119,6 +119,13 @@ package enum ChangeIndex {
         return WallTime(milliseconds: UInt64(bigEndian: word))
     }
 
+    /// Records that the index of a new region has no commit up to this version.
+    package static func addMark(
+        _ version: Timestamp, of records: RegionRecords, to batch: inout WriteBatch
+    ) {
+        if let key = records.indexedFrom { batch.put(.raw, key, SafePoint.encode(version)) }
+    }
+
     /// The region's own mark: zero without one, and nil if memory does not have the record.
     static func mark(
         of records: RegionRecords, in view: any EngineView, tier: ReadTier
@@ -178,9 +185,7 @@ extension ChangeIndex {
                 }
             }
             if let damage { throw .corrupt("the index of changes: \(damage)") }
-            if mark > .zero, let key = child.indexedFrom {
-                batch.put(.raw, key, SafePoint.encode(mark))
-            }
+            if mark > .zero { ChangeIndex.addMark(mark, of: child, to: &batch) }
         }
     }
 }

@@ -1,4 +1,4 @@
-/// `martlet region`: shows, lists, splits and moves the regions of a cluster.
+/// `martlet region`: shows, lists, splits, merges and moves the regions of a cluster.
 internal import ArgumentParser
 internal import Base
 internal import HTTP
@@ -8,11 +8,12 @@ internal import Terminal
 struct RegionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "region",
-        abstract: "Show, list, split or move regions: key ranges with their own leaders.",
+        abstract: "Show, list, split, merge or move regions: key ranges with their own leaders.",
         discussion: """
               martlet region
               martlet region list
               martlet region split users/m
+              martlet region merge users/m
               martlet region move 12 --from 2 --to 7
 
             Without a subcommand, it shows region 1 or the region with the given number.
@@ -20,7 +21,7 @@ struct RegionCommand: AsyncParsableCommand {
             """,
         subcommands: [
             ShowRegionCommand.self, ListRegionsCommand.self, SplitRegionCommand.self,
-            MoveRegionCommand.self,
+            MergeRegionCommand.self, MoveRegionCommand.self,
         ],
         defaultSubcommand: ShowRegionCommand.self)
 }
@@ -177,8 +178,8 @@ struct SplitRegionCommand: AsyncParsableCommand {
               martlet region split users/m
               martlet region split --kv accounts/5000
 
-            No data is copied, and requests continue. A split cannot be undone. After the
-            first split, the nodes cannot return to a version without regions.
+            No data is copied, and requests continue. The border stays until martlet region
+            merge. After the first split, the nodes cannot return to a version without regions.
             """)
 
     @Argument(help: "The first key of the upper half. It need not exist.") var key: String

@@ -35,12 +35,19 @@ struct SettingsCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
+            "How long nearly empty regions must be without a write until they merge, as in 10m.",
+            valueName: "time"))
+    var mergeAfter: String?
+
+    @Option(
+        help: ArgumentHelp(
             "How much a store sends per second for moves, as in 128MiB.", valueName: "size"))
     var moveRate: String?
 
     @Option(
         help: ArgumentHelp(
-            "With false, replicas move only to repair a region or to empty a store.",
+            "With false, replicas move only to repair a region or to empty a store, and no "
+                + "regions merge by themselves.",
             valueName: "true|false"))
     var balance: Bool?
 
@@ -88,6 +95,9 @@ struct SettingsCommand: AsyncParsableCommand {
         if let spreadBy { change.add("spread_by", spreadBy.split(separator: ",").map(String.init)) }
         if let replaceAfter {
             change.add("replace_after_seconds", try Self.seconds(replaceAfter, "--replace-after"))
+        }
+        if let mergeAfter {
+            change.add("merge_after_seconds", try Self.seconds(mergeAfter, "--merge-after"))
         }
         if let moveRate {
             guard let rate = ByteSize(moveRate) else {

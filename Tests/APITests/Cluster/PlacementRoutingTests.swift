@@ -46,6 +46,10 @@ import Testing
                 Self.request(.post, "/v1/regions/9/move", move),
                 .move(region: 9, from: two, to: seven)
             ),
+            (
+                Self.request(.post, "/v1/regions/merge", #"{"key":"m","space":"kv"}"#),
+                .merge(border: KeySpace.versioned.border(at: Key(utf8: "m")))
+            ),
         ]
         for (request, command) in cases { #expect(try Self.command(request).get() == command) }
     }
@@ -62,6 +66,7 @@ import Testing
         ("/v1/settings", #"{"spread_by":[1]}"#, "/spread_by"),
         ("/v1/settings", #"{"spread_by":["zone","zone"]}"#, "/spread_by"),
         ("/v1/settings", #"{"replace_after_seconds":4}"#, "/replace_after_seconds"),
+        ("/v1/settings", #"{"merge_after_seconds":0}"#, "/merge_after_seconds"),
         ("/v1/settings", #"{"move_bytes_per_second":0}"#, "/move_bytes_per_second"),
         ("/v1/settings", #"{"balance":"no"}"#, "/balance"),
     ])
@@ -78,7 +83,8 @@ import Testing
         #expect(
             String(decoding: response.body, as: UTF8.self)
                 == #"{"history_seconds":60,"replica_count":3,"spread_by":["rack"],"#
-                + #""replace_after_seconds":600,"move_bytes_per_second":134217728,"balance":false}"#
+                + #""replace_after_seconds":600,"merge_after_seconds":600,"#
+                + #""move_bytes_per_second":134217728,"balance":false}"#
                 + "\n")
     }
 

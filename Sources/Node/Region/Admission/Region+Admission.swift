@@ -72,6 +72,7 @@ extension Region {
         case .rangeDeletion(let step):
             guard isServing, mayDecide else { return .refused(.noLeader) }
             if let refusal = range.refusal(ofWrite: command) { return .refused(refusal) }
+            if isCutAtFormerBorder(step) { return .answered(.rangeDeletion(.busy)) }
             let known = leadership?.intent.answer(step, at: now.instant)
             return known.map { .answered(.rangeDeletion($0)) }
         case .raw, .transaction, .commitStep, .feed, .restore: return nil

@@ -9,7 +9,7 @@ internal import Transactions
 extension Region {
     /// Called after each step of the replica.
     mutating func updateLeadership(at now: Now, on shard: inout ShardState) {
-        switch (status.isServing, hasLeadership) {
+        switch (status.isServing && !range.isFrozen, hasLeadership) {
         case (true, false): beginLeadership(at: now, on: &shard)
         case (false, true): endLeadership(at: now, on: &shard)
         case (true, true), (false, false): break

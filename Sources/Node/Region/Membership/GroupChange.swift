@@ -23,6 +23,9 @@ package enum GroupChange: Hashable, Sendable {
 package struct GroupChangeID: Hashable, Sendable {
     package var number: UInt64
     package init(_ number: UInt64) { self.number = number }
+
+    /// The id of all splits by size. Those of operators count up from 1.
+    package static let automatic = GroupChangeID(.max)
 }
 
 /// The result of a change. For a transfer, `done` means that this store no longer leads or was the

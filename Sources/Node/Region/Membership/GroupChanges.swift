@@ -17,6 +17,8 @@ package struct GroupChanges: Sendable {
         /// With `yields` the replica lowers its election priority afterwards.
         case transfer(ReplicaID, yields: Bool = false)
         case split(at: Key, child: GroupID)
+        /// A freeze or a thaw, with the descriptor after it.
+        case describe(RegionDescriptor)
     }
 
     package enum Plan: Hashable, Sendable {
@@ -48,6 +50,9 @@ package struct GroupChanges: Sendable {
     package init() {}
 
     package var isIdle: Bool { if case .none = current { true } else { false } }
+
+    /// Whether no operator has requested the change in progress.
+    var isAutomatic: Bool { current?.id ?? .automatic == .automatic }
 
     package var transferTarget: ReplicaID? {
         if case .transfer(let target, _)? = current?.action { target } else { nil }

@@ -53,6 +53,8 @@ extension Region {
             }
             stepReplica(.changeMembership(GroupChanges.proposal, members), at: now, on: &shard)
         case .split(let key, let child): proposeSplit(at: key, child: child, at: now, on: &shard)
+        case .describe(let next):
+            stepReplica(.propose(GroupChanges.proposal, next.command), at: now, on: &shard)
         case .transfer(let target, _):
             stepReplica(.transferLeadership(to: target), at: now, on: &shard)
         }

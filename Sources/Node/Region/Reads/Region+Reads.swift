@@ -55,6 +55,7 @@ extension Region {
         else { return nil }
         shard.counters.leaseReads += 1
         if isSplit { placement.record(command) }
+        if isSplit { use.note(command, at: now.instant) }
         shard.traffic.record(command, in: group, slot: slot, at: now.instant)
         return ShardRead(outcome: outcome, role: servingRole)
     }
@@ -201,7 +202,7 @@ extension Region {
             }
             shard.readBytes += outcome.byteCount
             shard.counters.count(command, outcome)
-            return rules.page(outcome)
+            return rules.page(withInnerMarks(outcome, of: command))
         } catch {
             shard.counters.readErrors += 1
             return shard.refuse(command, Refusal(error))
@@ -261,7 +262,7 @@ extension Region {
             if case .transaction(let read) = outcome, read.hasNextPage {
                 hold(read.version, at: now)
             }
-            let answer = command.answer(toRead: outcome)
+            let answer = withInnerMarks(command.answer(toRead: outcome), of: command)
             shard.counters.count(command, answer)
             complete(place, rules.page(answer), on: &shard)
         case (.answer(let place, let command), .failure(let refusal)):

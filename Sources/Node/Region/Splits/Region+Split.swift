@@ -97,13 +97,18 @@ extension Region {
             return finishChange(obstacle, at: now, on: &shard)
         }
         guard !holdsBackSplit(at: key) else { return finishChange(.underWay, at: now, on: &shard) }
-        let split = RegionSplit(of: descriptor, border: key, child: child)
+        let isAutomatic = changes.isAutomatic && key != KeySpace.systemBorder
+        let split = RegionSplit(of: descriptor, border: key, child: child, isAutomatic: isAutomatic)
         range.beginSplit(split)
         // The writes that are already decided go first, with the time that the child inherits.
         leadership?.time.recordExpired()
         proposeNext(at: now, on: &shard)
         var command = split.command(inheriting: rules.timeOfChild(leadership?.time.next))
-        if let marks = leadership?.intent.recordOfChild {
+        let border = isNumbered && group != .first ? DeletionID(region: child, number: 0) : nil
+        if let border, let (own, other) = leadership?.intent.records(dividedBy: border) {
+            command.put(.raw, DeletionRecord.key(of: group), own.encoded)
+            command.put(.raw, DeletionRecord.key(of: child), other.encoded)
+        } else if let marks = leadership?.intent.recordOfChild {
             command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
         }
         inheritRestores(of: split.child, in: &command)
@@ -119,6 +124,7 @@ extension Region {
             }
         }
         stepReplica(.propose(GroupChanges.proposal, command), at: now, on: &shard)
+        if let border, !changes.isIdle { leadership?.intent.markStart(border) }
     }
 
     // MARK: Region 1

@@ -20,6 +20,8 @@ package struct RegionRange: Sendable {
     private(set) var hasAllVersions: Bool
     /// Whether the replica has retired, and takes no request any more.
     private(set) var isClosed = false
+    /// Whether this leader has proposed a freeze, whose entry is not settled.
+    private var isFreezing = false
     /// The leader's probe, if it arrived before the split that initializes this replica.
     private var earlyAppend: PeerMessage?
 
@@ -32,6 +34,9 @@ package struct RegionRange: Sendable {
 
     /// Whether other regions have a part of the keys.
     var isSplit: Bool { descriptor.route.epoch != RegionRoute.first.epoch }
+
+    /// Whether the region serves nothing and has no `Leadership`, because it may merge.
+    var isFrozen: Bool { isFreezing || descriptor.isFrozen }
 
     var writable: RegionKeys { keysAfterSplit ?? keys }
 
@@ -93,7 +98,8 @@ package struct RegionRange: Sendable {
     }
 
     private func owns(_ command: Command) -> Bool {
-        !isSplit || keys.contain(command) || !rules.checksKeysOfRequests
+        if descriptor.isFrozen, rules.frozenRegionsRefuse { return false }
+        return !isSplit || keys.contain(command) || !rules.checksKeysOfRequests
     }
 
     // MARK: Changes
@@ -102,8 +108,10 @@ package struct RegionRange: Sendable {
         keysAfterSplit = RegionKeys(of: split.parent)
     }
 
-    /// The entry of the split is applied or refused.
-    package mutating func endSplit() { keysAfterSplit = nil }
+    mutating func beginFreeze() { isFreezing = true }
+
+    /// The entry of the split or the freeze is applied or refused.
+    package mutating func endSplit() { (keysAfterSplit, isFreezing) = (nil, false) }
 
     package mutating func adopt(_ new: RegionDescriptor) {
         descriptor = new

@@ -110,6 +110,23 @@ package struct RangeIntent: Sendable {
         return child
     }
 
+    /// The records of both halves of a split in a cluster that merges. The new border gets a mark
+    /// of its own. History otherwise: (1) a count reads the keys before `m`, (2) their region
+    /// merges with the next, which deletes keys on both sides, and splits at `m` again, (3) the
+    /// count reads the rest, and finds the same mark.
+    func records(dividedBy border: DeletionID) -> (parent: DeletionRecord, child: DeletionRecord) {
+        var (parent, child) = (record, DeletionRecord())
+        child.marks = BorderMarks(start: parent.marks.start, end: border)
+        parent.marks.start = border
+        return (parent, child)
+    }
+
+    /// The log has taken that split.
+    mutating func markStart(_ border: DeletionID) {
+        record.marks.start = border
+        proposed?.marks.start = border
+    }
+
     private mutating func propose(
         _ next: DeletionRecord, _ outcome: DeletionOutcome, deleting: DeletionIntent? = nil
     ) -> Change {

@@ -12,6 +12,7 @@ extension PlacementGauges {
             scrape.add(.movesFinished, movesFinished[cause] ?? 0, [cause.rawValue])
         }
         scrape.add(.movesCancelled, movesCancelled)
+        scrape.add(.regionMerges, merges)
         scrape.add(.imbalance, imbalancePermille, over: 1_000)
         for state in ClusterOverview.Store.State.allCases {
             scrape.add(.placedStores, UInt64(stores[state] ?? 0), [state.rawValue])

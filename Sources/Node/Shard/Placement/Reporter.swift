@@ -68,6 +68,8 @@ package struct Reporter: Sendable {
         markChanged(group)
     }
 
+    func region(_ group: GroupID) -> LedRegion? { led[group] }
+
     package var leaderCount: Int { led.count }
 
     private mutating func markChanged(_ group: GroupID) {

@@ -37,15 +37,17 @@ extension Shard {
     }
 
     private mutating func beginStopping(_ group: GroupID) {
+        // The proof comes again.
+        guard placement.merges.planting[group] == nil else { return }
         placement.register.beginStopping(group)
         state.tell(group, .stop(group))
     }
 
     /// The data includes a split.
     mutating func admit(_ child: NewRegion) {
-        guard let store = ownStore else { return }
+        guard let store = ownStore, let parent = child.parent else { return }
         let group = child.descriptor.route.region
-        directory.split(child.parent, into: child.descriptor)
+        directory.split(parent, into: child.descriptor)
         let inherited = child.start.membership.member(on: store) ?? ReplicaID(on: store)
         switch placement.register.admit(child: group, as: inherited) {
         case .start(let id): state.tell(group, .start(child, as: id))

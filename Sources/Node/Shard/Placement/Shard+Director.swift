@@ -14,7 +14,8 @@ extension Shard {
 
     /// Begins and ends the director with the leadership, and gives it what is due.
     mutating func followFirstRegion(at now: Now) {
-        let conditions = table.regions[RegionTable.firstSlot].conditionsOfDirector()
+        var conditions = table.regions[RegionTable.firstSlot].conditionsOfDirector()
+        conditions?.needsMerges = directory.automaticCount >= Limits.regionsBeforeMerging
         guard let conditions, state.failure == nil else { return placement.seat = nil }
         if placement.seat?.term != conditions.term {
             let director = Director(term: conditions.term, options: settings.placement)
@@ -53,13 +54,14 @@ extension Shard {
         send(.notLeader(first.standing.leader?.store), to: sender)
     }
 
-    private mutating func stepDirector(_ event: Director.Event, at now: Now) {
+    mutating func stepDirector(_ event: Director.Event, at now: Now) {
         guard let own = ownStore, let system = first.replica?.appliedMembership else { return }
         let isRemoving = state.store.demands.leaving.contains { first.hasMember(on: $0) }
-        let surroundings = Director.Surroundings(
+        var surroundings = Director.Surroundings(
             own: own, system: system,
             isChanging: !first.changes.isIdle || rounds.removal != nil || isRemoving,
             levels: state.levels, data: state.engine.latest)
+        surroundings.needsMerges = placement.seat?.conditions?.needsMerges == true
         let time = table.regions[RegionTable.firstSlot].groupTime(now)
         var effects: [Director.Effect] = []
         do throws(StorageError) {
@@ -75,6 +77,9 @@ extension Shard {
         switch effect {
         case .send(let message, let store): send(message, to: store)
         case .note(let note): state.tellHost(.note(note))
+        case .requestRegionID:
+            let highest = directory.highestGroup
+            withFirst(at: now) { $0.allocate(.ofMerge, of: nil, above: highest, at: $1, on: &$2) }
         case .write(let batch):
             var proposal: ProposalID?
             withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }

@@ -15,6 +15,8 @@ extension Shard {
         switch event {
         case .destroyed(let group): destroyed(group)
         case .erased: directory.endErasure()
+        case .partRead(let group, let answer): partWasRead(of: group, answer, at: now)
+        case .planted(let group): planted(group)
         case .measured(let sizes):
             for (group, bytes) in sizes.sorted(by: { $0.key < $1.key }) {
                 placement.reporter.note(bytes: max(bytes, 1), of: group)
@@ -42,6 +44,7 @@ extension Shard {
             guard let ticket = placement.calls.finish(number) else { break }
             state.tellHost(.answer(number: ticket, answer))
         case .order(let order): state.tell(order.route.region, .order(order))
+        case .merge(let message): receive(message, from: sender, at: now)
         case .removed(let memberships):
             for (group, membership) in memberships.sorted(by: { $0.key < $1.key }) {
                 removeReplica(of: group, ifProvenBy: membership, at: now)
@@ -72,6 +75,7 @@ extension Shard {
         let followed = table.regions[RegionTable.firstSlot].standing.leader?.store
         if placement.contact.follow(followed), let followed { hear(leader: followed, at: now) }
         if let range = directory.beginErasure() { state.tellHost(.erase(range)) }
+        plantSeeds(at: now)
         if placement.calls.nextDeadline <= now.instant { sendCalls(at: now) }
         var deadline = placement.calls.nextDeadline
         if placement.contact.state != nil {

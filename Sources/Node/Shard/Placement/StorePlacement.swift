@@ -20,6 +20,7 @@ struct StorePlacement: Sendable {
     var heat = HeatReporter()
     var calls: AdminCalls
     var lookups = RecentLookups()
+    var merges = StoreMerges()
     /// Present while this store leads region 1.
     var seat: DirectorSeat?
     /// How many regions other stores lead, from the replies to reports.
@@ -59,6 +60,7 @@ struct DirectorSeat: Sendable {
         var term: Term
         var membershipNumber: UInt32
         var isIdle: Bool
+        var needsMerges = false
     }
 
     enum Write: Sendable {

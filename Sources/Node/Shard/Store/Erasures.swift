@@ -25,6 +25,10 @@ package struct Erasures: Sendable {
 
     package func isErasing(_ range: KeyRange) -> Bool { current?.overlaps(range) == true }
 
+    func hasErased(_ range: KeyRange) -> Bool {
+        hasBegun && !isErasing(range) && !waiting.contains(where: range.overlaps)
+    }
+
     /// The range whose turn it is.
     package var next: KeyRange? { current == nil ? waiting.first : nil }
 

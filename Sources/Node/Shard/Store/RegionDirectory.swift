@@ -49,6 +49,8 @@ struct RegionDirectory {
 
     private(set) var leaderCounts: [StoreID: Int] = [:]
     private(set) var catchingUpCount = 0
+    /// The claims whose start the cluster has chosen by itself.
+    private(set) var automaticCount = 0
     /// The highest id that this store has seen, including those of empty replicas.
     var highestGroup = GroupID.first
 
@@ -138,7 +140,7 @@ struct RegionDirectory {
         count(summary, by: 1)
         if summary.leader == nil { noteLeaderless(group) }
         guard summary.epoch == region.route.epoch, let position = position(of: region),
-            claims[position].route.epoch < region.route.epoch
+            claims[position].route.epoch <= region.route.epoch, claims[position] != region
         else { return }
         if rules.erasesSkippedKeys {
             erasures.add(KeyRange(start: claims[position].range.start, end: region.range.start))
@@ -221,6 +223,9 @@ struct RegionDirectory {
         return nil
     }
 
+    /// Whether unclaimed keys of this range are certainly gone.
+    func isErased(_ range: KeyRange) -> Bool { erasures.hasErased(range) }
+
     mutating func endErasure() { erasures.end() }
 
     // MARK: Claims
@@ -235,6 +240,8 @@ struct RegionDirectory {
 
     private mutating func replace(_ old: Range<Int>, with new: [RegionDescriptor]) {
         gapCount -= (old.lowerBound...old.upperBound).count(where: followsGap)
+        automaticCount += new.count(where: \.hasAutomaticStart)
+        automaticCount -= claims[old].count(where: \.hasAutomaticStart)
         claims.replaceSubrange(old, with: new)
         gapCount += (old.lowerBound...old.lowerBound + new.count).count(where: followsGap)
     }

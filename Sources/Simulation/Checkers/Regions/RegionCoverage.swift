@@ -34,11 +34,24 @@ package struct RegionCoverage {
         return next == nil ? nil : "no region has the highest keys: \(shown)"
     }
 
+    /// Records a committed merge. Its sources have to be frozen as they were when they were read.
+    package mutating func merge(_ sources: [RegionDescriptor], into new: RegionDescriptor)
+        -> String?
+    {
+        let old = current.filter { $0.range.overlaps(new.range) }
+        current.removeAll(where: old.contains)
+        current.insert(new, at: current.count { $0.range.start < new.range.start })
+        guard old == sources, old.allSatisfy({ $0.isFrozen && $0.route.epoch < new.route.epoch })
+        else { return "\(sources.map(\.shown)) merge, and the regions are \(old.map(\.shown))" }
+        return nil
+    }
+
     /// Returns a violation if a committed entry of `group` changes data outside of its region.
     package func check(_ batch: WriteBatch, of group: GroupID) -> String? {
         guard let region = current.first(where: { $0.route.region == group }) else {
             return "region \(group) writes, but no split has created it"
         }
+        guard !region.isFrozen else { return "\(region.shown) writes while it is frozen" }
         let spans = region.spans
         for operation in batch.operations {
             let written = batch.range(of: operation)

@@ -1,0 +1,81 @@
+/// A region's part in a merge: its leader says whether it is willing, freezes it and thaws it.
+///
+/// A freeze is proposed only while nothing is being written, and ends the `Leadership` at once. So
+/// no write, cleanup, expiry or change of members follows it, and a thaw begins like an election,
+/// from the data. Every replica refuses all commands once it has the entry (`RegionRange`).
+internal import Base
+internal import Commands
+internal import Placement
+internal import Raft
+internal import Replication
+
+extension Region {
+    mutating func obey(
+        _ step: MergeStep, for route: RegionRoute, at now: Now, on shard: inout ShardState
+    ) {
+        guard route == descriptor.route, group != .first, isNumbered,
+            replica?.status.isServing == true
+        else { return }
+        switch step {
+        case .ask(let quietFor) where isServing:
+            shard.tellDirectory(.merge(.answer(route, obstacle(quietFor, at: now, on: shard))))
+        case .freeze(let quietFor, let term) where isServing:
+            if let obstacle = obstacle(quietFor, at: now, on: shard) {
+                return shard.tellDirectory(.merge(.answer(route, obstacle)))
+            }
+            // The director repeats its order.
+            guard isWritingNothing(on: shard) else { return }
+            range.beginFreeze()
+            begin(nil, .describe(descriptor.frozen(in: term)), at: now, on: &shard)
+        case .thaw where descriptor.isFrozen && changes.isIdle:
+            begin(nil, .describe(descriptor.thawed), at: now, on: &shard)
+        case .ask, .freeze, .read, .thaw: break
+        }
+    }
+
+    private func obstacle(
+        _ quietFor: UInt64, at now: Now, on shard: borrowing ShardState
+    ) -> MergeObstacle? {
+        guard canChange, let members = replica?.raft.membership, members.learners.isEmpty,
+            !members.isJoint, members == replica?.appliedMembership
+        else { return .changing }
+        // A frozen region could not end them, and the new one inherits none.
+        let hasLocks = !admission.locks.isEmpty
+        if hasLocks || admission.isDeleting || admission.hasIntent || restores.hasClosedKeys {
+            return .closedKeys
+        }
+        guard quietFor > 0 else { return nil }
+        // A region that is busy with single keys would be split for its load again.
+        let isRead = placement.isBusy(settings) && now.instant < use.keyReadAt + Limits.loadWindow
+        let quietAt = use.writtenAt + settings.placement.reportPause * Int(quietFor)
+        return isRead || now.instant < quietAt ? .inUse : nil
+    }
+
+    /// A write that waits for a reader thread must not continue after a thaw, without its claims.
+    private func isWritingNothing(on shard: borrowing ShardState) -> Bool {
+        let writes = shard.writes
+        return !hasNext && proposals.countInFlight == 0 && replica?.status.isSettled == true
+            && !writes.handles.contains { writes[$0]?.region == slot }
+    }
+
+    // MARK: Ranges that were cut by a map from before a merge
+
+    /// Whether a range delete prepares only some of the keys that it has in this region. It would
+    /// wait for its own intent with the others, and mark a border that it does not cross.
+    func isCutAtFormerBorder(_ step: DeletionStep) -> Bool {
+        step.action.isPrepare && isNumbered && step.keys != step.whole.intersection(range.keys.raw)
+    }
+
+    /// Gives a read whose keys end inside this region marks that match no other, so that it begins
+    /// again by a newer map. History otherwise: (1) a count reads the first region, (2) that merges
+    /// with the second, and one entry deletes keys of both, (3) the count reads the second.
+    func withInnerMarks(_ outcome: Outcome, of command: Command) -> Outcome {
+        guard case .rangeDeletion(let step) = command,
+            case .rangeDeletion(.marks(var marks)) = outcome, isNumbered
+        else { return outcome }
+        let own = range.keys.raw
+        if step.keys.start != own.start { marks.start = DeletionID(region: group, number: .max) }
+        if step.keys.end != own.end { marks.end = DeletionID(region: group, number: .max - 1) }
+        return .rangeDeletion(.marks(marks))
+    }
+}

@@ -1,0 +1,67 @@
+/// Everything that a frozen region passes on: its keys with their versions, outcomes and verdicts,
+/// and its own records apart from the indexes.
+internal import Base
+package import Raft
+package import Replication
+package import Storage
+internal import Transactions
+
+package struct MergePart: Hashable, Sendable {
+    package let region: RegionDescriptor
+    /// The last applied entry, which is the freeze or a later one, and the members.
+    package let applied: SnapshotIdentity
+    /// Puts to the raw family.
+    package let content: WriteBatch
+
+    /// Reads the part of a region from the data of its leader. It may wait for the disk.
+    /// - Returns: the answer for the director; nil if the data does not have the freeze yet.
+    package static func read(
+        _ region: RegionDescriptor, in view: any EngineView
+    ) throws(StorageError) -> MergeMessage? {
+        let group = region.route.region
+        let position = try view.get(.meta, AppliedRecord.key(of: group), tier: .disk)
+        guard try RegionDescriptor.stored(of: group, in: view) == region,
+            let applied = try RecoveredReplica.decode(position, group)
+        else { return nil }
+        let records = [
+            TimeRecord.key(of: group), group.records.safePoint, DeletionRecord.key(of: group),
+            RestoreRecord.key(of: group),
+        ]
+        let spans = RegionDescriptor.spansOfKeys(in: region.range)
+        var content = WriteBatch()
+        for range in records.map({ KeyRange(only: $0) }) + spans.map(\.range) {
+            let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, value in
+                guard content.byteCount + key.count + value.count <= Limits.mergeBytes else {
+                    return .stop
+                }
+                content.put(.raw, Key(Bytes(key)), Bytes(value))
+                return .more
+            }
+            guard outcome == .complete else { return .answer(region.route, .tooLarge) }
+        }
+        return .part(MergePart(region: region, applied: applied.snapshot, content: content))
+    }
+
+    /// One of the region's own records.
+    func record(_ key: Key) -> Lookup {
+        let found = content.operations.first { content.arena[$0.key].elementsEqual(key.bytes) }
+        return found.map { .found(Bytes(content.arena[$0.value])) } ?? .missing
+    }
+
+    /// The part of the content that lies in these spans.
+    func content(in spans: [KeySpan]) -> WriteBatch {
+        let operations = content.operations.filter { operation in
+            let key = Key(Bytes(content.arena[operation.key]))
+            return spans.contains { $0.range.contains(key) }
+        }
+        return WriteBatch(operations: operations, arena: content.arena)
+    }
+
+    /// The highest version of a key.
+    var newestVersion: Timestamp {
+        content.operations.lazy.map { content.arena[$0.key] }
+            .filter { $0.first == VersionedSpace.prefix }
+            .map { Timestamp(rawValue: ~$0.suffix(8).reduce(0) { $0 << 8 | UInt64($1) }) }
+            .max() ?? .zero
+    }
+}

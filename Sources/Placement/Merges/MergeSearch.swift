@@ -1,0 +1,87 @@
+/// Finds neighbours that are small enough to merge, and checks those that an operator names.
+///
+/// The map has only estimates of sizes, and does not show whether a region is in use. So a region
+/// can still refuse, and is then left alone for a while.
+internal import Base
+internal import Raft
+internal import Replication
+
+struct MergeSearch: Sendable {
+    /// The inverse of the share of `mergeAfterSeconds` after which a region is asked again.
+    private static let askingShare: UInt64 = 10
+
+    private let options: PlacementOptions
+    /// The first key of the next portion of the map.
+    private var cursor = Key.least
+    private var restsUntil: [GroupID: Instant] = [:]
+
+    init(options: PlacementOptions) { self.options = options }
+
+    mutating func leaveAlone(_ regions: [GroupID], _ settings: PlacementSettings, at now: Instant) {
+        if restsUntil.count >= Limits.refusalsRemembered { restsUntil = [:] }
+        let pauses = Int(settings.mergeAfterSeconds / Self.askingShare) + 1
+        for region in regions { restsUntil[region] = now + options.pauses(pauses) }
+    }
+
+    /// Examines the next portion of the map, and returns the first run of neighbours in it.
+    mutating func next(
+        _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant
+    ) -> [RegionDescriptor]? {
+        let portion = map.entries(from: cursor, limit: Limits.recordsPerStep)
+        var (run, bytes) = ([RegionDescriptor](), 0 as UInt64)
+        for entry in portion where run.count < Limits.regionsPerMerge {
+            let (region, size) = (entry.record.region, entry.record.bytes)
+            let isFit =
+                size <= options.mergeBytes && restsUntil[entry.id] ?? .origin <= now
+                && Self.isSettled(entry, map, chart, moves)
+            if !isFit || !region.hasAutomaticStart || bytes + size > options.mergeBytes {
+                if run.count > 1 { break }
+                (run, bytes) = ([], 0)
+            }
+            if isFit { (run, bytes) = (run + [region], bytes + size) }
+        }
+        // The last region of a portion may merge with the first one of the next.
+        let last = portion.count == Limits.recordsPerStep ? portion.last?.range.start : nil
+        cursor = run.count > 1 ? run.last?.range.end ?? .least : last ?? .least
+        return run.count > 1 ? run : nil
+    }
+
+    /// The two regions at a border that an operator names, or the answer if they cannot merge now.
+    func neighbours(
+        at border: Key, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves
+    ) -> (AdminAnswer, [RegionDescriptor]?) {
+        let waiting = AdminAnswer.inProgress(
+            "The merge waits until both regions have a leader and a size, and do not move.")
+        guard map.isComplete, !map.isAnySplitUnreported,
+            let right = map.entries(from: border, limit: 1).first
+        else { return (waiting, nil) }
+        guard right.range.start == border, let left = map.entry(endingAt: border) else {
+            return (right.leader == nil ? waiting : .done, nil)
+        }
+        guard [left, right].allSatisfy({ Self.isSettled($0, map, chart, moves) }) else {
+            return (waiting, nil)
+        }
+        guard left.record.bytes + right.record.bytes <= options.mergeBytesByHand else {
+            return (Self.tooLarge([left.id, right.id]), nil)
+        }
+        return (waiting, [left.record.region, right.record.region])
+    }
+
+    static func tooLarge(_ regions: [GroupID]) -> AdminAnswer {
+        .refused(
+            .conflict,
+            "Regions \(regions.map(\.description).joined(separator: " and ")) have more than "
+                + "\(Limits.mergeBytes >> 20) MiB together. Nothing was done. Delete keys first, "
+                + "and wait until martlet region list shows smaller sizes.")
+    }
+
+    /// A region with a remainder may have the only copies of its child (`ClusterMap.mayShrink`).
+    private static func isSettled(
+        _ entry: MapEntry, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves
+    ) -> Bool {
+        let record = entry.record
+        return entry.id != .first && entry.isMovable && entry.leader != nil && record.bytes > 0
+            && record.membership.learners.isEmpty && !moves.contains(entry.id)
+            && map.mayShrink(entry.id) && chart.hasMajority(record.membership.voters.ids)
+    }
+}

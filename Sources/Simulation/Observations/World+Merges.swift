@@ -1,0 +1,75 @@
+/// Shows freezes and committed merges to the observers, and does the host's work for a merge.
+internal import Base
+internal import Node
+internal import Placement
+internal import Raft
+internal import Replication
+internal import Storage
+
+extension World {
+    /// Sees each committed freeze and thaw.
+    func noteFreeze(_ region: RegionDescriptor) {
+        let group = region.route.region
+        regions.merged.freezes[group] = groups.lastCommitted(of: group)?.index
+        tally.countChange(region.isFrozen ? "frozen" : "thawed")
+        note(-1, .named("regions"), region.shown + (region.isFrozen ? " is frozen" : " is thawed"))
+        if let node = leader(of: group) { targetStepOfMove(on: node) }
+    }
+
+    /// Sees each committed entry of region 1.
+    func noteMerges(in batch: WriteBatch) {
+        for put in batch.operations where put.kind == .put && put.family == .raw {
+            guard batch.arena[put.key].starts(with: StoredMerges.allSeeds.start.bytes) else {
+                continue
+            }
+            do throws(DecodeError) {
+                noteMerge(try StoredMerges.seed(decoding: Bytes(batch.arena[put.value])))
+            } catch {
+                violate(.atomicity, "the seed of a merge cannot be read: \(error)")
+            }
+        }
+    }
+
+    private func noteMerge(_ seed: MergeSeed) {
+        let (sources, group) = (seed.sources, seed.group)
+        report(regions.merge(seed.parts.map(\.region), into: seed.region))
+        let past = MergedRegions.Past(
+            index: sources.compactMap { regions.merged.freezes[$0] }.reduce(0, max),
+            expired: time.noteMerge(of: sources, into: group),
+            safePoint: versions.noteMerge(of: sources, into: group))
+        regions.merged.pasts[group] = past
+        groups.begin(group, after: seed.start().position.index)
+        members.noteMerge(of: sources, into: group, seed.membership, at: events.now)
+        tally.countChange("merged")
+        note(-1, .named("regions"), "\(sources) merge into \(seed.region.shown)")
+        if let node = leader(of: .first) { targetStepOfMove(on: node) }
+    }
+
+    // MARK: The host
+
+    func readPart(of region: RegionDescriptor, on node: SimNode) {
+        do throws(StorageError) {
+            let answer = try MergePart.read(region, in: node.disk.engine.view())
+            if case .part? = answer { recorder.noteStep("part") }
+            arrives(node.place(0), .shard, .placement(.partRead(region.route.region, answer)))
+        } catch {
+            violate(.durability, "the part of \(region.shown) cannot be read: \(error)")
+        }
+    }
+
+    func checkPlanting(_ data: WriteBatch, of group: GroupID) {
+        do throws(StorageError) {
+            let found = try regions.merged.check(data, of: group)
+            report(Violation(.regionCoverage, found.map { "the merged region \(group) \($0)" }))
+        } catch {
+            violate(.atomicity, "the seed of region \(group) cannot be read: \(error)")
+        }
+    }
+
+    /// A seed overwrites no key of a running replica.
+    func checkPlanted(_ step: ClearStep, of group: GroupID, on node: SimNode) {
+        let running = node.replicas.compactMap(\.status?.region).filter(\.isInitialized)
+        let found = Claims.check(deletion: step.batch, beside: running)
+        report(Violation(.claims, found.map { "for region \(group), node \(node.id) \($0)" }))
+    }
+}
