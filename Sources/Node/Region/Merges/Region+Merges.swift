@@ -14,7 +14,7 @@ extension Region {
         _ step: MergeStep, for route: RegionRoute, at now: Now, on shard: inout ShardState
     ) {
         guard route == descriptor.route, group != .first, isNumbered,
-            replica?.status.isServing == true
+            status.isServing
         else { return }
         switch step {
         case .ask(let quietFor) where isServing:
@@ -34,7 +34,7 @@ extension Region {
     }
 
     private func obstacle(
-        _ quietFor: UInt64, at now: Now, on shard: borrowing ShardState
+        _ quietFor: UInt64, at now: Now, on shard: ShardState
     ) -> MergeObstacle? {
         guard canChange, let members = replica?.raft.membership, members.learners.isEmpty,
             !members.isJoint, members == replica?.appliedMembership
@@ -52,9 +52,9 @@ extension Region {
     }
 
     /// A write that waits for a reader thread must not continue after a thaw, without its claims.
-    private func isWritingNothing(on shard: borrowing ShardState) -> Bool {
+    private func isWritingNothing(on shard: ShardState) -> Bool {
         let writes = shard.writes
-        return !hasNext && proposals.countInFlight == 0 && replica?.status.isSettled == true
+        return !hasNext && proposals.countInFlight == 0 && status.isSettled
             && !writes.handles.contains { writes[$0]?.region == slot }
     }
 
