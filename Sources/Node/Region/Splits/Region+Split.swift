@@ -154,7 +154,7 @@ extension Region {
     }
 
     /// - Parameter receiver: nil for this store.
-    func send(
+    mutating func send(
         _ allocation: RegionAllocation, to receiver: ReplicaID?, at now: Now,
         on shard: inout ShardState
     ) {
