@@ -174,6 +174,9 @@ else
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --seeds $${SEEDS:-50}
 	$(SIM) --watchers 4 --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-50}
 	$(SIM) --watchers 4 --stores 4 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-12}
+	$(SIM) --replica-reads --nodes 3 --seconds 4 --splits 0 --seeds $${SEEDS:-50}
+	$(SIM) --replica-reads --nodes 3 --seconds 4 --splits 5 --versioned-splits 5 --seeds $${SEEDS:-50}
+	$(SIM) --replica-reads --stores 5 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-12}
 	$(SIM) --backups --nodes 3 --seconds 3 --splits 4 --versioned-splits 4 --seeds $${SEEDS:-30}
 	$(SIM) --steady --seeds $${SEEDS:-300}
 	$(SIM) --steady --nodes 3 --seeds $${SEEDS:-100}

@@ -478,6 +478,10 @@ paths:
       parameters:
         - { $ref: '#/components/parameters/PathKey' }
         - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Consistency' }
+        - { $ref: '#/components/parameters/MaxStalenessSeconds' }
+        - { $ref: '#/components/parameters/Replica' }
+        - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/VersionMatch' }
         - { $ref: '#/components/parameters/VersionNoneMatch' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -489,6 +493,8 @@ paths:
             Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
             Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
           content:
             application/octet-stream:
               schema: { type: string, format: binary }
@@ -505,6 +511,10 @@ paths:
       parameters:
         - { $ref: '#/components/parameters/PathKey' }
         - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Consistency' }
+        - { $ref: '#/components/parameters/MaxStalenessSeconds' }
+        - { $ref: '#/components/parameters/Replica' }
+        - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/VersionMatch' }
         - { $ref: '#/components/parameters/VersionNoneMatch' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -516,6 +526,8 @@ paths:
             Martlet-Expires-At: { $ref: '#/components/headers/ExpiresAt' }
             Accept-Ranges: { $ref: '#/components/headers/AcceptRanges' }
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
         '304': { description: The value has a version of If-None-Match. }
         '404': { description: The key has no value. }
         default: { description: 'As GET, without the body.' }
@@ -574,6 +586,10 @@ paths:
         - { $ref: '#/components/parameters/Key' }
         - { $ref: '#/components/parameters/KeyBase64' }
         - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Consistency' }
+        - { $ref: '#/components/parameters/MaxStalenessSeconds' }
+        - { $ref: '#/components/parameters/Replica' }
+        - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -582,6 +598,8 @@ paths:
           description: The entry.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/KvEntry' }
@@ -660,6 +678,10 @@ paths:
         - { $ref: '#/components/parameters/Delimiter' }
         - { $ref: '#/components/parameters/DelimiterBase64' }
         - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Consistency' }
+        - { $ref: '#/components/parameters/MaxStalenessSeconds' }
+        - { $ref: '#/components/parameters/Replica' }
+        - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
@@ -669,6 +691,7 @@ paths:
           description: One page, or the lines of a stream.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
             Martlet-Read-Version: { $ref: '#/components/headers/StreamVersion' }
           content:
             application/json:
@@ -758,6 +781,10 @@ paths:
         - { $ref: '#/components/parameters/End' }
         - { $ref: '#/components/parameters/EndBase64' }
         - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Consistency' }
+        - { $ref: '#/components/parameters/MaxStalenessSeconds' }
+        - { $ref: '#/components/parameters/Replica' }
+        - { $ref: '#/components/parameters/MinVersion' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
       responses:
@@ -765,6 +792,8 @@ paths:
           description: How many keys have a value.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
+            Martlet-Staleness-Ms: { $ref: '#/components/headers/StalenessMs' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/KvKeyCount' }
@@ -904,11 +933,14 @@ paths:
       summary: Run many operations in order, not atomically
       description: |
         Each operation sees the writes of the earlier ones. If one fails, its result has `ok: false`
-        and an `error`, and the others are still carried out. For an atomic batch use runTxn.
+        and an `error`, and the others are still carried out. For an atomic batch use runTxn. With
+        `at` all operations read that version, and none may write.
       parameters:
         - { $ref: '#/components/parameters/Encoding' }
         - { $ref: '#/components/parameters/Pretty' }
         - { $ref: '#/components/parameters/TimeoutMs' }
+        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/BatchReplica' }
       requestBody:
         required: true
         content:
@@ -920,6 +952,7 @@ paths:
           description: A result for each operation, in order.
           headers:
             Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+            Martlet-Read-Version: { $ref: '#/components/headers/KvReadVersion' }
           content:
             application/json:
               schema: { $ref: '#/components/schemas/KvBatchResult' }
@@ -2136,7 +2169,9 @@ components:
       in: query
       description: |
         `linearizable`, the default, sees every write that was acknowledged before the request.
-        `stale` may miss writes of the last `max_staleness_seconds`.
+        `stale` may miss writes of the last `max_staleness_seconds`. `eventual` accepts the data of
+        a replica at any age, also after a restart without a majority. Versioned keys are always
+        read at one version, which does not stay readable for longer because of that read.
       schema: { $ref: '#/components/schemas/ReadConsistency' }
       example: stale
     MaxStalenessSeconds:
@@ -2152,11 +2187,17 @@ components:
       in: query
       description: |
         The replica that serves the read: the `leader`, a `follower`, or `any`, which prefers the
-        node that receives the request. The default is `leader`, and `any` with `consistency=stale`.
-        For a linearizable read a follower first asks the leader for its commit index. If there is
-        no follower, the response is 503 `no_follower`.
+        node that receives the request. The default is `leader`, and `any` with `stale` and
+        `eventual`. For a linearizable read of raw keys a follower first asks the leader for its
+        commit index. Versioned keys need one of these two or `at` to be read on a follower. If
+        there is no follower, the response is 503 `no_follower`.
       schema: { $ref: '#/components/schemas/ReplicaChoice' }
       example: any
+    BatchReplica:
+      name: replica
+      in: query
+      description: Only with `at`. The replica that serves the reads, as for a single read.
+      schema: { $ref: '#/components/schemas/ReplicaChoice' }
     MinVersion:
       name: min_version
       in: query
@@ -2165,7 +2206,8 @@ components:
         reached it waits until the request times out (`replica_too_stale`). A version that the
         region has not reached yet is `invalid_argument`; after a split it makes the read
         linearizable instead. Versions of different regions cannot be compared. A response from
-        several regions has the highest of their versions.
+        several regions has the highest of their versions. For versioned keys it is a version of
+        `/v1/kv` and excludes `at`; a replica that lacks it passes the read to the leader.
       schema: { type: string, pattern: '^(0|[1-9][0-9]{0,18})$' }
       example: '412'
     TimeoutMs:
@@ -2380,6 +2422,7 @@ components:
       description: |
         A `version` from an earlier response: read the state at this version. By default the newest
         state is read. A Unix time is refused: `getVersion` converts a time into a version.
+        If no leader is found, a replica that has the version serves a get, a scan or a count.
       schema: { type: string, pattern: '^[0-9]{1,20}$' }
     Time:
       name: time
@@ -2444,6 +2487,12 @@ components:
         `replica` or `min_version`.
       schema: { type: string }
       example: '412'
+    KvReadVersion:
+      description: |
+        The version whose state the response shows, if the request has `consistency`, `replica` or
+        `min_version`.
+      schema: { type: string }
+      example: '464200000000000007'
     NextCursor:
       description: The `next_cursor` of a page in Arrow. It is absent on the last page.
       schema: { type: string }
@@ -3212,7 +3261,7 @@ components:
         return_previous: { type: boolean, description: Return the previous value too. }
       additionalProperties: false
       example: { key: users/42, value: ada, ttl_seconds: 3600 }
-    ReadConsistency: { type: string, enum: [linearizable, stale], example: stale }
+    ReadConsistency: { type: string, enum: [linearizable, stale, eventual], example: stale }
     ReplicaChoice: { type: string, enum: [leader, follower, any], example: any }
     RawWriteResult:
       type: object

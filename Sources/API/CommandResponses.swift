@@ -15,7 +15,7 @@ package func respond(
         } else {
             respond(to: request, with: outcomes, served?.stamp, requestID: requestID)
         }
-    return served.map { name($0, in: response, to: request) } ?? response
+    return served.map { name($0, in: response, to: request, outcomes[0]) } ?? response
 }
 
 /// The same for a request with one command.
@@ -29,16 +29,21 @@ package func respond(
         } else {
             respond(to: request, with: [outcome], served.stamp, requestID: requestID)
         }
-    return name(served, in: response, to: request)
+    return name(served, in: response, to: request, outcome)
 }
 
 /// Adds the store and the state of the data to a response.
 private func name(
-    _ served: Served, in response: consuming Response, to request: CommandRequest
+    _ served: Served, in response: consuming Response, to request: CommandRequest,
+    _ first: Outcome
 ) -> Response {
     var response = response
     response.servedBy = ServedBy(store: served.store, role: served.stamp.role)
     guard request.rule != nil else { return response }
+    guard request.transaction == nil else {
+        response.nameState(of: request, first, served.stamp)
+        return response
+    }
     response.set(.readVersion, String(served.stamp.version))
     if let age = served.stamp.ageMilliseconds { response.set(.staleness, String(age)) }
     return response

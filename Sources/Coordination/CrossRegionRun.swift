@@ -40,12 +40,12 @@ package struct CrossRegionRun: Sendable {
     private var answerBytes = 0
     private var isAbandoned = false
 
-    package init(_ commands: [Command]) {
+    package init(_ commands: [Command], rule: ReadRule? = nil) {
         self.commands = commands
         known = Array(repeating: nil, count: commands.count)
         waiting = [Array(commands.indices)]
         query = QueryRun(commands[0])
-        if query == nil { versionRead = CrossRegionVersionRead(commands) }
+        if query == nil { versionRead = CrossRegionVersionRead(commands, rule: rule) }
     }
 
     /// The outcomes in the order of the commands; nil until the run has ended.

@@ -3,6 +3,10 @@
 /// Region 1 names the version. Each transaction then runs its comparisons, and the operations of
 /// the branch that follows from them. The state at a version never changes, so the regions are read
 /// in parallel, except that a scan reads one after the other until its page is full.
+///
+/// Replicas need no version from region 1 if the read names one. After no leader was found, each
+/// region is first asked for the highest version that it has, and the least of those is chosen. A
+/// second round checks that no region has collected it, before the first page promises the others.
 internal import Base
 internal import Commands
 internal import Replication
@@ -19,6 +23,7 @@ struct CrossRegionVersionRead: Sendable {
 
     private enum Phase: Sendable {
         case askingForVersion
+        case probing([Transaction.Operation], isCheck: Bool)
         case comparing
         case reading([Transaction.Operation])
     }
@@ -37,13 +42,25 @@ struct CrossRegionVersionRead: Sendable {
     private var results: [JoinedResult] = []
     private var resultBytes = 0
     private var failure: Outcome?
+    private let rule: ReadRule?
 
     /// Returns nil unless the commands are versioned reads. All of them name the same snapshot.
-    init?(_ commands: [Command]) {
+    init?(_ commands: [Command], rule: ReadRule? = nil) {
         guard case .transaction(let first) = commands[0], !first.isWrite else { return nil }
         transactions = commands.compactMap {
             if case .transaction(let one) = $0 { one } else { nil }
         }
+        self.rule = rule
+        guard let rule else { return }
+        if let named, !rule.isLastResort {
+            version = named
+            beginTransaction()
+        } else {
+            version = .newest
+            let probes = transactions.flatMap(\.then).map(\.probe)
+            begin(.probing(probes, isCheck: false), probes.map { $0.extent ?? .empty })
+        }
+        while !isDone, waiting.isEmpty { endPhase() }
     }
 
     var isDone: Bool { outcomes.count == transactions.count }
@@ -56,11 +73,14 @@ struct CrossRegionVersionRead: Sendable {
         let items = takeItems(by: map)
         switch phase {
         case .askingForVersion where inFlight == 0: part.asOf = current.asOf
+        case .probing(let probes, let isCheck) where !items.isEmpty:
+            part.then = items.map { probes[$0.index].restricted(to: $0.range) }
+            if !isCheck { part.asOf = .latest }
         case .comparing where !items.isEmpty:
             part.comparisons = items.map { current.comparisons[$0.index] }
         case .reading(let operations) where !items.isEmpty:
             part.then = items.map { operations[$0.index].restricted(to: $0.range) }
-        case .askingForVersion, .comparing, .reading: return nil
+        case .askingForVersion, .probing, .comparing, .reading: return nil
         }
         inFlight += 1
         return (.transaction(part), items)
@@ -117,6 +137,10 @@ struct CrossRegionVersionRead: Sendable {
     }
 
     private mutating func take(_ found: TransactionOutcome, of items: [Item]) {
+        if case .probing = phase {
+            version = min(version, found.version)
+            return
+        }
         version = found.version
         if let own = found.mismatch, items[own.index].index < mismatch?.index ?? .max {
             mismatch = .init(index: items[own.index].index, actual: own.actual)
@@ -134,8 +158,18 @@ struct CrossRegionVersionRead: Sendable {
 
     private mutating func endPhase() {
         switch (phase, failure) {
-        case (.askingForVersion, let failure?): outcomes = transactions.map { _ in failure }
+        case (.probing, .refused(.versionExpired)?) where named != version:
+            refuseAll(
+                .replicaTooStale(
+                    "its regions have no version in common. Without a leader, read one region at "
+                        + "a time with consistency=eventual; GET /v1/regions lists their keys"))
+        case (.askingForVersion, let failure?), (.probing, let failure?):
+            outcomes = transactions.map { _ in failure }
         case (.askingForVersion, nil): beginTransaction()
+        case (.probing(let probes, isCheck: false), nil):
+            version = min(version, named ?? .newest)
+            begin(.probing(probes, isCheck: true), probes.map { $0.extent ?? .empty })
+        case (.probing(_, isCheck: true), nil): endProbes()
         case (.comparing, nil):
             let operations = mismatch == nil ? current.then : current.otherwise
             results = operations.map { JoinedResult($0) }
@@ -148,6 +182,26 @@ struct CrossRegionVersionRead: Sendable {
         }
     }
 
+    /// All regions have `version`. How old it is, only their leaders know.
+    private mutating func endProbes() {
+        let least = named ?? rule?.minTimestamp ?? .zero
+        if version < least {
+            let reason = "it may lack commits up to version \(least.rawValue)"
+            refuseAll(.lacksVersion(because: reason, readable: version))
+        } else if rule?.ageMillisecondsMax != ReadRule.anyAge {
+            let reason = "only leaders know a recent version of keys in several regions"
+            refuseAll(.lacksVersion(because: reason, readable: version))
+        } else {
+            beginTransaction()
+        }
+    }
+
+    private var named: Timestamp? { transactions[0].namedVersion }
+
+    private mutating func refuseAll(_ refusal: Refusal) {
+        outcomes = transactions.map { _ in .refused(refusal) }
+    }
+
     private mutating func beginTransaction() {
         (mismatch, failure, results, resultBytes) = (nil, nil, [], 0)
         begin(.comparing, current.comparisons.map { KeyRange(only: $0.key) })
@@ -157,5 +211,15 @@ struct CrossRegionVersionRead: Sendable {
         phase = next
         waiting = ranges.enumerated().map { Item(index: $0, range: $1) }
             .sorted { $0.range.start > $1.range.start }
+    }
+}
+
+extension Transaction.Operation {
+    /// The cheapest read for which a replica has to prove the same keys.
+    fileprivate var probe: Transaction.Operation {
+        if case .get = self { return self }
+        var scan = Transaction.Scan(range: extent ?? .empty)
+        (scan.limit, scan.keysOnly) = (1, true)
+        return .scan(scan)
     }
 }

@@ -4,14 +4,19 @@ internal import Base
 internal import Commands
 
 extension Fields {
+    private enum Consistency: String, CaseIterable {
+        case linearizable, stale, eventual
+    }
+
     /// Supported for reads only.
     static let ruleNames = FieldNames(.consistency, .stalenessMax, .replica, .versionMin)
 
     /// Returns nil if there is none of these fields.
     func readRule() throws(Problem) -> ReadRule? {
         guard !names.isDisjoint(with: Self.ruleNames) else { return nil }
-        let isStale =
-            try choice(.consistency, among: [("linearizable", false), ("stale", true)]) ?? false
+        let consistency = try choice(
+            .consistency, among: Consistency.allCases.map { ($0.rawValue, $0) })
+        let isStale = consistency == .stale
         let seconds = try integer(.stalenessMax, in: 1...Limits.stalenessSecondsMax)
         guard isStale || seconds == nil else {
             throw mistake(.invalidArgument, .stalenessMax, "Goes with consistency=stale only.")
@@ -21,9 +26,10 @@ extension Fields {
         let replica: ReadRule.Replica? = try choice(
             .replica, among: [("leader", .leader), ("follower", .follower), ("any", .any)])
         let bound = UInt32(clamping: (seconds ?? Limits.stalenessSecondsDefault) * 1_000)
+        let age = isStale ? bound : consistency == .eventual ? ReadRule.anyAge : nil
         return ReadRule(
-            replica: replica ?? (isStale ? .any : .leader),
-            ageMillisecondsMax: isStale ? bound : nil, minVersion: version ?? 0)
+            replica: replica ?? (age == nil ? .leader : .any), ageMillisecondsMax: age,
+            minVersion: version ?? 0)
     }
 
     func timeout() throws(Problem) -> Duration? {

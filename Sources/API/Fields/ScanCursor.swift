@@ -21,6 +21,8 @@ package struct ScanCursor: Hashable, Sendable {
     package var rest: KeyRange
     /// The version that all pages show; nil in the raw space.
     package var version: Timestamp?
+    /// Whether the pages go to any replica, and not to the leader.
+    package var isOfReplicas = false
 
     // Frozen, because clients keep cursors across upgrades. Byte 0 is the format version. Then
     // follow flags, `origin.start`, [`origin.end`], position, [delimiter], prefix count, [version],
@@ -39,7 +41,7 @@ package struct ScanCursor: Hashable, Sendable {
         static let hasPosition = Flags(rawValue: 16)
         static let hasDelimiter = Flags(rawValue: 32)
         static let hasVersion = Flags(rawValue: 64)
-        static let known: UInt8 = 127
+        static let isOfReplicas = Flags(rawValue: 128)
     }
 
     package init(
@@ -66,6 +68,7 @@ package struct ScanCursor: Hashable, Sendable {
         if position != nil { flags.insert(.hasPosition) }
         if delimiter != nil { flags.insert(.hasDelimiter) }
         if version != nil { flags.insert(.hasVersion) }
+        if isOfReplicas, version != nil { flags.insert(.isOfReplicas) }
 
         var record: Bytes = [Self.formatVersion, flags.rawValue]
         record.appendPrefixed(origin.start.bytes)
@@ -101,9 +104,11 @@ package struct ScanCursor: Hashable, Sendable {
         guard try cursor.readByte() == Self.formatVersion else {
             throw DecodeError(expected: "cursor version \(Self.formatVersion)", offset: 0)
         }
-        let rawFlags = try cursor.readByte("flags")
-        guard rawFlags <= Flags.known else { throw DecodeError(expected: "flags", offset: 1) }
-        let flags = Flags(rawValue: rawFlags)
+        let flags = Flags(rawValue: try cursor.readByte("flags"))
+        isOfReplicas = flags.contains(.isOfReplicas)
+        guard !isOfReplicas || flags.contains(.hasVersion) else {
+            throw DecodeError(expected: "flags", offset: 1)
+        }
         isReverse = flags.contains(.isReverse)
         isKeysOnly = flags.contains(.isKeysOnly)
 

@@ -167,7 +167,7 @@ extension ProblemCode {
         case .replicaTooStale:
             "The data of the replica is older than max_staleness_seconds or min_version allows. "
                 + "Repeat the request, use another node, replica=leader or a larger "
-                + "max_staleness_seconds."
+                + "max_staleness_seconds. consistency=eventual accepts data of any age."
         case .noFollower:
             "The read needs a follower, and no follower is known. Repeat the request, or use "
                 + "replica=any."

@@ -46,6 +46,7 @@ package struct ScanStream: PagedStream {
     package let timeout: Duration
     private let format: AnswerFormat
     private let partBytes: Int
+    private var rule: ReadRule?
     /// Its range begins with `page`, or with the next page if there is none.
     private var cursor: ScanCursor
     private var page = VersionedPage()
@@ -69,6 +70,8 @@ package struct ScanStream: PagedStream {
         self.timeout = timeout
         self.partBytes = partBytes
         format = request.answer
+        rule = request.rule
+        rule?.dropDemands()
     }
 
     package mutating func receive(_ outcome: Outcome) {
@@ -134,7 +137,9 @@ package struct ScanStream: PagedStream {
         let rest = cursor.continued(at: range, version: version)
         let scan = Transaction.Scan(rest.scan(limit: Limits.entriesPerPage))
         let read = Transaction(then: [.scan(scan)], asOf: .version(version))
-        return CommandRequest(commands: [.transaction(read)], answer: format)
+        var request = CommandRequest(commands: [.transaction(read)], answer: format)
+        request.rule = rule
+        return request
     }
 
     private mutating func begin(_ page: VersionedPage) {

@@ -58,6 +58,9 @@ private func respond(
     case .success(let found): outcome = found
     case .failure(var problem):
         if case .allSettings(_, hasChanged: true) = answer { problem = .halfOfSettings }
+        if case .refused(.replicaTooStale(let reason)) = decided, request.rule == nil {
+            problem = .noLeaderNorReplica(reason)
+        }
         return Response(problem.encoded(as: request.answer), requestID: requestID)
     }
     if answer == .outcome {

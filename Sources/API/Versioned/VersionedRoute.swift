@@ -36,24 +36,26 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     func parameters(_ method: Method) -> FieldNames {
         let shown = FieldNames(.pretty, .encoding, .timeout)
         let key = FieldNames(.key, .keyBase64)
+        let read = Fields.ruleNames.union(FieldNames(.at))
         return switch (self, method) {
         case (.value, .put): shown.union(FieldNames(.timeToLive, .returnPrevious))
         case (.value, .delete): shown.union(FieldNames(.returnPrevious))
-        case (.value, _): FieldNames(.at, .timeout)
+        case (.value, _): read.union(FieldNames(.timeout))
         case (.entry, .put): shown
         case (.entry, .delete):
             shown.union(key).union(FieldNames(.ifVersion, .returnPrevious))
-        case (.entry, _): shown.union(key).union(FieldNames(.at))
-        case (.scan, _): shown.union(Fields.scanNames).union(FieldNames(.at, .stream))
+        case (.entry, _): shown.union(key).union(read)
+        case (.scan, _): shown.union(Fields.scanNames).union(read).union(FieldNames(.stream))
         case (.count, _):
-            Fields.boundNames.union(FieldNames(.pretty, .timeout, .at))
+            Fields.boundNames.union(read).union(FieldNames(.pretty, .timeout))
         case (.query, .post): FieldNames(.pretty, .timeout)
         case (.query, _): Fields.queryNames.union(FieldNames(.timeout))
         case (.ranges, _): shown.union(Fields.boundNames).union(FieldNames(.at, .count))
         case (.version, _): FieldNames(.pretty, .timeout, .time, .age)
         case (.outcome, _), (.deleteRange, _), (.touch, _), (.increment, _), (.settings, _):
             FieldNames(.pretty, .timeout)
-        case (.batch, _), (.transaction, _), (.commit, _), (.undo, _): shown
+        case (.batch, _): shown.union(FieldNames(.at, .replica))
+        case (.transaction, _), (.commit, _), (.undo, _): shown
         case (.locks, _): shown.union(FieldNames(.limit))
         case (.storedVersions, _): shown.union(key).union(FieldNames(.limit))
         }

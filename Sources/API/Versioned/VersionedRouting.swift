@@ -46,6 +46,9 @@ extension Router {
         try made.identify(by: request)
         made.answer.isPretty = try fields.flag(.pretty) ?? false
         made.answer.forcesBase64 = try fields.forcesBase64()
+        if route == .batch { try made.readBatch(at: fields.asOf(), fields) }
+        try made.takeReplicaOptions(fields)
+        if route == .scan { made.keepScanOnReplicas(fields) }
         made.timeout = try fields.timeout()
         guard made.timeout == nil || request.headers[.requestTimeout] == nil else {
             throw fields.mistake(

@@ -19,6 +19,7 @@ package enum EngineRead: Hashable, Sendable {
     /// The newest version of a key in the versioned space.
     case newest(Key)
     indirect case atVersion(Transaction, Timestamp)
+    indirect case onReplica(ReplicaRead)
     /// The decision about a transaction that may write; the outcome is `ruled`.
     indirect case decide(Transaction, WallTime)
     /// The same for a step of two-phase commit. It always may read from the disk.
@@ -79,6 +80,9 @@ package enum EngineRead: Hashable, Sendable {
             return try EngineRead.atVersion(
                 transaction, version, view ?? engine.view(), tier: tier, time.group.records,
                 limits, isWanted)
+        case .onReplica(let read):
+            return try read.run(
+                on: view ?? engine.view(), of: time.group, tier: tier, limits: limits, isWanted)
         case .decide(let transaction, let wall):
             let ruling = try EngineRead.ruling(
                 of: transaction, view ?? transaction.view(of: engine), wall: wall, tier: tier,
@@ -130,7 +134,7 @@ package enum EngineRead: Hashable, Sendable {
         case .countForDelete(let range):
             return try EngineRead.countForDelete(range, of: view, by: expiry, tier: tier, isWanted)
         case .marks, .newest, .atVersion, .decide, .commitStep, .garbage, .expiries, .locks,
-            .changes, .compare:
+            .changes, .compare, .onReplica:
             invariant(false, "reads of versions have no use for a rule of the raw space")
             return nil
         }

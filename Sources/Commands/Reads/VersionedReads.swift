@@ -57,6 +57,11 @@ extension EngineRead {
         let ruling = try decide(
             transaction, view, at: version, wall: version.wall, tier: tier, records, limits,
             isWanted)
+        return outcome(of: ruling, at: version)
+    }
+
+    /// The outcome of a read at a version; nil if memory does not have its data.
+    static func outcome(of ruling: TransactionRuling, at version: Timestamp) -> Outcome? {
         switch ruling {
         case .decided(let decision): return .transaction(decision.outcome(at: version))
         case .notCached: return nil

@@ -316,6 +316,11 @@ package struct Gateway {
         if reply.outcomes.first?.isBlocked == true {
             return repeatBlocked(handle, from: store, at: now, into: &effects)
         }
+        if reply.outcomes.contains(where: \.isRefusedByReplica),
+            triesLeader(after: reply, handle, from: store, at: now, into: &effects)
+        {
+            return
+        }
         if parksClosed(reply, handle, from: store, at: now) { return }
         if case .refused(let refusal)? = reply.outcomes.first,
             movesOn(refusal, reply, handle, from: store, at: now, into: &effects)
@@ -344,6 +349,9 @@ package struct Gateway {
         _ handle: CommandExchange.Handle, with outcomes: [Outcome], endsRequest: Bool = false,
         at now: Now, into effects: inout Effects
     ) {
+        if outcomes.first?.isLeaderless == true, triesLastResort(handle, at: now, into: &effects) {
+            return
+        }
         guard var exchange = requests.remove(handle) else { return }
         turn.spend(weight: exchange.batch.received(outcomes))
         exchange.isCutShort = endsRequest

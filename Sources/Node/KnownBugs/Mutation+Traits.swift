@@ -9,7 +9,7 @@ extension Mutation {
             .refusedChangeStays, .readersKeepTheirLease, .leaderGoesByItsClock, .timeIsNotHeard,
             .timestampsWithoutLead, .lostCommitIsRollback, .readsHaveUnknownOutcome:
             true
-        default: isOfPlacement
+        default: isOfPlacement || isOfReplicaReads
         }
     }
 

@@ -233,6 +233,14 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case changesPassGrant
     /// A read of changes does not wait for locks.
     case changesPassLocks
+    /// The finish of a lock closes the version of a write that waits for its timestamp.
+    case closingPassesGrant
+    /// A replica reads at a version that is not closed.
+    case replicaReadsOpenVersion
+    /// A replica reads past the locks in its data.
+    case replicaSkipsLocks
+    /// A stale read returns the closed version although the data has later commits or locks.
+    case replicaHidesNewerCommits
     /// An optimistic transaction writes in spite of a conflict.
     case conflictsAreIgnored
     /// The read ranges of an optimistic transaction are not checked.

@@ -15,6 +15,7 @@
 ///     leadership        the store of the parent's leader campaigns first
 ///     locks, outcomes   stay where they are, with the keys that they are anchored at
 ///     safe point        a copy of the parent's (`Region.addVersionRecords`)
+///     closed version    a copy of the parent's, if its leader has written one
 ///     expiry index      a backlog, from which its leader builds the index anew
 ///     change index      its items of the parent's newest records, and a mark below them
 ///     restores          a copy of the parent's `RestoreRecord`, so closed keys stay closed

@@ -45,6 +45,8 @@ struct VersionedClients {
     var named: [String: UInt64] = [:]
     /// Whether the clients also use the range that is being restored.
     private var meetsRestore = false
+    /// Whether they also send reads that any replica may serve.
+    private var readsReplicas = false
     private var valueCount = 0
     /// The last request with an `Idempotency-Key`, which may still be in progress.
     private var lastNamed: VersionedRequest?
@@ -57,6 +59,7 @@ struct VersionedClients {
     /// Takes over what the world knows of an earlier cluster.
     mutating func inherit(_ options: WorldOptions) {
         named = options.inheritedVersions
+        readsReplicas = options.readsReplicas
         meetsRestore = !options.inheritedFiles.isEmpty
     }
 
@@ -116,6 +119,7 @@ struct VersionedClients {
 
     private mutating func draw() -> VersionedRequest {
         if meetsRestore, generator.chance(1, in: 3) { return drawInRestoredRange() }
+        if readsReplicas, generator.chance(1, in: 2) { return drawForReplica() }
         switch generator.next() % 20 {
         case 0...8: return transaction()
         case 9, 10: return VersionedRequest(then: [.get(pick(Self.keys))])
@@ -129,6 +133,14 @@ struct VersionedClients {
             let ahead = (1 + generator.next() % 1_000) << 18
             return VersionedRequest(then: [.count(range())], version: lastVersion + ahead)
         }
+    }
+
+    private mutating func drawForReplica() -> VersionedRequest {
+        let reads = [.get(pick(Self.keys)), .get(pick(Self.counters)), scan(), .count(range())]
+        var read = VersionedRequest(then: [pick(reads)], version: pastVersion())
+        let known = lastVersion
+        read.option = ReplicaOption(for: read, known: known, from: &generator)
+        return read
     }
 
     private mutating func drawInRestoredRange() -> VersionedRequest {
@@ -247,8 +259,10 @@ struct VersionedClients {
             case .scan(var range, let reverse, let limit)? = request.then.first
         else { return }
         if reverse { range.end = last.key } else { range.start = last.key.successor }
-        let rest = VersionedRequest(
+        var rest = VersionedRequest(
             then: [.scan(range, reverse: reverse, limit: limit)], version: version)
+        // The cursor alone leads to the replicas.
+        if request.option != nil { rest.option = ReplicaOption(.ofVersion) }
         clients[client].scan = Scan(rest: rest, cursor: cursor)
     }
 

@@ -59,7 +59,7 @@ extension VersionedRequest {
             return Request(method: .get, target: target)
         }
         guard comparisons.isEmpty, otherwise.isEmpty, then.count == 1 else { return transaction }
-        let at = version.map { [Bytes("at=\($0)".utf8)] } ?? []
+        let at = (version.map { [Bytes("at=\($0)".utf8)] } ?? []) + (option?.parameters ?? [])
         switch then[0] {
         case .get(let key): return Self.get("/v1/entry", [Self.parameter("key", key)] + at)
         case .count(let range): return Self.get("/v1/count", Self.bounds(range) + at)
@@ -186,7 +186,7 @@ extension VersionedReply {
     /// Codes after which the request has certainly changed nothing.
     private static let refusals: Set<String> = [
         "no_leader", "overloaded", "deadline_exceeded", "disk_full", "not_ready", "internal",
-        "replica_too_stale", "store_outdated", "snapshot_expired", "restoring",
+        "replica_too_stale", "store_outdated", "snapshot_expired", "restoring", "no_follower",
     ]
 
     /// - Parameter cursor: receives the next cursor of a scan.
@@ -194,11 +194,12 @@ extension VersionedReply {
         _ response: Response, to request: VersionedRequest, cursor: inout Bytes?
     ) throws(UnreadableResponse) {
         let object = try Members(of: response)
+        let readVersion = request.version ?? ReadStamp(response).version
         guard response.status == 200 else {
             let code = object.texts["code"].map { String(decoding: $0, as: UTF8.self) } ?? ""
             let isFuture = code == "invalid_argument" && request.version != nil
             if code == "key_not_found" {
-                self = .done(version: request.version ?? 0, mismatch: nil, [.entry(nil)])
+                self = .done(version: readVersion ?? 0, mismatch: nil, [.entry(nil)])
             } else if code == "outcome_unknown" {
                 self = .unknown(code)
             } else if code == "txn_conflict", request.readSet != nil {
@@ -238,7 +239,7 @@ extension VersionedReply {
                 : try VersionedResult(object, of: request.then[0])
             cursor = object.texts["next_cursor"]
             self = .done(
-                version: isEntry ? request.version ?? version : version, mismatch: nil, [result])
+                version: isEntry ? readVersion ?? version : version, mismatch: nil, [result])
             return
         }
         let mismatch = object.numbers["failed_compare"].map { Int($0) }

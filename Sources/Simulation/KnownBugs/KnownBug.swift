@@ -103,14 +103,22 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         if case .node(let mutation) = self { mutation.isOfRestores } else { false }
     }
 
+    /// Whether only a versioned read on a replica shows the bug.
+    package var isOfReplicaReads: Bool {
+        if case .node(let mutation) = self { mutation.isOfReplicaReads } else { false }
+    }
+
     /// Whether a world that shows the bug takes many times as long as others.
-    package var hasSlowWorlds: Bool { isOfPlacement || isOfWatches || isOfBackups || isOfTokens }
+    package var hasSlowWorlds: Bool {
+        isOfPlacement || isOfWatches || isOfBackups || isOfTokens || isOfReplicaReads
+    }
 
     /// The scenario files that may find the bug.
     package var scenarioNames: [String] {
         if isOfTokens { return ["tokens"] }
         if isOfMerges { return ["merges"] }
         if isOfBackups { return ["backups"] }
+        if isOfReplicaReads { return ["followers"] }
         return isOfWatches ? ["watches"] : isOfPlacement ? ["placement"] : Scenario.names
     }
 
@@ -139,7 +147,9 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
     /// nodes.
     package func options(seed: UInt64) -> WorldOptions {
         guard !isOfMerges else { return optionsOfMerges(seed: seed) }
-        guard !isOfWatches, !isOfBackups else { return optionsOfServices(seed: seed) }
+        guard !isOfWatches, !isOfBackups, !isOfReplicaReads else {
+            return optionsOfServices(seed: seed)
+        }
         var (isOfExpiry, isOfVersions) = (false, false)
         if case .node(let mutation) = self {
             isOfExpiry = mutation.isOfExpiry
@@ -174,6 +184,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         options.nodes = seed.isMultiple(of: 4) ? 1 : 3
         (options.watchers, options.versionedClients) = (isOfWatches ? 6 : 0, 6)
         options.takesBackups = isOfBackups
+        options.readsReplicas = isOfReplicaReads
         (options.splits, options.versionedSplits) = (SplitShape.countMax, SplitShape.countMax)
         switchOn(in: &options)
         return options

@@ -12,11 +12,14 @@ extension VersionedChange {
     init?(_ batch: WriteBatch, of group: GroupID) throws(UnreadableResponse) {
         self.init()
         region = group.number
-        let safePointKey = group.records.safePoint
+        let (safePointKey, closedKey) = (group.records.safePoint, ClosedVersion.key(of: group))
         for operation in batch.operations where operation.family == .raw {
             let stored = Bytes(batch.arena[operation.key])
             if stored == safePointKey.bytes, operation.kind == .put {
                 safePoint = try Self.safePoint(Bytes(batch.arena[operation.value]))
+            }
+            if stored == closedKey.bytes, operation.kind == .put {
+                closed = try Self.closedVersion(Bytes(batch.arena[operation.value]))
             }
             if let record = try Self.commitRecord(
                 stored, operation.kind == .put ? batch.arena[operation.value] : nil)
@@ -41,7 +44,8 @@ extension VersionedChange {
                 throw UnreadableResponse(reason: "a range of versions was deleted blindly")
             }
         }
-        if writes.isEmpty, removals.isEmpty, commitRecords.isEmpty, safePoint == nil { return nil }
+        let hasRecords = !commitRecords.isEmpty || safePoint != nil || closed != nil
+        if writes.isEmpty, removals.isEmpty, !hasRecords { return nil }
     }
 
     /// A lock or verdict key: the prefix, the anchor in groups, one group with 0x00 and the
@@ -76,6 +80,14 @@ extension VersionedChange {
             throw UnreadableResponse(reason: "the safe point has \(record.count) bytes")
         }
         return number(record[..<8])
+    }
+
+    private static func closedVersion(_ record: Bytes) throws(UnreadableResponse) -> UInt64 {
+        do throws(DecodeError) {
+            return try ClosedVersion(decoding: record).version.rawValue
+        } catch {
+            throw UnreadableResponse(reason: "the closed version cannot be read: \(error)")
+        }
     }
 
     private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {

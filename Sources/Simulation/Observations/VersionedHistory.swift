@@ -57,6 +57,8 @@ package struct VersionedRequest: Hashable, Sendable {
     package var otherwise: [Operation]
     /// The version that a read names; nil: the newest state.
     package var version: UInt64?
+    /// Set for a read that any replica may serve.
+    package var option: ReplicaOption?
     /// Set for `POST /v1/commit`.
     package var readSet: ReadSet?
     /// The `Idempotency-Key`.
@@ -94,9 +96,8 @@ package struct VersionedRequest: Hashable, Sendable {
 
     /// A read of the newest version of one key, whose answer names no version of its own.
     var isPointRead: Bool {
-        guard comparisons.isEmpty, otherwise.isEmpty, version == nil, then.count == 1 else {
-            return false
-        }
+        guard comparisons.isEmpty, otherwise.isEmpty, version == nil, option == nil, then.count == 1
+        else { return false }
         return if case .get = then[0] { true } else { false }
     }
 }
@@ -206,6 +207,8 @@ package struct VersionedChange: Hashable, Sendable {
     package var writes: [Write]
     package var removals: [Removal]
     package var safePoint: UInt64?
+    /// The version that the entry closes for followers.
+    package var closed: UInt64?
     /// The region whose log has the entry.
     package var region: UInt64 = 1
     package var commitRecords: [CommitRecord] = []
@@ -241,6 +244,7 @@ package struct VersionedHistory: Sendable {
         let merged = VersionedHistory(calls: once.merged, changes: changes)
         var found = AtomicCommit(changes: changes).violations() + once.violations(replay)
         found += ReadsAtVersion(calls: merged.calls, replay: replay).violations()
+        found += ReplicaReads(history: merged, replay: replay).violations()
         found += Serializability(calls: merged.calls, replay: replay).violations()
         found += OptimisticCommits(calls: merged.calls, replay: replay).violations()
         found += OptimisticWorkload.violations(in: replay)

@@ -175,6 +175,7 @@ extension EngineRead {
         case .count(let range), .countForDelete(let range): "count \(range.shown)"
         case .newest(let key): "newest \(key.shown)"
         case .atVersion(_, let version): "snapshot at \(version.rawValue)"
+        case .onReplica: "read at a closed version"
         case .marks: "border marks"
         case .compare(_, let range): "compare \(range.shown)"
         case .decide: "decide a transaction"

@@ -76,6 +76,7 @@ package struct Scenario {
         "disks", "clocks", "transactions", "versions", "isolation", "commits", "idempotency",
         "costs", "shortcuts",
         "regions", "distributed", "async", "placement", "merges", "watches", "backups", "tokens",
+        "followers",
     ]
 
     /// Splits a file at empty lines. Each scenario has its own cluster.

@@ -6,7 +6,7 @@
 /// `erase a..c`, `count a..c`, `scan a..c`, `touch a` and `touch a 30`. `..` contains all keys.
 ///
 /// An optimistic transaction may end with `reading a, c..f`, and any write with `as NAME`, which is
-/// its `Idempotency-Key`.
+/// its `Idempotency-Key`. A single read may end with a `ReplicaOption`.
 internal import Base
 
 enum VersionedWords {
@@ -14,6 +14,7 @@ enum VersionedWords {
         var request = VersionedRequest(then: [])
         var rest = text
         request.name = cutEnd(of: &rest, after: " as ")
+        request.option = ReplicaOption(cuttingFrom: &rest)
         if let version {
             let reads = cutEnd(of: &rest, after: " reading ")?.components(", ") ?? []
             let bounds = reads.map { $0.components("..").map { Key(utf8: $0) } }
@@ -143,6 +144,7 @@ extension VersionedRequest {
         }
         let reads = readSet.map { $0.keys.map(\.shown) + $0.ranges.map(\.shownBounds) } ?? []
         if !reads.isEmpty { text += " reading " + reads.joined(separator: ", ") }
+        if let option { text += " \(option.shown)" }
         if let name { text += " as \(name)" }
         return text + (version == nil ? "" : ", at an earlier version")
     }

@@ -35,6 +35,8 @@ package struct WorldOptions: Sendable {
     package var watchers = 0
     /// Whether clients take backups, which another world then restores.
     package var takesBackups = false
+    /// Whether the clients of versioned keys also send reads that any replica may serve.
+    package var readsReplicas = false
     /// The files of another cluster, and the versions that a scenario has named in it.
     var inheritedFiles: [TakenBackup] = []
     var inheritedVersions: [String: UInt64] = [:]
@@ -98,7 +100,7 @@ package struct WorldOptions: Sendable {
         // Not a stream of the world, so that the other parts keep their draws.
         var ofServices = SeededGenerator(seed: ~seed)
         if watchers > 0 { drawn.drawWatches(clients: watchers, from: &ofServices) }
-        if shape == nil, watchers > 0 || takesBackups || !inheritedFiles.isEmpty {
+        if shape == nil, watchers > 0 || takesBackups || readsReplicas || !inheritedFiles.isEmpty {
             drawn.favourCommits(from: &ofServices)
         }
         return (drawn, ofStops, ofSplits)

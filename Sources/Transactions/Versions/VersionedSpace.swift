@@ -100,7 +100,7 @@ package enum VersionedSpace {
     }
 
     /// - Parameter order: the last eight bytes of a stored key.
-    static func version(_ order: UnsafeRawBufferPointer) -> Timestamp {
+    package static func version(_ order: UnsafeRawBufferPointer) -> Timestamp {
         Timestamp(rawValue: ~UInt64(bigEndian: order.loadUnaligned(as: UInt64.self)))
     }
 

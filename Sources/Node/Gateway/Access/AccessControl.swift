@@ -192,6 +192,6 @@ extension Operation {
         guard case .commands(let request) = self, let age = request.rule?.ageMillisecondsMax,
             !request.commands.contains(where: \.isWrite)
         else { return nil }
-        return age
+        return min(age, UInt32(Limits.stalenessSecondsMax * 1_000))
     }
 }

@@ -29,7 +29,8 @@ extension Gateway {
             let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
             proceed(handle, with: [refusal], at: now, into: &effects)
         } else {
-            let hosted = runs.begin(run, of: handle)
+            chooseReplicas(across: run, of: handle)
+            let hosted = runs.begin(run, of: handle, rule: requests[handle]?.reads.rule)
             requests[handle]?.coordinator = .run(hosted)
             continueRun(hosted, at: now, into: &effects)
         }

@@ -50,12 +50,13 @@ package struct HostedRuns: Sendable {
     }
 
     package mutating func begin(
-        _ run: [Command], of exchange: CommandExchange.Handle
+        _ run: [Command], of exchange: CommandExchange.Handle, rule: ReadRule? = nil
     ) -> HostedRun.Handle {
         let hasGroups = run[0].hasGroups
         if hasGroups { groupingCount += 1 }
+        let coordinator = CrossRegionRun(run, rule: rule)
         return hosted.insert(
-            HostedRun(coordinator: CrossRegionRun(run), exchange: exchange, hasGroups: hasGroups))
+            HostedRun(coordinator: coordinator, exchange: exchange, hasGroups: hasGroups))
     }
 
     /// The request to which a run belongs; nil if the run has ended.

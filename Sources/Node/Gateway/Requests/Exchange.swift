@@ -91,7 +91,7 @@ package struct CommandExchange: Sendable {
 
     package init(_ question: consuming CommandQuestion) {
         batch = BatchCoordinator(commands: question.request.commands)
-        reads = ReadProgress(question.request.rule)
+        reads = ReadProgress(question.request.ruleOfReplicas)
         retries = RetryAllowance(at: question.context.startedAt)
         deadline = question.deadline
         context = question.context
@@ -134,6 +134,7 @@ package struct CommandExchange: Sendable {
         question.request.commands = part.commands
         question.request.rule = reads.rule(in: map.route(of: part.commands[0]).region, by: map)
         if part.isLinearizable { question.request.rule?.ageMillisecondsMax = nil }
+        if part.commands[0].kind == .transaction { question.request.rule?.dropDemands() }
         var exchange = CommandExchange(question)
         exchange.parent = run
         exchange.cutAtRevision = map.revision

@@ -17,6 +17,7 @@ extension Region {
     mutating func noteCommit(of writes: PendingWrites, at version: Timestamp) {
         guard writes.count > 0 else { return }
         unapplied.note(version, in: proposals.nextEntry)
+        leadership?.closing.noteCommit(at: version)
         if isOracle, leadership?.polls.isRemembering == true, let hull = writes.hull {
             noteIssued(version...version, for: [hull])
         }
@@ -27,9 +28,11 @@ extension Region {
     /// of its own, and its version may be later than the last one. History: (1) the index is off,
     /// and part A gets 10, (2) it begins at 12, (3) part B gets 15, (4) A is left out at 15.
     mutating func noteFinish(_ decision: StepDecision) {
-        guard let commit = decision.commit,
-            isOracle ? writesIndex : !rules.isUnindexed(commit.version, by: unapplied)
-        else { return }
+        guard let commit = decision.commit else { return }
+        leadership?.closing.noteCommit(at: commit.version)
+        guard isOracle ? writesIndex : !rules.isUnindexed(commit.version, by: unapplied) else {
+            return
+        }
         unapplied.index(commit.keys, at: commit.version)
     }
 

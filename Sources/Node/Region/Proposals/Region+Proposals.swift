@@ -48,6 +48,7 @@ extension Region {
         }
         storeIndex()
         let time = takeTime(at: now)
+        storeClosedVersion(with: time)
         let (id, entry, batch) = proposals.propose(time: time, at: now.instant)
         if !entry.writes.isEmpty {
             shard.counters.proposalWrites.observe(UInt64(entry.writes.count))
@@ -111,6 +112,7 @@ extension Region {
         if refusal != nil, leadership?.cleanup.refused(entry.number, at: now.instant) == .holds {
             refuseVersionReads(.noLeader, on: &shard)
         }
+        if refusal != nil { leadership?.closing.noteRefusal() }
         leadership?.expiries.settled(entry.number, isApplied: refusal == nil)
         goOnWithVersionReads(at: now, on: &shard)
         goOnWithCleanup(at: now, on: &shard)

@@ -23,7 +23,7 @@ extension Region {
             return refuse(request, from: requester, refusal, on: &shard)
         }
         let waiting = IndexedRead(shard.insert(request, from: requester), request, at: now.instant)
-        if isFresh(rule, at: now), has(rule) {
+        if isFresh(rule, at: now) && has(rule) || rule.isLastResort {
             readWhenThere(waiting, at: now, on: &shard)
         } else {
             reads.awaitIndex(.request(waiting))
@@ -56,6 +56,7 @@ extension Region {
         if hasLease(at: now.instant) { return true }
         guard let bound = rule.ageMillisecondsMax else { return false }
         guard rules.boundsStaleness else { return true }
+        guard bound != ReadRule.anyAge else { return replica?.status.applied ?? 0 > 0 }
         guard let age = replica?.freshness.age(at: now.instant) else { return false }
         return age <= .milliseconds(Int64(bound))
     }
@@ -111,6 +112,9 @@ extension Region {
         // moved, and the answer said that a follower had served it.
         let role = servingRole
         shard.requests[waiting.handle]?.role = role
+        guard waiting.request.commands[0].kind != .transaction else {
+            return readVersions(waiting, by: rule, at: now, on: &shard)
+        }
         // No apply is in flight, so the data is constant during this turn and needs no view.
         if status.isSettled, waiting.request.commands.count == 1,
             let outcome = readInline(
@@ -183,7 +187,10 @@ extension Region {
             !reads.expectsFirstLeader(at: now.instant)
         else { return refusal }
         shard.counters.staleRefusals += 1
-        return .replicaTooStale(
-            "it has heard of no leader for longer than \(bound) ms, or not since it started")
+        return .replicaTooStale(Self.silence(longerThan: bound))
+    }
+
+    static func silence(longerThan bound: UInt32) -> String {
+        "it has heard of no leader for longer than \(bound) ms, or not since it started"
     }
 }

@@ -259,7 +259,9 @@ extension Region {
             if let refusal = refusalOfRestore(afterRead: command, of: place.request, on: &shard) {
                 return complete(place, shard.refuse(command, refusal), on: &shard)
             }
-            if case .transaction(let read) = outcome, read.hasNextPage {
+            if case .transaction(let read) = outcome, read.hasNextPage,
+                shard.requests[place.request]?.reads?.rule == nil
+            {
                 hold(read.version, at: now)
             }
             let answer = withInnerMarks(command.answer(toRead: outcome), of: command)

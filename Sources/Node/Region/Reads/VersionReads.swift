@@ -94,10 +94,6 @@ package struct VersionReads: Sendable {
     }
 }
 
-extension Transaction {
-    var namedVersion: Timestamp? { if case .version(let named) = asOf { named } else { nil } }
-}
-
 extension RegionRequest {
     /// Whether its reads are at a timestamp: all but a read of the newest version of one key.
     var needsTimestamp: Bool {

@@ -112,6 +112,7 @@ extension Region {
             command.put(.raw, DeletionRecord.key(of: child), marks.encoded)
         }
         inheritRestores(of: split.child, in: &command)
+        inheritClosedVersion(of: split.child, in: &command)
         if !split.child.versionedRange.isEmpty {
             ExpiryIndex.addBacklog(split.child.versionedRange, of: child.records, to: &command)
             if rules.childInheritsSafePoint {

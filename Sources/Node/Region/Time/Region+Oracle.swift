@@ -58,15 +58,19 @@ extension Region {
             return refuse(waiters + followers.map { .read($0) }, .noLeader, at: now, on: &shard)
         }
         unapplied.note(grant, count: call.request.count)
+        leadership?.closing.beginGrant()
+        var last: Timestamp?
         for (offset, waiter) in waiters.enumerated() {
             if waiter.byteCount != nil, isNextFull {
                 leadership?.oracle.postpone(waiter)
                 continue
             }
             time.adopt(Timestamp(rawValue: grant.first.rawValue + UInt64(offset)))
+            last = time.last
             resume(waiter, grant, at: now, on: &shard)
         }
         leadership?.oracle.endGrant()
+        leadership?.closing.endGrant(at: last)
         for handle in followers { readWhenConfirmed(handle, at: now, on: &shard) }
     }
 

@@ -77,7 +77,7 @@ package struct TimestampOrder {
                     continue
                 }
                 version = fitting
-            } else if call.request.version == nil, answered < before {
+            } else if call.request.version == nil, call.request.option == nil, answered < before {
                 found.append(
                     violation(
                         "\(call.request.shown) got version \(answered), and \(before) was told "

@@ -67,6 +67,7 @@ package struct VersionCleanup {
 
     private func refusedTooEarly() -> [Violation] {
         let kept = historyKept * Self.share.0 / Self.share.1
+        let leaderWait = Limits.leaderWait * Self.share.0 / Self.share.1
         let newest = history.changes.compactMap(\.safePoint).max() ?? 0
         return history.calls.compactMap { call in
             guard let version = call.request.version,
@@ -75,6 +76,10 @@ package struct VersionCleanup {
             else { return nil }
             let isHeld = history.calls.contains { use in
                 guard use.request.version == version, case .done? = use.reply else { return false }
+                // Only a leader holds a version. A read that has found none is served by a replica.
+                guard use.request.option == nil, use.answeredAt < use.askedAt + leaderWait else {
+                    return false
+                }
                 return use.answeredAt <= call.askedAt && call.answeredAt < use.askedAt + kept
             }
             guard isHeld else { return nil }

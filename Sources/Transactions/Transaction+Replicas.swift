@@ -1,0 +1,27 @@
+/// Which transactions a replica may answer without a leader.
+extension Transaction {
+    /// Whether it only gets, scans and counts, in the newest state or at a given version.
+    package var suitsReplica: Bool {
+        switch asOf {
+        case .latest, .version: break
+        case .time, .age: return false
+        }
+        guard comparisons.isEmpty, identity == nil, readSet == nil, !then.isEmpty else {
+            return false
+        }
+        return then.allSatisfy { operation in
+            switch operation {
+            case .get, .scan, .count: true
+            default: false
+            }
+        }
+    }
+
+    package var namedVersion: Timestamp? {
+        if case .version(let named) = asOf { named } else { nil }
+    }
+
+    package var readsOneKey: Bool {
+        if then.count == 1, case .get = then[0] { true } else { false }
+    }
+}
