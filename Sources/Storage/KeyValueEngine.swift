@@ -91,6 +91,13 @@ package protocol EngineView: AnyObject, Sendable {
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome
 
+    /// Visits the records of one group (`VersionGroup`), from one of its stored keys on, which need
+    /// not exist. Unlike `scan`, it does not read the tables that lack the group.
+    func scanGroup(
+        from start: Key, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome
+
     /// The newest version in a group (`VersionGroup`): its record, then the eight bytes of its key
     /// that order the versions.
     func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup

@@ -1,13 +1,24 @@
 /// The stored keys of all versions of one key of the versioned space.
 ///
 /// In the family `raw`, keys that begin with `prefix` end with eight bytes that order the versions,
-/// the newest first. This is all that an engine needs to find and to cache the newest version.
+/// the newest first. This is all that an engine needs to find and to cache the newest version. No
+/// group is the beginning of another one. The outcomes of requests have the same form under the
+/// prefix `o`, so `scanGroup` finds them too.
 package import Base
 
 package enum VersionGroup {
     /// Frozen, like the number of bytes that order the versions.
     package static let prefix: UInt8 = 0x74
     package static let orderCount = 8
+
+    /// The least stored key that a group can have.
+    package static func firstKey(of group: Key) -> Key {
+        var stored = Bytes()
+        stored.reserveCapacity(group.bytes.count + orderCount)
+        stored.append(contentsOf: group.bytes)
+        stored.appendUInt64(0)
+        return Key(stored)
+    }
 
     /// The part of a stored key that all its versions share; the whole key if it has no versions.
     package static func shared(by key: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
@@ -17,11 +28,20 @@ package enum VersionGroup {
 }
 
 extension EngineView {
+    package func scanGroup(
+        from start: Key, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        let group = Key(Bytes(start.bytes.dropLast(VersionGroup.orderCount)))
+        let range = KeyRange(start: start, end: group.prefixSuccessor)
+        return try scan(.raw, range, reverse: false, tier: tier, visit)
+    }
+
     /// Finds the newest version of the group by a scan.
     package func scanNewest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup {
         var found: Bytes?
-        let range = KeyRange(start: group, end: group.prefixSuccessor)
-        let outcome = try scan(.raw, range, reverse: false, tier: tier) { key, record in
+        let start = VersionGroup.firstKey(of: group)
+        let outcome = try scanGroup(from: start, tier: tier) { key, record in
             var bytes = Bytes()
             bytes.reserveCapacity(record.count + VersionGroup.orderCount)
             bytes.append(contentsOf: record)

@@ -161,6 +161,7 @@ rocksdb::Status read_sample(const rocksdb::Options &options, const std::string &
     if (!status.ok()) return status;
     rocksdb::ReadOptions reading;
     reading.fill_cache = false;
+    reading.total_order_seek = true;
     std::unique_ptr<rocksdb::Iterator> records(reader.NewIterator(reading));
     Sampler sampler;
     for (records->SeekToFirst(); records->Valid(); records->Next()) {

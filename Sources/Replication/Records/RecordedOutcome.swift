@@ -41,8 +41,8 @@ package enum RecordedOutcome {
     ) throws(StorageError) -> Lookup {
         let prefix = OutcomeSpace.prefix(of: identity)
         var result = Result<Lookup, DecodeError>.success(.missing)
-        let range = KeyRange(start: prefix, end: prefix.prefixSuccessor)
-        let ending = try view.scan(.raw, range, reverse: false, tier: tier) { key, record in
+        let start = VersionGroup.firstKey(of: prefix)
+        let ending = try view.scanGroup(from: start, tier: tier) { key, record in
             result = Result { () throws(DecodeError) -> Lookup in
                 let written = try OutcomeSpace.version(of: key).wall
                 return .found(try answer(to: identity, from: Bytes(record), writtenAt: written))

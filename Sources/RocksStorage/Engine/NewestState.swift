@@ -28,6 +28,14 @@ final class NewestState: EngineView {
         }
     }
 
+    func scanGroup(
+        from start: Key, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        let options = tier == .cached ? database.cachedGroupRead : database.diskGroupRead
+        return try database.scanGroup(from: start, tier, options, visit)
+    }
+
     /// Uses one iterator, which shows one consistent state.
     func scan(
         _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,

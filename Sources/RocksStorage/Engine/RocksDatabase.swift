@@ -22,6 +22,9 @@ final class RocksDatabase: @unchecked Sendable {
     /// Read options for the newest state.
     let cachedRead: OpaquePointer
     let diskRead: OpaquePointer
+    /// The same for scans of one group of versions.
+    let cachedGroupRead: OpaquePointer
+    let diskGroupRead: OpaquePointer
     /// Keeps the directory locked while files are open.
     private let lease: any Sendable
     private let isAbandoned = Mutex(false)
@@ -66,6 +69,8 @@ final class RocksDatabase: @unchecked Sendable {
         self.marks = marks
         cachedRead = makeReadOptions(.cached)
         diskRead = makeReadOptions(.disk)
+        cachedGroupRead = makeReadOptions(.cached, ofOneGroup: true)
+        diskGroupRead = makeReadOptions(.disk, ofOneGroup: true)
         self.lease = lease
     }
 
@@ -85,8 +90,9 @@ final class RocksDatabase: @unchecked Sendable {
     var hasFailed: Bool { isAbandoned.withLock { $0 } }
 
     deinit {
-        rocksdb_readoptions_destroy(cachedRead)
-        rocksdb_readoptions_destroy(diskRead)
+        for options in [cachedRead, diskRead, cachedGroupRead, diskGroupRead] {
+            rocksdb_readoptions_destroy(options)
+        }
         for family in families { rocksdb_column_family_handle_destroy(family) }
         rocksdb_close(pointer)
     }
@@ -132,8 +138,20 @@ final class RocksDatabase: @unchecked Sendable {
     }
 }
 
-func makeReadOptions(_ tier: ReadTier, snapshot: OpaquePointer? = nil) -> OpaquePointer {
+/// - Parameter ofOneGroup: an iterator ends with the `VersionGroup` at which it begins, and leaves
+///   out the tables and memtables whose filters lack that group.
+func makeReadOptions(
+    _ tier: ReadTier, snapshot: OpaquePointer? = nil, ofOneGroup: Bool = false
+) -> OpaquePointer {
     guard let made = rocksdb_readoptions_create() else { fatalError("out of memory") }
+    if ofOneGroup {
+        rocksdb_readoptions_set_prefix_same_as_start(made, 1)
+        // See `iterate`.
+        rocksdb_readoptions_set_ignore_range_deletions(made, 1)
+    } else {
+        // By default every iterator would leave them out, also for the keys after that group.
+        rocksdb_readoptions_set_total_order_seek(made, 1)
+    }
     switch tier {
     case .cached:
         rocksdb_readoptions_set_read_tier(made, Int32(1))  // kBlockCacheTier

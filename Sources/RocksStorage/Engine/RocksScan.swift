@@ -31,9 +31,25 @@ extension RocksDatabase {
     ) throws(StorageError) -> ScanEnd {
         try iterate(pointer, handle(of: family), range, reverse, options, budget, visit)
     }
+
+    /// - Parameter options: those for one group, which need no bounds and can thus be shared.
+    // Hot path: every read of a versioned key that the `RecordCache` does not have.
+    func scanGroup(
+        from start: Key, _ tier: ReadTier, _ options: OpaquePointer,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        guard let iterator = rocksdb_create_iterator_cf(pointer, options, handle(of: .raw)) else {
+            fatalError("out of memory")
+        }
+        defer { rocksdb_iter_destroy(iterator) }
+        withCChars(start.bytes) { start, count in rocksdb_iter_seek(iterator, start, count) }
+        switch try walk(iterator, reverse: false, tier == .disk ? .unlimited : .inline, visit) {
+        case .ended(let outcome): return outcome
+        case .spent: fatalError("a scan without a limit of bytes ends by itself")
+        }
+    }
 }
 
-// Hot path: every entry of every scan.
 func iterate(
     _ database: OpaquePointer, _ handle: OpaquePointer, _ range: KeyRange, _ reverse: Bool,
     _ options: OpaquePointer, _ budget: ScanBudget,
@@ -59,6 +75,14 @@ func iterate(
     } else {
         rocksdb_iter_seek_to_first(iterator)
     }
+    return try walk(iterator, reverse: reverse, budget, visit)
+}
+
+// Hot path: every entry of every scan.
+private func walk(
+    _ iterator: OpaquePointer, reverse: Bool, _ budget: ScanBudget,
+    _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+) throws(StorageError) -> ScanEnd {
     var left = budget
     while rocksdb_iter_valid(iterator) != 0 {
         guard left.entries > 0 else { return .ended(.notCached) }

@@ -140,9 +140,10 @@ struct RocksTuning: ~Copyable {
             if options.memtableBytes / 8 >= Int(CHUGEPAGES_BLOCK_BYTES) {
                 rocksdb_options_set_arena_block_size(made, Int(CHUGEPAGES_BLOCK_BYTES))
             }
-            // A bloom filter in the memtable, which takes 2 % of it: most reads and conditional
-            // writes search the memtable first and do not find the key there.
-            rocksdb_options_set_memtable_prefix_bloom_size_ratio(made, 0.02)
+            // A bloom filter in the memtable, which takes 3 % of it: most reads and conditional
+            // writes search the memtable first and do not find the key there. A version has two
+            // entries in it, for its key and for its group.
+            rocksdb_options_set_memtable_prefix_bloom_size_ratio(made, 0.03)
             rocksdb_options_set_memtable_whole_key_filtering(made, 1)
         }
         // LZ4 on most levels: decompression costs less than the cache misses that it avoids. The
@@ -183,6 +184,7 @@ struct RocksTuning: ~Copyable {
         guard crocks_set_family_options(made) else {
             fatalError("RocksDB's options are not where this program expects them")
         }
+        if family == .raw { crocks_filter_groups(made) }
         return made
     }
 }

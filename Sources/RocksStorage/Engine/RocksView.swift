@@ -42,6 +42,15 @@ final class RocksView: EngineView, @unchecked Sendable {
         try database.get(family, key.bytes, tier, tier == .cached ? cachedRead : diskRead)
     }
 
+    func scanGroup(
+        from start: Key, tier: ReadTier,
+        _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
+    ) throws(StorageError) -> ScanOutcome {
+        let options = makeReadOptions(tier, snapshot: snapshot, ofOneGroup: true)
+        defer { rocksdb_readoptions_destroy(options) }
+        return try database.scanGroup(from: start, tier, options, visit)
+    }
+
     func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64 {
         try approximateSize(database.pointer, database.handle(of: .raw), range)
     }

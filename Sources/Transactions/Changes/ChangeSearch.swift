@@ -162,10 +162,9 @@ package struct ChangeSearch {
     /// - Returns: false if memory does not have the version before the change.
     private func addPrevious(to change: inout Change) throws(StorageError) -> Bool {
         let key = change.position.key
-        let older = VersionedSpace.versions(of: key, upTo: change.position.version.predecessor)
+        let older = VersionedSpace.key(key, at: change.position.version.predecessor)
         var found: Result<Change, StorageError>?
-        let outcome = try reader.view.scan(.raw, older, reverse: false, tier: reader.tier) {
-            stored, record in
+        let outcome = try reader.view.scanGroup(from: older, tier: reader.tier) { stored, record in
             let order = UnsafeRawBufferPointer(rebasing: stored.suffix(VersionGroup.orderCount))
             found = decode(record, at: ChangePosition(VersionedSpace.version(order), key))
             return .stop

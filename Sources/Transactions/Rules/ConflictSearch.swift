@@ -114,9 +114,7 @@ struct ConflictSearch {
         var (visits, steppedOver) = (0, 0)
         var (isUnwanted, isBelowExpiry) = (false, false)
         var damage: DecodeError?
-        let outcome = try reader.view.scan(
-            .raw, stored, reverse: false, tier: reader.tier
-        ) { key, record in
+        func visit(_ key: UnsafeRawBufferPointer, _ record: UnsafeRawBufferPointer) -> ScanStep {
             visits += 1
             if visits.isMultiple(of: Self.visitsPerLook), !reader.isWanted() {
                 isUnwanted = true
@@ -145,6 +143,10 @@ struct ConflictSearch {
                 return .stop
             }
         }
+        let outcome =
+            isOneKey
+            ? try reader.view.scanGroup(from: stored.start, tier: reader.tier, visit)
+            : try reader.view.scan(.raw, stored, reverse: false, tier: reader.tier, visit)
         if let damage { throw .corrupt("a version: \(damage)") }
         if isUnwanted { return .unwanted }
         return outcome == .notCached ? .notCached : .complete

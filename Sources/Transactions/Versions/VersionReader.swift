@@ -65,8 +65,8 @@ package struct VersionReader {
             }
         }
         var result = Result<VersionLookup, DecodeError>.success(.missing)
-        let range = VersionedSpace.versions(of: key, upTo: version)
-        let outcome = try view.scan(.raw, range, reverse: false, tier: tier) { stored, record in
+        let start = VersionedSpace.key(key, at: version)
+        let outcome = try view.scanGroup(from: start, tier: tier) { stored, record in
             result = Result { () throws(DecodeError) in try VersionedSpace.parts(of: stored) }
                 .flatMap { value(record, $0.version) }
             return .stop

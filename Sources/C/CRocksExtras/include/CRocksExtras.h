@@ -33,6 +33,11 @@ void crocks_flush(rocksdb_t *database, rocksdb_column_family_handle_t *const *fa
 /// false and changes nothing if the C++ object is not at the expected place.
 bool crocks_set_family_options(rocksdb_options_t *options);
 
+/// Adds the groups of versions to the bloom filters of a family (VersionGroups.cpp). Every iterator
+/// that leaves a group then needs total_order_seek. Call it after crocks_set_family_options, which
+/// checks the place of the C++ object.
+void crocks_filter_groups(rocksdb_options_t *options);
+
 /// Lets a database with these options survive failures of its info log (InfoLog.cpp). Returns false
 /// and changes nothing if the C++ object is not at the expected place.
 bool crocks_tolerate_log_failures(rocksdb_options_t *options);
