@@ -102,6 +102,9 @@ package protocol EngineView: AnyObject, Sendable {
     /// that order the versions.
     func newest(of group: Key, tier: ReadTier) throws(StorageError) -> Lookup
 
+    /// The runs of deleted versioned keys that scans may skip; nil if the view keeps none.
+    var deletedRuns: RunsOfView? { get }
+
     /// Estimates the bytes that a range of the raw family occupies in tables. May block.
     func tableBytes(of range: KeyRange) throws(StorageError) -> UInt64
 
@@ -110,6 +113,10 @@ package protocol EngineView: AnyObject, Sendable {
         _ range: KeyRange,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError)
+}
+
+extension EngineView {
+    package var deletedRuns: RunsOfView? { nil }
 }
 
 /// An engine without tables has all its entries in memory.

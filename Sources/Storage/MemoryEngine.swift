@@ -29,11 +29,13 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
     /// is reopened.
     private var refusal: StorageError?
     private var coldness = Coldness()
+    private let runs: MemoryRuns?
 
     /// The number of successful writes with sync.
     package private(set) var syncCount = 0
 
-    package init() {}
+    /// - Parameter runs: where scans keep runs of deleted keys; nil to keep none.
+    package init(runs: DeletedRuns? = nil) { self.runs = runs.map(MemoryRuns.init) }
 
     package func get(
         _ family: ColumnFamily, _ key: Key, tier: ReadTier
@@ -41,7 +43,9 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
         live.get(family, key, tier: tier, coldness)
     }
 
-    package func view() -> any EngineView { MemoryView(image: live, coldness: coldness) }
+    package func view() -> any EngineView {
+        MemoryView(image: live, coldness: coldness, runs: runs?.ofNextView)
+    }
 
     package func write(_ batch: WriteBatch, sync: Bool) throws(StorageError) {
         if let refusal { throw refusal }
@@ -53,6 +57,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
             refusal = error
             throw error
         }
+        if let runs, DeletedRuns.isChanged(by: batch) { runs.note(batch) }
         live.apply(batch)
         guard sync else {
             unsynced.append(batch)
@@ -108,6 +113,7 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
 
     private func reopen(survivors: Int) {
         for batch in unsynced.prefix(survivors) { durable.apply(batch) }
+        runs?.note(nil)
         live = durable
         unsynced.removeAll()
         fault = nil
@@ -124,6 +130,22 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
         pending.times -= 1
         fault = pending.times > 0 ? pending : nil
         return pending.error
+    }
+}
+
+// @unchecked Sendable: like its engine.
+private final class MemoryRuns: SharedRuns, @unchecked Sendable {
+    private var runs: DeletedRuns
+
+    init(_ runs: DeletedRuns) { self.runs = runs }
+
+    var ofNextView: RunsOfView { RunsOfView(self, state: runs.state) }
+
+    func use<Result: Sendable>(_ body: (inout DeletedRuns) -> Result) -> Result { body(&runs) }
+
+    func note(_ batch: WriteBatch?) {
+        runs.beginWrite(batch)
+        runs.endWrite()
     }
 }
 
@@ -197,10 +219,12 @@ struct MemoryImage: Sendable {
 final class MemoryView: EngineView {
     private let image: MemoryImage
     private let coldness: Coldness
+    let deletedRuns: RunsOfView?
 
-    init(image: MemoryImage, coldness: Coldness) {
+    init(image: MemoryImage, coldness: Coldness, runs: RunsOfView?) {
         self.image = image
         self.coldness = coldness
+        deletedRuns = runs
     }
 
     func get(

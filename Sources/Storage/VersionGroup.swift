@@ -11,6 +11,8 @@ package enum VersionGroup {
     package static let prefix: UInt8 = 0x74
     package static let orderCount = 8
 
+    package static let all = KeyRange(prefix: Key([prefix]))
+
     /// The least stored key that a group can have.
     package static func firstKey(of group: Key) -> Key {
         var stored = Bytes()

@@ -61,15 +61,3 @@ package struct KeySet: Hashable, Sendable {
         return merged
     }
 }
-
-extension Array {
-    /// The number of elements at the start that meet the condition, if no later one does.
-    func partitionPoint(_ isBefore: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if isBefore(self[middle]) { low = middle + 1 } else { high = middle }
-        }
-        return low
-    }
-}

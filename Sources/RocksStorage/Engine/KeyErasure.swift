@@ -122,7 +122,9 @@ extension RocksEngine {
     /// Adds or drops tables of the raw family, which may change any key.
     func changingTables(_ call: (UnsafeMutablePointer<ErrorText>) -> Void) throws(StorageError) {
         try excludingWrites { () throws(StorageError) in
-            try records.changingAll { () throws(StorageError) in try calling(call) }
+            try runs.changing(nil) { () throws(StorageError) in
+                try records.changingAll { () throws(StorageError) in try calling(call) }
+            }
         }
     }
 }

@@ -34,6 +34,7 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
     let options: RocksOptions
     /// The cache for point reads of the family `raw`.
     let records: RecordCache
+    let runs = LockedRuns()
     private let newestState: NewestState
     private let writer: Mutex<Writer>
     /// Stops manual compactions before their next step.
@@ -83,7 +84,9 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
 
     package var latest: any EngineView { newestState }
 
-    package func view() -> any EngineView { RocksView(database, options.failpoints) }
+    package func view() -> any EngineView {
+        RocksView(database, options.failpoints, runs: runs.ofNextView)
+    }
 
     package func write(_ batch: WriteBatch, sync: Bool) throws(StorageError) {
         try writer.withLock { writer throws(StorageError) in
@@ -118,7 +121,7 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         try fill(writer.batch, from: batch)
         space.note(batch)
         let (target, writeOptions) = (writer.batch, writer.unhindered)
-        let text = try records.changing(batch) { () throws(StorageError) -> ErrorText in
+        let text = try changing(batch) { () throws(StorageError) -> ErrorText in
             var text: ErrorText = nil
             rocksdb_write(database.pointer, writeOptions, target, &text)
             return text
@@ -178,10 +181,17 @@ package final class RocksEngine: KeyValueEngine, @unchecked Sendable {
         try fill(target, from: batch)
         space.note(batch)
         let writeOptions = writer.options
-        try records.changing(batch) { () throws(StorageError) in
+        try changing(batch) { () throws(StorageError) in
             try calling { rocksdb_write(database.pointer, writeOptions, target, $0) }
         }
         if sync { try flush() }
+    }
+
+    /// Tells the caches of a batch while `write` passes it to RocksDB.
+    private func changing<Result>(
+        _ batch: WriteBatch, _ write: () throws(StorageError) -> Result
+    ) throws(StorageError) -> Result {
+        try runs.changing(batch) { () throws(StorageError) in try records.changing(batch, write) }
     }
 
     private func rocksdbBytes(_ batch: OpaquePointer) -> Int {

@@ -13,11 +13,13 @@ final class RocksView: EngineView, @unchecked Sendable {
     private let cachedRead: OpaquePointer
     private let diskRead: OpaquePointer
     private let failpoints: FailpointRegistry
+    let deletedRuns: RunsOfView?
 
     /// Size of the read-ahead of long scans, which is enough to stream from any disk.
     private static let readaheadBytes = 1 << 20
 
-    init(_ database: RocksDatabase, _ failpoints: FailpointRegistry) {
+    init(_ database: RocksDatabase, _ failpoints: FailpointRegistry, runs: RunsOfView) {
+        deletedRuns = runs
         self.database = database
         self.failpoints = failpoints
         failpoints.reached(.viewOpen)

@@ -49,7 +49,8 @@ struct SimDisk {
     }
 
     let log = MemoryLog()
-    let engine = MemoryEngine()
+    /// Two deleted keys make a run, so that the few keys of a world have some.
+    let engine = MemoryEngine(runs: DeletedRuns(recordsPerRun: 3))
     private(set) var logQueue = SimQueue<LogItem>()
     private(set) var dataQueue = SimQueue<DataItem>()
     private var order = InstallOrder<LogItem>()

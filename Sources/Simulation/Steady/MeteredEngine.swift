@@ -50,6 +50,8 @@ private final class MeteredView: EngineView {
         self.meter = meter
     }
 
+    var deletedRuns: RunsOfView? { view.deletedRuns }
+
     func get(_ family: ColumnFamily, _ key: Key, tier: ReadTier) throws(StorageError) -> Lookup {
         meter.work.seeks += 1
         return try view.get(family, key, tier: tier)

@@ -51,6 +51,8 @@ struct ConflictSearch {
     /// When the first value expires that the client may have read. A commit at that time or later
     /// needs a new search.
     private(set) var validUntil: WallTime?
+    /// Skips the keys of a range that were deleted before the client read.
+    private var runs: RunFinder?
 
     /// Visits between two looks at whether the answer is still wanted.
     private static let visitsPerLook = 16
@@ -95,7 +97,11 @@ struct ConflictSearch {
     private mutating func walk(
         _ stored: KeyRange, isOneKey: Bool
     ) throws(StorageError) -> VersionReader.Ending {
-        var rest: KeyRange? = stored
+        var first = stored
+        runs = isOneKey ? nil : RunFinder(in: reader.view, reverse: false, upTo: since)
+        runs?.begin(&first)
+        defer { runs?.interrupt() }
+        var rest: KeyRange? = first
         while let range = rest.take(), !range.isEmpty {
             guard reader.isWanted() else { return .unwanted }
             let ending = try walk(range, isOneKey: isOneKey, rest: &rest)
@@ -120,6 +126,7 @@ struct ConflictSearch {
                 isUnwanted = true
                 return .stop
             }
+            guard runs?.step(key, record) != false else { return .stop }
             do throws(DecodeError) {
                 let parts = try VersionedSpace.parts(of: key)
                 if prefix.withUnsafeBytes({ compareBytes($0, parts.prefix) != 0 }) {
@@ -149,6 +156,8 @@ struct ConflictSearch {
             : try reader.view.scan(.raw, stored, reverse: false, tier: reader.tier, visit)
         if let damage { throw .corrupt("a version: \(damage)") }
         if isUnwanted { return .unwanted }
+        var skipped = stored
+        if runs?.skip(&skipped) == true { rest = skipped }
         return outcome == .notCached ? .notCached : .complete
     }
 

@@ -146,7 +146,11 @@ package struct VersionReader {
         _ visit: (_ key: UnsafeRawBufferPointer, _ entry: Entry) -> ScanStep
     ) throws(StorageError) -> Ending {
         guard !range.isEmpty else { return .complete }
-        var stored = VersionedSpace.range(range)
+        let whole = VersionedSpace.range(range)
+        var stored = whole
+        var runs = RunFinder(in: view, reverse: reverse, upTo: version)
+        runs.begin(&stored)
+        defer { runs.interrupt() }
         var seeks = 0
         while !stored.isEmpty {
             guard isWanted() else { return .unwanted }
@@ -168,31 +172,34 @@ package struct VersionReader {
                     budget.next = next
                     return .stop
                 }
-                return walk.step(key, record, visit)
+                return runs.step(key, record) ? walk.step(key, record, visit) : .stop
             }
             if isUnwanted { return .unwanted }
             if let error = walk.error { throw .corrupt("a version: \(error)") }
-            switch outcome {
-            case .notCached: return .notCached
-            case .complete:
+            guard outcome != .notCached else { return .notCached }
+            if outcome == .complete || runs.skip(&stored) {
                 walk.finish(visit)
                 if let error = walk.error { throw .corrupt("a version: \(error)") }
-                return walk.isStopped ? .stopped : .complete
-            case .stopped:
-                guard let next = walk.next, !walk.isStopped else { return .stopped }
-                guard reverse else {
-                    stored.start = next
-                    continue
-                }
-                stored.end = next
-                switch try get(walk.key) {
-                case .notCached: return .notCached
-                case .missing, .locked: break
-                case .found(let value):
-                    if show(value, of: walk.key, visit) == .stop { return .stopped }
-                }
+                if outcome == .complete { runs.complete(whole) }
+                if walk.isStopped { return .stopped }
+                if outcome == .complete { return .complete }
+                continue
+            }
+            guard let next = walk.next, !walk.isStopped else { return .stopped }
+            guard reverse else {
+                stored.start = next
+                continue
+            }
+            stored.end = next
+            runs.interrupt()
+            switch try get(walk.key) {
+            case .notCached: return .notCached
+            case .missing, .locked: break
+            case .found(let value):
+                if show(value, of: walk.key, visit) == .stop { return .stopped }
             }
         }
+        runs.complete(whole)
         return .complete
     }
 

@@ -49,6 +49,12 @@ package enum VersionRecord {
         return record
     }
 
+    /// Whether it is a deletion or an expiry record.
+    @inline(__always)
+    static func hasNoValue(_ record: UnsafeRawBufferPointer) -> Bool {
+        record.count == trailerCount && (record[0] == Kind.deletion || record[0] == Kind.expiry)
+    }
+
     /// A decoded record; `valueCount` is nil for a deletion and for an expiry.
     struct Content {
         var valueCount: Int?
