@@ -7,6 +7,7 @@
 internal import Base
 internal import Node
 internal import Raft
+internal import Storage
 internal import Transactions
 
 struct SteadyShape: Sendable {
@@ -83,6 +84,7 @@ struct SteadyShape: Sendable {
         cleanup.holdsMax = generator.pick([2, 4, 64])
         cleanup.visitsPerStep = generator.pick([8, 64, 1_000])
         cleanup.bytesPerEntry = generator.pick([200, 2_000])
+        cleanup.writtenKeys.byteCount = cleanup.bytesPerEntry
         cleanup.expiriesPerEntry = generator.pick([2, 16])
         cleanup.expiryPause = .milliseconds(generator.pick(100...2_000))
         guard round < longestRoundPause else { return cleanup }

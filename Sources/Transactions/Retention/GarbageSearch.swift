@@ -18,6 +18,8 @@ package struct GarbageSearch {
     package struct Scope: Hashable, Sendable {
         /// The keys of the region.
         package var keys = KeyRange.all
+        /// The only ones among them that may have garbage; nil if that is unknown.
+        package var written: GroupCover?
         /// Bytes of stored keys that one step may find: what their deletes add to a log entry.
         package var byteLimit = Limits.garbageBytesPerEntry
         /// Records that one step may look at, so that a step over data without garbage ends too.
@@ -61,6 +63,8 @@ package struct GarbageSearch {
         /// When the newest version was written that was seen, or when the last one expires: nothing
         /// of it can become garbage later than that.
         package var latest = WallTime(milliseconds: 0)
+        /// Without `Scope.written`: the keys with versions above the safe point.
+        package var later = WrittenGroups()
         /// Recorded outcomes or verdicts were seen.
         package var hasOutcomes = false
 
@@ -84,11 +88,16 @@ package struct GarbageSearch {
             range.start = start.key
             if let version = start.hiddenBy { try walk.resume(at: start.key, below: version, view) }
         }
-        let outcome = try view.scan(.raw, range, reverse: false, tier: .disk) { key, record in
-            walk.step(key, record, isWanted: isWanted)
+        let parts = scope.written?.ranges.map(range.intersection).filter { !$0.isEmpty } ?? [range]
+        for (index, part) in parts.enumerated() {
+            guard index == 0 || walk.seek(to: part.start, isWanted: isWanted) else { break }
+            let outcome = try view.scan(.raw, part, reverse: false, tier: .disk) { key, record in
+                walk.step(key, record, isWanted: isWanted)
+            }
+            if let error = walk.error { throw .corrupt("a version: \(error)") }
+            guard outcome == .complete else { break }
+            walk.finish()
         }
-        if let error = walk.error { throw .corrupt("a version: \(error)") }
-        if outcome == .complete { walk.finish() }
         return walk.finding
     }
 }
@@ -96,6 +105,8 @@ package struct GarbageSearch {
 private struct GarbageWalk {
     /// Visits between two looks at whether the result is still wanted.
     private static let visitsPerLook = 16
+    /// What a seek counts as. It may read a block of each level from the disk.
+    private static let visitsPerSeek = 64
 
     private let search: GarbageSearch
     private(set) var finding = GarbageSearch.Finding()
@@ -142,6 +153,7 @@ private struct GarbageWalk {
             } else if isFull, visible != nil {
                 return stop(at: Key(Bytes(stored)))
             } else if isFull, parts.version > search.safePoint {
+                noteLater(parts.prefix, at: search.safePoint...parts.version)
                 return stop(at: VersionedSpace.key(prefix, at: search.safePoint))
             }
             finding.visits += 1
@@ -154,12 +166,22 @@ private struct GarbageWalk {
                 add(Key(Bytes(stored)), content.expiresAt)
             } else if parts.version <= search.safePoint {
                 noteVisible(parts.version, content)
+            } else {
+                noteLater(parts.prefix, at: parts.version...parts.version)
             }
             return .more
         } catch {
             self.error = error
             return .stop
         }
+    }
+
+    /// Returns false if the step is full, so that the next one begins with this key.
+    mutating func seek(to start: Key, isWanted: () -> Bool) -> Bool {
+        finding.visits += Self.visitsPerSeek
+        if !isWanted() { isUnwanted = true }
+        if isFull { finding.next = GarbageSearch.Cursor(start) }
+        return !isFull
     }
 
     /// The present key has no more versions.
@@ -173,6 +195,12 @@ private struct GarbageWalk {
         let isKept = search.scope.keepsExpiredValues && content.valueCount != nil
         guard !isKept, !content.isVisible(at: search.safePoint.wall) else { return }
         hidden = (VersionedSpace.key(prefix, at: version), content.expiresAt)
+    }
+
+    private mutating func noteLater(
+        _ group: UnsafeRawBufferPointer, at versions: ClosedRange<Timestamp>
+    ) {
+        if search.scope.written == nil { finding.later.add(group, through: group, at: versions) }
     }
 
     private mutating func stop(at key: Key) -> ScanStep {

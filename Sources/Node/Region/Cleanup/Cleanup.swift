@@ -12,6 +12,7 @@
 /// and learns of it through `settled` or `refused`.
 package import Base
 package import Commands
+package import Storage
 package import Transactions
 
 package struct Cleanup: Sendable {
@@ -45,6 +46,8 @@ package struct Cleanup: Sendable {
     private var rounds: GarbageRounds
     private var passes: GarbagePasses
     private var holds: RecordedHolds
+    /// The last entry that `settled` has reported.
+    private var settledThrough: UInt64 = 0
     package private(set) var historyKept: Duration
     /// The entry that contains a change of the cluster's settings, until it is settled.
     package private(set) var settingsEntry: UInt64?
@@ -83,6 +86,12 @@ package struct Cleanup: Sendable {
 
     /// A commit leaves garbage once this time is history.
     package mutating func noteWrite(_ time: WallTime) { passes.note(time) }
+    /// Every entry that the leader proposes.
+    package mutating func note(_ batch: WriteBatch, entry: UInt64) {
+        passes.note(batch, entry: entry)
+    }
+    /// The versioned keys of the region, after each change.
+    package mutating func note(keys: KeyRange) { passes.note(keys: keys) }
     package mutating func noteOutcome() { passes.noteOutcome() }
     package mutating func noteGrant(_ time: WallTime) { rounds.noteGrant(time) }
     package mutating func noteSettings(in entry: UInt64) { settingsEntry = entry }
@@ -159,6 +168,7 @@ package struct Cleanup: Sendable {
 
     /// Every entry up to this one is applied, unless `refused` has reported it.
     package mutating func settled(through entry: UInt64) {
+        settledThrough = entry
         if let awaited = holds.awaitedEntry, awaited <= entry { holds.applied() }
         if let awaited = rounds.awaitedEntry, awaited <= entry { rounds.applied() }
         if let awaited = passes.awaitedEntry, awaited <= entry { passes.applied() }
@@ -181,10 +191,12 @@ package struct Cleanup: Sendable {
     package mutating func nextSearch(
         of keys: KeyRange, last: Timestamp, unlockedBelow: Timestamp = .zero, at now: Instant
     ) -> EngineRead? {
+        passes.note(keys: keys)
         guard passes.isBetweenSteps else { return nil }
         if let time = rounds.takeRecordedRound() {
             let outcomes = rules.mayPassOverOutcomes(ledFor: now.since(rounds.ledAt), settings)
-            passes.beginDue(at: time, safePoint: safePoint, outcomes: outcomes)
+            passes.beginDue(
+                at: time, safePoint: safePoint, settledThrough: settledThrough, outcomes: outcomes)
         }
         guard let search = passes.nextSearch(of: keys, at: now) else { return nil }
         let limit = rules.removedBelow(rounds.recordedSafePoint, last: last)

@@ -1,6 +1,7 @@
 /// The periods and sizes of the cleanup of versions, outcomes and expired values. A simulation sets
 /// them smaller than production does.
 internal import Base
+package import Storage
 internal import Transactions
 
 package struct CleanupSettings: Hashable, Sendable {
@@ -26,6 +27,8 @@ package struct CleanupSettings: Hashable, Sendable {
 
     package var visitsPerStep = Limits.garbageVisitsPerStep
     package var bytesPerEntry = Limits.garbageBytesPerEntry
+    /// Memory for the keys that were written between two rounds.
+    package var writtenKeys = Limits.writtenGroups
 
     package var expiryPause = Limits.expiryRoundPause
     package var expiriesPerEntry = Limits.expiriesPerEntry

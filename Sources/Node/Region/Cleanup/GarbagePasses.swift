@@ -5,7 +5,11 @@
 /// times are those of region 1, which issues the versions. History that this prevents: (1) the
 /// clock of this region is two days ahead, (2) the outcome of a payment seems to be old at once,
 /// (3) its repetition takes effect again.
+///
+/// Only the first pass of a leader over versions reads all keys, and the first after its region has
+/// grown. The others read those that were written (`UncleanedWrites`).
 package import Base
+package import Storage
 package import Transactions
 
 package struct GarbagePasses: Sendable {
@@ -32,8 +36,14 @@ package struct GarbagePasses: Sendable {
     private var retryAt: Instant?
     /// The time of the last round.
     private var time = WallTime(milliseconds: 0)
-    /// The safe point when the last pass over versions began; nil if another leader has begun it.
+    /// The safe point when the last pass over versions began; nil if the next one has to read all
+    /// keys.
     private var passedUpTo: Timestamp?
+    private var writes: UncleanedWrites
+    /// The keys of the running pass over versions; nil for all.
+    private var written: GroupCover?
+    /// The keys of the region, as far as known.
+    private var keys: KeyRange?
     /// After this time nothing was written and nothing expires, as far as this leader has seen.
     private var latest = WallTime(milliseconds: 0)
     private var mayHaveOutcomes = true
@@ -43,6 +53,7 @@ package struct GarbagePasses: Sendable {
     {
         self.progress = progress
         self.settings = settings
+        writes = UncleanedWrites(settings: settings)
         if awaitsSearch { phase = .abandoned }
     }
 
@@ -58,11 +69,23 @@ package struct GarbagePasses: Sendable {
     /// A commit leaves garbage once it is history itself, or once its value expires.
     package mutating func note(_ time: WallTime) { latest = max(latest, time) }
 
+    package mutating func note(_ batch: WriteBatch, entry: UInt64) {
+        writes.note(batch, entry: entry)
+    }
+
+    /// Another leader has written the keys that a merge adds.
+    package mutating func note(keys new: KeyRange) {
+        guard new != keys else { return }
+        if let keys, !new.isEmpty, keys.intersection(new) != new { passedUpTo = nil }
+        keys = new
+    }
+
     package mutating func noteOutcome() { mayHaveOutcomes = true }
 
     /// Whether no version can become garbage without another write.
     package var areVersionsSettled: Bool {
-        progress.versions.next == nil && passedUpTo.map { latest < $0.wall } ?? false
+        progress.versions.next == nil && writes.isEmpty
+            && passedUpTo.map { latest < $0.wall } ?? false
     }
 
     /// Time from the last round until the next pass over outcomes; nil if there are none.
@@ -91,14 +114,21 @@ package struct GarbagePasses: Sendable {
     package var isBetweenSteps: Bool { if case .idle = phase { true } else { false } }
 
     /// Begins the passes that are due in a round.
-    /// - Parameter safePoint: the one that the region's data contains.
-    package mutating func beginDue(at time: WallTime, safePoint: Timestamp, outcomes: Bool = true) {
+    /// - Parameters:
+    ///   - safePoint: the one that the region's data contains.
+    ///   - settled: every entry up to this one is applied or refused.
+    package mutating func beginDue(
+        at time: WallTime, safePoint: Timestamp, settledThrough settled: UInt64 = .max,
+        outcomes: Bool = true
+    ) {
         invariant(isBetweenSteps, "passes begin between two steps")
         self.time = time
         // Half of the pause, because rounds follow another clock.
         let hasRested = time.elapsed(since: progress.versions.beganAt) >= settings.roundPause / 2
         let isUseful = passedUpTo.map { safePoint > $0 } ?? true
         if progress.versions.next == nil, hasRested, isUseful, !areVersionsSettled {
+            let due = writes.takeDue(at: safePoint, settledThrough: settled)
+            written = passedUpTo == nil ? nil : due
             passedUpTo = safePoint
             progress.versions.beganAt = time
             progress.versions.horizon = safePoint.wall
@@ -128,7 +158,11 @@ package struct GarbagePasses: Sendable {
         let age = time.elapsed(since: pass.beganAt).wholeNanoseconds
         let rounds = Int(clamping: age / max(1, settings.roundPause.wholeNanoseconds))
         scope.byteLimit = settings.bytesPerEntry * (1 + min(rounds, Limits.garbageEntryGrowth - 1))
-        if isOfOutcomes { scope.outcomes = ages(after: pass.horizon) }
+        if isOfOutcomes {
+            scope.outcomes = ages(after: pass.horizon)
+        } else {
+            scope.written = written
+        }
         let search = Search(start: start, scope: scope)
         phase = .searching(search)
         return search
@@ -155,6 +189,7 @@ package struct GarbagePasses: Sendable {
     ) -> CleanupProgress? {
         guard case .searching(let search) = phase else { return nil }
         note(finding.latest)
+        writes.note(found: finding.later)
         if finding.hasOutcomes { noteOutcome() }
         var next = progress
         if search.scope.outcomes == nil {
@@ -167,7 +202,7 @@ package struct GarbagePasses: Sendable {
             phase = .writing(entry: entry, next)
             return next
         }
-        (phase, progress) = (.idle, next)
+        advance(to: next)
         return nil
     }
 
@@ -185,6 +220,11 @@ package struct GarbagePasses: Sendable {
     /// The awaited entry is applied.
     package mutating func applied() {
         guard case .writing(_, let next) = phase else { return }
+        advance(to: next)
+    }
+
+    private mutating func advance(to next: CleanupProgress) {
         (phase, progress) = (.idle, next)
+        if next.versions.next == nil { written = nil }
     }
 }

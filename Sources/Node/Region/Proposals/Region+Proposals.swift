@@ -50,6 +50,7 @@ extension Region {
         let time = takeTime(at: now)
         storeClosedVersion(with: time)
         let (id, entry, batch) = proposals.propose(time: time, at: now.instant)
+        leadership?.cleanup.note(batch, entry: entry.number)
         if !entry.writes.isEmpty {
             shard.counters.proposalWrites.observe(UInt64(entry.writes.count))
             shard.counters.batchWait.observe(from: entry.beganAt, to: now.instant)

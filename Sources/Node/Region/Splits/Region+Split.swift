@@ -13,6 +13,7 @@ internal import Transactions
 extension Region {
     mutating func adopt(_ new: RegionDescriptor) {
         range.adopt(new)
+        leadership?.cleanup.note(keys: new.versionedRange)
         placement.forgetLoad()
     }
 
