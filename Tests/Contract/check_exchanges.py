@@ -88,6 +88,7 @@ class Contract:
                 ("/v1/restores/", "/v1/restores/{restore_id}"),
                 ("/problems/", "/problems/{code}"),
                 ("/v1/stores/", "/v1/stores/{store_id}"),
+                ("/v1/regions/merge", "/v1/regions/merge"),
                 ("/v1/regions/", "/v1/regions/{region_id}"),
                 ("/v1/debug/failpoints/", "/v1/debug/failpoints/{name}")):
             if path.startswith(prefix):

@@ -29,6 +29,7 @@ COMMIT = {
     "put": {"key", "value", "ttl_seconds"}, "delete": {"key"}, "delete_range": {*BOUNDS, "all"}}
 BODIES = {
     ("POST", "/v1/regions/{region_id}/split"): ({"get": {"key", "space"}}, "get"),
+    ("POST", "/v1/regions/merge"): ({"get": {"key", "space"}}, "get"),
     ("PUT", "/v1/raw/entry"): (RAW, "put"), ("POST", "/v1/raw/cas"): (RAW, "cas"),
     ("POST", "/v1/raw/delete-range"): (RAW, "delete_range"),
     ("POST", "/v1/raw/touch"): (RAW, "touch"), ("POST", "/v1/raw/increment"): (RAW, "increment"),

@@ -18,6 +18,9 @@ extension AdminAnswer {
             if case .join = request {
                 return Problem(.changeInProgress, "\(progress) Ask again.")
             }
+            if case .merge = request {
+                return Self.unknown("The regions have not merged yet. \(progress) Ask again.")
+            }
             return Self.unknown("The change continues; GET /v1/moves shows it. \(progress)")
         case .unanswered where request.isRead:
             return Problem(

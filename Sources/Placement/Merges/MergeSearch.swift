@@ -51,7 +51,7 @@ struct MergeSearch: Sendable {
         at border: Key, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves
     ) -> (AdminAnswer, [RegionDescriptor]?) {
         let waiting = AdminAnswer.inProgress(
-            "The merge waits until both regions have a leader and a size, and do not move.")
+            "Both need a leader, and a moment without a write, a lock or a move.")
         guard map.isComplete, !map.isAnySplitUnreported,
             let right = map.entries(from: border, limit: 1).first
         else { return (waiting, nil) }

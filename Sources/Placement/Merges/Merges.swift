@@ -28,7 +28,7 @@ struct Merges: Sendable {
     private var writing: Write?
     /// The stored seeds, and when each is sent next.
     private var seeds: [(seed: MergeSeed, dueAt: Instant)] = []
-    /// Why the last merge by hand has failed, for the next repetition of its request.
+    /// Why the last merge by hand has failed. Its regions serve for a while before the next try.
     private var refusal: (merge: Merge, answer: AdminAnswer, until: Instant)?
     private(set) var finished: UInt64 = 0
 
@@ -67,11 +67,12 @@ struct Merges: Sendable {
     mutating func merge(
         at border: Key, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant
     ) -> AdminAnswer {
-        if let (merge, answer, until) = refusal, now < until, merge.removes(border: border) {
-            refusal = nil
-            return answer
-        }
         let (answer, regions) = search.neighbours(at: border, map, chart, moves)
+        if answer != .done, let (merge, reason, until) = refusal, now < until,
+            merge.removes(border: border)
+        {
+            return reason
+        }
         if let regions, mayBegin {
             attempt = Merge(regions, quietFor: 0, term: term, options: options, at: now)
         }
@@ -98,10 +99,10 @@ struct Merges: Sendable {
             search.leaveAlone(error.regions, chart.settings, at: now)
             guard merge.quietFor == 0 else { return }
             let names = error.regions.map(\.description).joined(separator: " or ")
-            let text = "Region \(names) \(error.obstacle.text). Nothing was done. Try again."
+            let text = "Region \(names) \(error.obstacle.text)."
             let answer =
                 error.obstacle == .tooLarge
-                ? MergeSearch.tooLarge(merge.regions) : .refused(.busy, text)
+                ? MergeSearch.tooLarge(merge.regions) : .inProgress(text)
             refusal = (merge, answer, now + options.reportPause)
         }
     }

@@ -31,7 +31,7 @@ extension RegionDescriptor {
         guard command.operations.first?.family == .meta, command.count == 1,
             let next = try Self.written(by: command)
         else { return }
-        guard next == frozen(in: next.frozenIn), next.isFrozen != isFrozen else {
+        guard next.route == thawed.route, next.range == range, next.isFrozen != isFrozen else {
             throw DecodeError(expected: "a freeze or a thaw of \(route)", offset: 0)
         }
         self = next

@@ -29,15 +29,11 @@ struct MergeRegionCommand: AsyncParsableCommand {
         let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
         let request = #"{"space":"\#(kv ? "kv" : "raw")","key_base64":"\#(encoded)"}"#
         let server = try connection.connect()
-        var wait = PlacementWait("the merge", server, connection, output)
-        var body = Bytes()
-        try await wait.run { wait in
-            guard let done = try await wait.begin("POST", "/v1/regions/merge", request) else {
-                return "waiting for both regions"
-            }
-            body = done
-            return nil
-        }
+        let response = try await server.exchange(
+            "POST", Bytes("/v1/regions/merge".utf8),
+            headers: [ClientHeader("content-type", "application/json")], body: Bytes(request.utf8),
+            changes: .regions)
+        let body = try server.success(response, changes: .regions, json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         let merged = try AnswerObject(body, of: server.origin).objects("regions")
         emit(Bytes(ListRegionsCommand.table(merged, form).text(aligned: output.isAligned).utf8))

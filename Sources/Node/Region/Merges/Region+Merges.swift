@@ -18,9 +18,11 @@ extension Region {
         else { return }
         switch step {
         case .ask(let quietFor) where isServing:
-            shard.tellDirectory(.merge(.answer(route, obstacle(quietFor, at: now, on: shard))))
+            // A region that is always writing would only keep its neighbours frozen.
+            let found = obstacle(quietFor, at: now) ?? (isWritingNothing(on: shard) ? nil : .inUse)
+            shard.tellDirectory(.merge(.answer(route, found)))
         case .freeze(let quietFor, let term) where isServing:
-            if let obstacle = obstacle(quietFor, at: now, on: shard) {
+            if let obstacle = obstacle(quietFor, at: now) {
                 return shard.tellDirectory(.merge(.answer(route, obstacle)))
             }
             // The director repeats its order.
@@ -33,9 +35,7 @@ extension Region {
         }
     }
 
-    private func obstacle(
-        _ quietFor: UInt64, at now: Now, on shard: ShardState
-    ) -> MergeObstacle? {
+    private func obstacle(_ quietFor: UInt64, at now: Now) -> MergeObstacle? {
         guard canChange, let members = replica?.raft.membership, members.learners.isEmpty,
             !members.isJoint, members == replica?.appliedMembership
         else { return .changing }
