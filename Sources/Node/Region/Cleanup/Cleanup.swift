@@ -90,8 +90,6 @@ package struct Cleanup: Sendable {
     package mutating func note(_ batch: WriteBatch, entry: UInt64) {
         passes.note(batch, entry: entry)
     }
-    /// The versioned keys of the region, after each change.
-    package mutating func note(keys: KeyRange) { passes.note(keys: keys) }
     package mutating func noteOutcome() { passes.noteOutcome() }
     package mutating func noteGrant(_ time: WallTime) { rounds.noteGrant(time) }
     package mutating func noteSettings(in entry: UInt64) { settingsEntry = entry }
@@ -191,7 +189,6 @@ package struct Cleanup: Sendable {
     package mutating func nextSearch(
         of keys: KeyRange, last: Timestamp, unlockedBelow: Timestamp = .zero, at now: Instant
     ) -> EngineRead? {
-        passes.note(keys: keys)
         guard passes.isBetweenSteps else { return nil }
         if let time = rounds.takeRecordedRound() {
             let outcomes = rules.mayPassOverOutcomes(ledFor: now.since(rounds.ledAt), settings)

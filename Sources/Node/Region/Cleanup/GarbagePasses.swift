@@ -6,8 +6,8 @@
 /// clock of this region is two days ahead, (2) the outcome of a payment seems to be old at once,
 /// (3) its repetition takes effect again.
 ///
-/// Only the first pass of a leader over versions reads all keys, and the first after its region has
-/// grown. The others read those that were written (`UncleanedWrites`).
+/// Only the first pass of a leader over versions reads all keys. The others read those that were
+/// written (`UncleanedWrites`). A region never gains keys: a merge makes a new one.
 package import Base
 package import Storage
 package import Transactions
@@ -36,14 +36,11 @@ package struct GarbagePasses: Sendable {
     private var retryAt: Instant?
     /// The time of the last round.
     private var time = WallTime(milliseconds: 0)
-    /// The safe point when the last pass over versions began; nil if the next one has to read all
-    /// keys.
+    /// The safe point when the last pass over versions began; nil if another leader has begun it.
     private var passedUpTo: Timestamp?
     private var writes: UncleanedWrites
     /// The keys of the running pass over versions; nil for all.
     private var written: GroupCover?
-    /// The keys of the region, as far as known.
-    private var keys: KeyRange?
     /// After this time nothing was written and nothing expires, as far as this leader has seen.
     private var latest = WallTime(milliseconds: 0)
     private var mayHaveOutcomes = true
@@ -71,13 +68,6 @@ package struct GarbagePasses: Sendable {
 
     package mutating func note(_ batch: WriteBatch, entry: UInt64) {
         writes.note(batch, entry: entry)
-    }
-
-    /// Another leader has written the keys that a merge adds.
-    package mutating func note(keys new: KeyRange) {
-        guard new != keys else { return }
-        if let keys, !new.isEmpty, keys.intersection(new) != new { passedUpTo = nil }
-        keys = new
     }
 
     package mutating func noteOutcome() { mayHaveOutcomes = true }

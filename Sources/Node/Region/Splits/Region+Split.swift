@@ -13,7 +13,6 @@ internal import Transactions
 extension Region {
     mutating func adopt(_ new: RegionDescriptor) {
         range.adopt(new)
-        leadership?.cleanup.note(keys: new.versionedRange)
         placement.forgetLoad()
     }
 

@@ -49,7 +49,6 @@ private struct Leader {
         version = Timestamp(version.wall.adding(seconds: 60))
         let safePoint = Timestamp(
             WallTime(milliseconds: version.wall.milliseconds - 60_000 * historyMinutes))
-        passes.note(keys: keys)
         passes.beginDue(
             at: version.wall, safePoint: safePoint, settledThrough: settled, outcomes: false)
         var visits = 0
@@ -102,17 +101,6 @@ private struct Leader {
         let visits = try (0..<13).map { _ in try leader.round() }
         #expect(visits.filter { $0 > 0 } == [5_001, 2])
         #expect(try leader.recordCount() == 5_000)
-    }
-
-    @Test func theKeysThatAMergeAddsAreCleaned() throws {
-        var leader = try Leader(keyCount: 100)
-        leader.keys = KeyRange(start: Leader.key(50))
-        try leader.commit([7], isNoted: false)
-        try leader.rest()
-        #expect(try leader.recordCount() == 101)
-        leader.keys = .all
-        #expect(try leader.round() == 101)
-        #expect(try leader.recordCount() == 100)
     }
 
     @Test func theKeysThatASplitTakesAreLeftToTheChild() throws {
