@@ -186,7 +186,7 @@ package struct DeletedRuns: Sendable {
         }
     }
 
-    /// The newest pieces remain apart, so that a read at a slightly older version can skip the rest.
+    /// The newest pieces remain apart, so that a slightly older read can skip the rest.
     /// - Parameter pieces: adjacent, and without written groups.
     private static func joinOldest(of pieces: inout [Piece]) {
         while pieces.count > Limits.piecesPerDeletedRun {

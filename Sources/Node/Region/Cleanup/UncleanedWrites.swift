@@ -17,9 +17,9 @@ package struct UncleanedWrites: Sendable {
         var end = WallTime(milliseconds: 0)
         /// The safe point from which on the next pass has to look at it.
         var dueAt = Timestamp.newest
-        /// The last log entry with one of the writes. History: (1) a commit is late, and its version
-        /// is below the safe point, (2) a pass reads the key before the entry is applied, and
-        /// forgets it, (3) the older version stays.
+        /// The last log entry with one of the writes. History: (1) a late commit has a version
+        /// below the safe point, (2) a pass reads the key before the entry is applied, and forgets
+        /// it, (3) the older version stays.
         var entry: UInt64 = 0
 
         mutating func add(_ other: Period) {
