@@ -44,6 +44,7 @@ extension Region {
     ) throws(StorageError) -> TransactionRuling? {
         let safePoint = safePoint
         guard prewrite.revisedAt == nil, admission.locks.isNarrow(prewrite.id),
+            prewrite.valueBytes <= settings.rules.keptIntentBytes,
             min(prewrite.id.start, prewrite.work.readSet?.version ?? .newest) >= safePoint,
             shard.conditionBytes < Limits.conditionBytesPerTurn
         else { return nil }
@@ -67,5 +68,14 @@ extension Region {
         guard looksLeft >= 0, case .stepped(let decision) = ruling else { return nil }
         shard.conditionBytes += decision.batch.byteCount + decision.outcome.byteCount
         return ruling
+    }
+}
+
+extension Prewrite {
+    /// The size of the values that it puts. A reader thread encodes large ones.
+    fileprivate var valueBytes: Int {
+        var count = 0
+        for case .put(_, let value, _, _) in work.then { count += value.count }
+        return count
     }
 }
