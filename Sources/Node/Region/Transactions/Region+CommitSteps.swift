@@ -99,9 +99,9 @@ extension Region {
 
     /// Called at the end of each turn, before the next entry is proposed.
     mutating func admitWaitingFinishes(at now: Now, on shard: inout ShardState) {
-        guard let due = leadership?.finishes.deadline, due < .distantFuture,
-            due <= now.instant || hasNext && !proposals.waitsForMore
-        else { return }
+        guard let due = leadership?.finishes.deadline, due < .distantFuture else { return }
+        let hasEntry = isNextDue() ? !proposals.waitsForMore : false
+        guard hasEntry || due <= now.instant else { return }
         for write in leadership?.finishes.takeAll() ?? [] {
             proposeIfFull(at: now, on: &shard)
             resume(write, isLatched: false, at: now, on: &shard)

@@ -97,7 +97,8 @@ extension Transaction.Operation {
 
     @Test func aLongDecisionDelaysOnlyItsOwnKeys() {
         var settings = ShardSettings()
-        settings.looksInline = 1
+        // The prewrites need reader threads too, which shows when they begin.
+        (settings.looksInline, settings.rules.keptIntentBytes) = (1, 0)
         var host = ShardHost(settings: settings)
         _ = host.send(.write("total", after: [.count("z/")]))
         let slow = host.readCount
