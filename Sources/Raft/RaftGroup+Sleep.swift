@@ -20,7 +20,7 @@ extension RaftGroup {
             return
         }
         countQuietRounds(at: now)
-        leadership!.heartbeatDeadline = now + settings.heartbeatInterval
+        leadership!.heartbeatDeadline = settings.heartbeat(after: now)
         leadership!.isBroadcastDue = true
         fallAsleep(at: now)
     }

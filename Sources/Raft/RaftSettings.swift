@@ -1,9 +1,12 @@
 /// The times and limits of a group, and the relations between them on which safety depends.
-internal import Base
+package import Base
 
 package struct RaftSettings: Hashable, Sendable {
     /// The time between two heartbeats of a leader.
     package var heartbeatInterval = Duration.milliseconds(150)
+    /// Whether heartbeats are due at the same instants as those of other groups. Each instant costs
+    /// a store a timer and a write to every other store, however many groups share it.
+    package var sharesHeartbeats = false
     /// A replica campaigns after it has received no message of the leader for once to twice this
     /// time.
     package var electionTimeout = Duration.milliseconds(900)
@@ -34,6 +37,18 @@ package struct RaftSettings: Hashable, Sendable {
     package var mutations = RaftMutations()
 
     package init() {}
+
+    /// The number of shared instants in a heartbeat interval. With one, the heartbeats of thousands
+    /// of groups would delay requests.
+    private static let sharedInstants: UInt64 = 3
+
+    /// When the next heartbeat is due. Sharing makes it earlier, never later.
+    package func heartbeat(after now: Instant) -> Instant {
+        let latest = now + heartbeatInterval
+        guard sharesHeartbeats else { return latest }
+        let step = max(heartbeatInterval.wholeNanoseconds / Self.sharedInstants, 1)
+        return Instant(nanoseconds: latest.nanoseconds / step * step)
+    }
 
     package func checkRelations() {
         invariant(heartbeatInterval > .zero, "the heartbeat interval is positive")

@@ -150,6 +150,8 @@ package struct Replica: Sendable {
         self.group = group
         self.logBytesKept = logBytesKept
         self.hasStagedFact = hasStagedFact
+        var settings = settings
+        settings.sharesHeartbeats = group != .first
         let raft = RaftGroup(
             id: id, settings: settings, recovered: recovered, generator: generator, at: now)
         let applied = max(recovered.snapshot.position.index, recovered.applied)
