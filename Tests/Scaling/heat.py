@@ -78,7 +78,7 @@ def logged_moves(cluster):
     """What the planners have done by themselves, with their reasons."""
     lines = [line for node in cluster.nodes for line in node.log.read_text().splitlines()]
     events = [json.loads(line) for line in lines if '"move_finished"' in line or "_moved" in line]
-    return [each["message"] for each in events if " % of " in each["message"]]
+    return [each["msg"] for each in events if " % of " in each["msg"]]
 
 
 def imbalance(samples):
@@ -95,20 +95,25 @@ def measure_heat(options):
         prepare(cluster)
         places, start = Places(cluster), time.monotonic()
         while time.monotonic() - start < SECONDS:
-            seconds = cpu_during(cluster.nodes, lambda: generate_everywhere(cluster, *shape))[1]
+            results, seconds = cpu_during(
+                cluster.nodes, lambda: generate_everywhere(cluster, *shape, connections=64)
+            )
+            rate = sum(each["count"] for each in results) // SAMPLE_SECONDS
             minute.append(seconds)
             changes = places.count_changes()
-            calm_samples = 0 if changes else calm_samples + 1
+            # Before the first move, the planner still waits whether the load lasts.
+            calm_samples = 0 if changes or not places.left else calm_samples + 1
             shares = [f"{each / (SAMPLE_SECONDS + 1):.1%}" for each in seconds]
             ratio = f"{imbalance([seconds]):.2f}"
-            rows.append([f"{time.monotonic() - start:.0f}", *shares, ratio, changes])
+            rows.append([f"{time.monotonic() - start:.0f}", rate, *shares, ratio, changes])
             if calm_samples >= SAMPLES_PER_MINUTE and imbalance(minute) <= TARGET:
                 break
         stores = [f"store {node.id}" for node in cluster.nodes]
-        print_table(["second", *stores, "busiest / mean", "new replicas and leaders"], rows)
+        titles = ["second", "requests/s", *stores, "busiest / mean", "new replicas and leaders"]
+        print_table(titles, rows)
         print("", *logged_moves(cluster), sep="\n")
     print(
-        f"\n{options.heat_rate:,} requests/s. In the last minute the busiest store had "
+        f"\nIn the last minute the busiest store had "
         f"{imbalance(minute):.2f} times the mean CPU time (target ≤ {TARGET}). "
         f"Returns: {places.returns or 'none'}."
     )

@@ -46,12 +46,12 @@ def generate(url, seconds, *options):
     return result
 
 
-def generate_everywhere(cluster, seconds, rate, *options):
+def generate_everywhere(cluster, seconds, rate, *options, connections=16):
     """Divides a mixed load of reads and writes equally among all nodes."""
 
     def run(node):
-        share = ["--rate", rate // len(cluster.nodes), "--seed", node.id, "--connections", 16]
-        shape = ["--workload", "mixed", "--warmup", f"{WARMUP_SECONDS}s"]
+        share = ["--rate", rate // len(cluster.nodes), "--seed", node.id]
+        shape = ["--workload", "mixed", "--connections", connections, "--warmup", f"{WARMUP_SECONDS}s"]
         return generate(node.url, seconds, *share, *shape, *options)
 
     with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:
