@@ -105,7 +105,10 @@ final class ModelView: EngineView {
         _ family: ColumnFamily, _ range: KeyRange, reverse: Bool, tier: ReadTier,
         _ visit: (_ key: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> ScanStep
     ) throws(StorageError) -> ScanOutcome {
-        invariant(!reverse && range.end == StoredMap.all.end, "the director scans only the map")
+        guard range.end == StoredMap.all.end else {
+            return try records.scan(family, range, reverse: reverse, tier: tier, visit)
+        }
+        invariant(!reverse, "the director scans the map forwards")
         var (low, high) = (0, regions.count + 1)
         while low < high {
             let middle = (low + high) / 2
