@@ -61,7 +61,8 @@ package struct PeerEnvelope: Sendable {
     package var level: ProgramLevel {
         switch body {
         case .request(let request):
-            request.commands.reduce(request.route.level) { max($0, $1.level) }
+            request.rule != nil && request.commands.first?.kind == .transaction
+                ? .services : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
         case .placement: .placement
         case .access, .proof: .services

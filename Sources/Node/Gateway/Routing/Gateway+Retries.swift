@@ -98,6 +98,7 @@ extension Gateway {
             let rule = exchange.reads.rule(in: exchange.route.region, by: routing.regions),
             let next = routing.detour(
                 after: refusal, from: store, in: exchange.route.region, rule: rule),
+            exchange.run[0].kind != .transaction || routing.outdatedProgram(at: next) == nil,
             requests[handle]?.retries.takeDetour() == true
         else { return false }
         redirect(handle, to: next, rule: rule, into: &effects)
