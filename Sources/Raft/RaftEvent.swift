@@ -144,6 +144,8 @@ package struct RecoveredState: Sendable {
     package var entries: [Entry]
     /// The last entry that the data on disk contains. It is therefore committed.
     package var applied: LogIndex
+    /// The entries up to this index are known to be committed too, and are applied without a leader.
+    package var committed: LogIndex = 0
 
     package init(
         hardState: HardState = .initial, snapshot: SnapshotIdentity, entries: [Entry] = [],

@@ -63,8 +63,8 @@ package struct RaftGroup: Sendable {
         invariant(trail.last.term <= hardState.term, "a log holds no entry of a later term")
         invariant(recovered.applied <= trail.lastIndex, "what is applied is in the log")
         writes = WriteQueue(durable: trail.lastIndex)
-        commit = max(recovered.snapshot.position.index, recovered.applied)
-        applied = commit
+        applied = max(recovered.snapshot.position.index, recovered.applied)
+        commit = max(applied, min(recovered.committed, trail.lastIndex))
         randomizedTimeout = settings.electionTimeout
         reads = FollowerReads(incarnation: self.generator.next())
         reported = RoleReport(role: .follower, term: hardState.term, leader: nil)

@@ -36,8 +36,8 @@ def scan(node, query):
     return found
 
 
-def await_version(node, query, version):
-    path = f"/v1/count?{query}&replica=follower&at={version}"
+def await_version(node, version):
+    path = f"/v1/count?replica=follower&at={version}"
     until(lambda: curl(node, path)[0] == 200, "the followers have the version")
 
 
@@ -46,11 +46,11 @@ def test_the_last_of_three_nodes_serves_what_it_can_prove(cluster):
     last = next(node for node in cluster if node is not leading)
     first = write(leading, a="1", b="1")
     second = write(leading, a="2", c="2")
-    await_version(last, "prefix=", second)
+    await_version(last, write(leading, a="2", c="2"))
     state = {"a": "2", "b": "1", "c": "2"}
 
     status, fields, body = curl(last, f"/v1/kv/a?{STALE}&min_version={second}")
-    assert (status, body, fields["etag"]) == (200, "2", f'"{second}"')
+    assert (status, body) == (200, "2")
     assert fields["martlet-served-by"].endswith("role=follower")
     assert int(fields["martlet-read-version"]) >= int(second)
     assert int(fields["martlet-staleness-ms"]) <= 3_600_000
@@ -75,10 +75,10 @@ def test_the_last_of_three_nodes_serves_what_it_can_prove(cluster):
     assert (status, problem["code"]) == (503, "no_leader")
     assert scan(last, re.search(r"at=\d+", problem["detail"])[0] + "&replica=any") == state
 
-    last.process.terminate()
-    last.process.wait()
+    # Nothing was flushed. The log proves that the entries before its last one are committed.
+    last.kill()
     last.start()
-    assert curl(last, "/v1/kv/a?consistency=eventual")[::2] == (200, "2")
+    until(lambda: curl(last, "/v1/kv/a?consistency=eventual")[::2] == (200, "2"), "it has applied")
     assert scan(last, "consistency=eventual") == state
     status, _, body = curl(last, f"/v1/kv/a?{STALE}")
     assert status == 503 and "consistency=eventual" in json.loads(body)["detail"]

@@ -19,6 +19,8 @@ package struct ClosedVersion: Hashable, Sendable {
     package var isNewest: Bool
     /// No lock of that log commits at or below this version; nil if it has no locks.
     package var oldestLock: Timestamp?
+    /// The log was committed up to this index when the entry with the record was proposed.
+    package var committed: LogIndex = 0
 
     package init(
         _ version: Timestamp = .zero, term: Term = 0, isNewest: Bool = false,
@@ -61,10 +63,11 @@ package struct ClosedVersion: Hashable, Sendable {
         bytes.appendField(3, varint: term)
         bytes.appendField(4, bool: isNewest)
         bytes.appendField(5, optionalVarint: oldestLock?.rawValue)
+        bytes.appendField(6, varint: committed)
         return SystemSpace.record(bytes)
     }
 
-    private static let byteCountMax = 40
+    private static let byteCountMax = 48
 
     package init(decoding value: Bytes) throws(DecodeError) {
         self.init()
@@ -77,9 +80,34 @@ package struct ClosedVersion: Hashable, Sendable {
             case 3: term = try reader.varint(field)
             case 4: isNewest = try reader.bool(field)
             case 5: oldestLock = Timestamp(rawValue: try reader.varint(field))
+            case 6: committed = try reader.varint(field)
             default: try reader.skip(field)
             }
         }
         try format.finish(reader)
+    }
+}
+
+extension ClosedVersion {
+    /// The commit index that the last record in these entries names; zero if they have none.
+    ///
+    /// A crash loses the data since its last flush, and Raft stores no commit index. Without this
+    /// one a replica would have nothing to read until it hears of a leader. An entry proves it even
+    /// if it is never committed itself, because the entries before it are those of its leader.
+    static func commitIndex(in entries: [Bytes], of group: GroupID) -> LogIndex {
+        let key = key(of: group).bytes
+        do throws(DecodeError) {
+            for entry in entries.reversed() {
+                guard let batch = try CommandRecord.batch(ofEntry: entry),
+                    let last = batch.operations.last, last.family == .raw, last.kind == .put,
+                    batch.arena[last.key].elementsEqual(key)
+                else { continue }
+                return try ClosedVersion(decoding: Bytes(batch.arena[last.value])).committed
+            }
+            return 0
+        } catch {
+            // The replica reports the entry when it has to apply it.
+            return 0
+        }
     }
 }

@@ -103,7 +103,9 @@ package struct RecoveredReplica: Sendable {
         _ settings: RaftSettings, logBytesKept: LogBytesKept = LogBytesKept(),
         generator: SeededGenerator, at now: Instant
     ) -> Replica {
-        Replica(
+        var state = state
+        state.committed = ClosedVersion.commitIndex(in: records, of: group)
+        return Replica(
             group: group, id: id, settings: settings, recovered: state, records: records,
             logBytesKept: logBytesKept, hasStagedFact: hasStagedFact, region: region,
             generator: generator, at: now)

@@ -67,6 +67,12 @@ struct VersionedClients {
     /// The last version returned to any client.
     var lastVersion: UInt64 { versions.last ?? 0 }
 
+    func needsFollower(_ exchange: ExchangeID) -> Bool {
+        clients.contains {
+            $0.exchange == exchange && calls[$0.call].request.option?.needsFollower == true
+        }
+    }
+
     // MARK: Requests
 
     mutating func begin(_ client: Int, at instant: Instant) -> (VersionedRequest, cursor: Bytes?) {

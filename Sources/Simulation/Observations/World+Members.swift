@@ -136,6 +136,12 @@ extension World {
         {
             return
         }
+        // A versioned read that insists on a follower is refused if that lacks the version.
+        if versioned.needsFollower(exchange),
+            body.split(separator: "\"").contains("replica_too_stale")
+        {
+            return
+        }
         violate(.availability, "without a fault, \(exchange.shown) got \(body)")
     }
 

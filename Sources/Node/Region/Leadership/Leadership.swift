@@ -12,7 +12,7 @@ struct Leadership: Sendable {
     var timeWaiters = TimeWaiters()
     var oracle: OracleClient
     var versionReads: VersionReads
-    var closing = VersionClosing()
+    var closing: VersionClosing
     /// Used only in region 1.
     var polls: FeedPolls
     var cleanup: Cleanup

@@ -45,6 +45,7 @@ extension Region {
                 oracle: OracleClient(
                     number: succession.oracleNumber, mutations: settings.mutations),
                 versionReads: VersionReads(mutations: settings.mutations),
+                closing: VersionClosing(after: hasVersions ? try storedClosed(on: shard) : .zero),
                 polls: FeedPolls(limits: settings.feed, mutations: settings.mutations),
                 cleanup: cleanup,
                 expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent,

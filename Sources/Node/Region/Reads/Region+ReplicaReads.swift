@@ -13,22 +13,29 @@ extension Region {
     /// - Parameter recorded: the time record of that entry, if it has one.
     // Hot path: every log entry.
     mutating func storeClosedVersion(with recorded: TimeRecord?) {
-        guard hasLeadership, let version = closableVersion(with: recorded) else { return }
-        let (term, locks) = (term, admission.locks.isEmpty ? nil : admission.locks.oldestStart)
-        guard let record = leadership?.closing.take(closing: version, in: term, oldestLock: locks)
-        else { return }
-        proposals.put(ClosedVersion.key(of: group), record.encoded)
+        guard hasLeadership, !range.keys.versioned.isEmpty else { return }
+        let (version, term, applied) = (closableVersion(with: recorded), term, status.applied)
+        let oldestLock = admission.locks.isEmpty ? nil : admission.locks.oldestStart
+        let isSettled = proposals.countInFlight == 0
+        let record = leadership?.closing.take(
+            closing: version, in: term, oldestLock: oldestLock, applied: applied,
+            isSettled: isSettled)
+        if let record { proposals.put(ClosedVersion.key(of: group), record.encoded) }
     }
 
-    private func closableVersion(with recorded: TimeRecord?) -> Timestamp? {
-        guard !range.keys.versioned.isEmpty else { return nil }
+    func storedClosed(on shard: ShardState) throws(StorageError) -> Timestamp {
+        try ClosedVersion(shard.readRecord(.raw, ClosedVersion.key(of: group)))?.version ?? .zero
+    }
+
+    /// It is `mutating` only so that the leadership is read in place, and not copied.
+    private mutating func closableVersion(with recorded: TimeRecord?) -> Timestamp? {
         guard isOracle else {
             let awaits = leadership?.oracle.hasAskedForWrites == true && rules.closingWaitsForGrant
             return leadership?.closing.versionOfGrants(awaitsGrant: awaits)
         }
         // The next leader of region 1 begins above the recorded bound, not above the last timestamp.
-        guard let record = recorded ?? leadership?.time.record, record.bound.milliseconds > 0
-        else { return nil }
+        let applied = leadership?.time.record
+        guard let record = recorded ?? applied, record.bound.milliseconds > 0 else { return nil }
         return min(time.last, .last(of: record.start))
     }
 

@@ -20,8 +20,11 @@ package struct VersionClosing: Sendable {
     private var newest = Timestamp.zero
     /// The record in the last entry that had one; nil if that entry may be missing in the log.
     package private(set) var written: ClosedVersion?
+    private var isRepeated = false
+    private var closed: Timestamp
 
-    package init() {}
+    /// - Parameter closed: what earlier leaders have closed.
+    package init(after closed: Timestamp) { self.closed = closed }
 
     package mutating func beginGrant() { isInGrant = true }
 
@@ -44,14 +47,27 @@ package struct VersionClosing: Sendable {
     }
 
     /// The record for the next entry; nil if the log has it already.
+    ///
+    /// A leader that can close nothing yet must still name its locks. History: (1) a region freezes
+    /// and thaws within one term, (2) a part is locked and finished without a grant, (3) the old
+    /// record still claims to be the newest state.
+    /// - Parameters:
+    ///   - applied: the leader's applied index.
+    ///   - isSettled: whether that includes all earlier entries. One such entry repeats the record,
+    ///     so that a replica finds the last change committed after a crash.
     package mutating func take(
-        closing version: Timestamp, in term: Term, oldestLock: Timestamp?
+        closing version: Timestamp?, in term: Term, oldestLock: Timestamp?, applied: LogIndex,
+        isSettled: Bool
     ) -> ClosedVersion? {
-        let version = max(version, written?.version ?? .zero)
-        let record = ClosedVersion(
-            version, term: term, isNewest: newest <= version, oldestLock: oldestLock)
-        guard record != written else { return nil }
-        written = record
+        guard version != nil || oldestLock != nil else { return nil }
+        closed = max(closed, version ?? .zero)
+        var record = ClosedVersion(
+            closed, term: term, isNewest: version != nil && newest <= closed,
+            oldestLock: oldestLock)
+        let isChanged = record != written
+        guard isChanged || isSettled && !isRepeated else { return nil }
+        (written, isRepeated) = (record, !isChanged)
+        record.committed = applied
         return record
     }
 }
