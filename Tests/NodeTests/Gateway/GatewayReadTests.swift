@@ -150,7 +150,7 @@ import Testing
         let put = #"{"ops":[{"op":"get","key":"a"},{"op":"put","key":"a","value":"1"}]}"#
         host.ask(.post, "/v1/raw/batch?min_version=4", put)
         host.ask(.get, "/v1/raw/kv/a?max_staleness_seconds=3")
-        host.ask(.get, "/v1/raw/kv/a?consistency=eventual")
+        host.ask(.get, "/v1/raw/kv/a?consistency=weak")
         host.ask(.get, "/v1/raw/kv/a?replica=leader&replica=any")
         host.ask(.get, "/v1/raw/kv/a?min_version=-1")
         host.ask(.get, "/v1/raw/kv/a?timeout_ms=0")

@@ -35,14 +35,22 @@ extension Gateway {
         guard rule.replica == .any,
             !(routing.isActive && (rule.isLastResort || refusal == .noLeader))
         else { return false }
-        if rule.isLastResort {
-            note(reply, handle, from: store)
-            proceed(handle, with: reply.outcomes, at: now, into: &effects)
-        } else {
-            requests[handle]?.reads.requireLeader()
-            requests[handle]?.retries.endRound()
-            send(exchange.run.map(\.withTimestamp), of: handle, at: now, into: &effects)
-        }
+        if sendsToLeader(handle, at: now, into: &effects) { return true }
+        note(reply, handle, from: store)
+        proceed(handle, with: reply.outcomes, at: now, into: &effects)
+        return true
+    }
+
+    /// Sends the reads without their option; false if that excludes the leader, or there is none.
+    mutating func sendsToLeader(
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
+    ) -> Bool {
+        guard let exchange = requests[handle], let rule = exchange.reads.rule,
+            rule.replica == .any, !rule.isLastResort
+        else { return false }
+        requests[handle]?.reads.requireLeader()
+        requests[handle]?.retries.endRound()
+        send(exchange.run.map(\.withTimestamp), of: handle, at: now, into: &effects)
         return true
     }
 

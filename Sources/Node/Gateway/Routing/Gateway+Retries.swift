@@ -81,8 +81,11 @@ extension Gateway {
             !exchange.isExpired, reply.outcomes.allSatisfy(\.letsSendAgain)
         else { return false }
         guard routing.regions.route(ofAll: exchange.run) != exchange.route else {
-            return detours(.noLeader, handle, from: store, into: &effects)
-                || parks(reply, handle, from: store, at: now)
+            let isSent =
+                exchange.run[0].kind == .transaction
+                ? sendsToLeader(handle, at: now, into: &effects)
+                : detours(.noLeader, handle, from: store, into: &effects)
+            return isSent || parks(reply, handle, from: store, at: now)
         }
         send(exchange.run, of: handle, at: now, into: &effects)
         return true
@@ -98,7 +101,6 @@ extension Gateway {
             let rule = exchange.reads.rule(in: exchange.route.region, by: routing.regions),
             let next = routing.detour(
                 after: refusal, from: store, in: exchange.route.region, rule: rule),
-            exchange.run[0].kind != .transaction || routing.outdatedProgram(at: next) == nil,
             requests[handle]?.retries.takeDetour() == true
         else { return false }
         redirect(handle, to: next, rule: rule, into: &effects)
