@@ -42,7 +42,7 @@ def compare(node, expected, version=None):
     for start in range(0, 0 if version else KEYS, 500):
         status, answer = node.ask("POST", "/v1/txn", {"then": gets[start : start + 500]})
         assert status == 200, answer
-        found = [result.get("value") for result in answer["results"]]
+        found = [result.get("entry", {}).get("value") for result in answer["results"]]
         assert found == [expected.get(key) for key in keys[start : start + 500]]
     for key in keys[::15]:
         status, value = node.ask("GET", f"/v1/kv/{key}?timeout_ms=10000{at}")
