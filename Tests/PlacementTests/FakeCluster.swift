@@ -294,7 +294,8 @@ final class FakeCluster {
 
     private func execute(_ effect: Director.Effect) {
         switch effect {
-        case .requestRegionID: step(.regionID(GroupID(1_000 + UInt64(writeCount))))
+        case .requestRegionID:
+            if !holdsWrites { step(.regionID(GroupID(1_000 + UInt64(writeCount)))) }
         case .note(let note): notes.append(note.event)
         case .send(.order(let order), let store): obey(order, on: store)
         case .send(let message, let store): sent.append((message, store))

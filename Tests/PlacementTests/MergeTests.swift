@@ -105,6 +105,25 @@ import Testing
         #expect(seeds.isEmpty && steps(2).last == .thaw && steps(3).last == .thaw)
     }
 
+    @Test func nothingFreezesWhileRegionOneCannotCommit() throws {
+        cluster.holdsWrites = true
+        try beginMerge()
+        cluster.wait(.seconds(5))
+        #expect(steps(2) == [.ask(quietFor: 0)])
+    }
+
+    @Test func aRegionThatCompressesWellIsFrozenOnce() throws {
+        cluster.regions[3]?.region.hasAutomaticStart = true
+        cluster.run(seconds: 1)
+        for id: UInt64 in [2, 3] { try receive(.answer(region(id).route, nil)) }
+        try freeze(3, in: 1)
+        try receive(part(of: 3, valueBytes: Limits.mergeBytes))
+        cluster.wait(.milliseconds(500))
+        cluster.regions[3]?.region = try region(3).thawed
+        cluster.run(seconds: 70)
+        #expect(steps(3).last == .thaw)
+    }
+
     @Test func onlyBordersThatTheClusterHasMadeGoByThemselves() {
         cluster.regions[5]?.region.hasAutomaticStart = true
         cluster.run(seconds: 2)

@@ -8,10 +8,10 @@ from loads import scan
 
 VALUE_BYTES = 8192
 KEYS_PER_BATCH = 128
-BATCHES_PER_ROUND = 16 * MIB // (VALUE_BYTES * KEYS_PER_BATCH)
+BATCHES_PER_ROUND = 32 * MIB // (VALUE_BYTES * KEYS_PER_BATCH)
 ROUNDS = 3
 # Region 1, the region with the newest keys, and a few whose garbage is not worth a compaction.
-REGIONS_LEFT_MAX = 6
+REGIONS_LEFT_MAX = 5
 # An idle region records its time every ten minutes, and compactions drop nothing beyond that.
 EXPIRY_SECONDS = 900
 
@@ -33,7 +33,7 @@ def append(cluster, turn, **options):
         keys = [f"jobs/{turn}/{number:03}/{each:03}" for each in range(KEYS_PER_BATCH)]
         batch(cluster, [{"op": "put", "key": k, "value": value(k), **options} for k in keys])
         batches.append(keys)
-    cluster.wait_for("splits", lambda: len(cluster.regions()) >= before + 5)
+    cluster.wait_for("splits", lambda: len(cluster.regions()) >= before + 6)
     return batches
 
 

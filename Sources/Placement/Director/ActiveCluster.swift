@@ -178,7 +178,10 @@ struct ActiveCluster: Sendable {
         merges.advance(map, chart, moves, at: now.instant, into: &effects)
     }
 
-    mutating func receive(regionID: GroupID) { merges.receive(regionID: regionID) }
+    mutating func receive(regionID: GroupID, at now: Now, into effects: inout [Director.Effect]) {
+        merges.receive(regionID: regionID)
+        merges.advance(map, chart, moves, at: now.instant, into: &effects)
+    }
 
     /// Tells a store which of the replicas in its report belong to regions that have merged away.
     func tellMerged(

@@ -100,7 +100,7 @@ package struct Director: Sendable {
             try cluster?.tellMerged(
                 in: report, to: store, reading: surroundings.data, into: &effects)
         case .received(.merge(let message), _): cluster?.receive(message, at: now, into: &effects)
-        case .regionID(let id): cluster?.receive(regionID: id)
+        case .regionID(let id): cluster?.receive(regionID: id, at: now, into: &effects)
         case .received(.ask(let number, let request), let store):
             guard !ledger.isHolding(number, of: store) else { break }
             let request = request.identified(as: number, of: store)

@@ -46,6 +46,9 @@ struct Merge: Sendable {
 
     var regions: [GroupID] { sources.map(\.id) }
 
+    /// Whether all regions are willing to freeze.
+    var isAgreed: Bool { sources.allSatisfy(\.isWilling) }
+
     /// The parts, once all have arrived.
     var parts: [MergePart]? {
         sources.allSatisfy { $0.part != nil } ? sources.compactMap(\.part) : nil
@@ -73,10 +76,11 @@ struct Merge: Sendable {
     mutating func tick() { for place in sources.indices { sources[place].sent = nil } }
 
     mutating func advance(
-        _ map: ClusterMap, _ moves: Moves, at now: Instant, into effects: inout [Director.Effect]
+        _ map: ClusterMap, _ moves: Moves, mayFreeze: Bool, at now: Instant,
+        into effects: inout [Director.Effect]
     ) throws(Failure) {
         try check(map, moves, at: now)
-        if !isFreezing, sources.allSatisfy(\.isWilling) {
+        if !isFreezing, isAgreed, mayFreeze {
             (isFreezing, deadline) = (true, now + options.pauses(Limits.pausesPerMergeStep))
         }
         for (place, source) in sources.enumerated() where isAwaited(source) {
@@ -117,7 +121,8 @@ struct Merge: Sendable {
             throw Failure(regions: [sources[largest].id], obstacle: .tooLarge)
         }
         guard now < deadline || parts != nil else {
-            throw Failure(regions: sources.filter(isAwaited).map(\.id), obstacle: .silent)
+            let silent = sources.filter(isAwaited).map(\.id)
+            throw Failure(regions: silent.isEmpty ? [.first] : silent, obstacle: .silent)
         }
     }
 }

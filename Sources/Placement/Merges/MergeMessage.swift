@@ -25,7 +25,7 @@ package enum MergeStep: Hashable, Sendable {
 /// Why a region does not merge now. The raw values are sent between stores, and frozen.
 package enum MergeObstacle: UInt64, Hashable, Sendable {
     case inUse = 1
-    case tooLarge, closedKeys, changing, silent
+    case tooLarge, closedKeys, changing, silent, diskFull
 
     var text: String {
         switch self {
@@ -34,6 +34,7 @@ package enum MergeObstacle: UInt64, Hashable, Sendable {
         case .closedKeys: "takes part in a transaction, a range delete or a restore"
         case .changing: "is being moved or split"
         case .silent: "has not answered in time"
+        case .diskFull: "is on a full disk"
         }
     }
 }

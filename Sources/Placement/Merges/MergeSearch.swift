@@ -14,6 +14,8 @@ struct MergeSearch: Sendable {
     /// The first key of the next portion of the map.
     private var cursor = Key.least
     private var restsUntil: [GroupID: Instant] = [:]
+    /// The estimates at which regions have turned out too large, because they compress well.
+    private var tooLargeAt: [GroupID: UInt64] = [:]
 
     init(options: PlacementOptions) { self.options = options }
 
@@ -21,6 +23,12 @@ struct MergeSearch: Sendable {
         if restsUntil.count >= Limits.refusalsRemembered { restsUntil = [:] }
         let pauses = Int(settings.mergeAfterSeconds / Self.askingShare) + 1
         for region in regions { restsUntil[region] = now + options.pauses(pauses) }
+    }
+
+    /// The region is not frozen again until its estimate has halved.
+    mutating func noteTooLarge(_ region: GroupID, estimate: UInt64) {
+        if tooLargeAt.count >= Limits.refusalsRemembered { tooLargeAt = [:] }
+        tooLargeAt[region] = estimate
     }
 
     /// Examines the next portion of the map, and returns the first run of neighbours in it.
@@ -33,6 +41,7 @@ struct MergeSearch: Sendable {
             let (region, size) = (entry.record.region, entry.record.bytes)
             let isFit =
                 size <= options.mergeBytes && restsUntil[entry.id] ?? .origin <= now
+                && 2 * size <= tooLargeAt[entry.id] ?? .max
                 && Self.isSettled(entry, map, chart, moves)
             if !isFit || !region.hasAutomaticStart || bytes + size > options.mergeBytes {
                 if run.count > 1 { break }

@@ -23,8 +23,11 @@ struct Merges: Sendable {
     private let options: PlacementOptions
     private var search: MergeSearch
     private var attempt: Merge?
-    /// An id from region 1 that no region has yet.
+    /// The id for the new region. It is requested when all have agreed, and nothing freezes before
+    /// it is granted. History otherwise: (1) region 1 cannot commit, so no freeze reaches the map,
+    /// (2) one run after another is frozen, and none is thawed.
     private var spareID: GroupID?
+    private var hasRequestedID = false
     private var writing: Write?
     /// The stored seeds, and when each is sent next.
     private var seeds: [(seed: MergeSeed, dueAt: Instant)] = []
@@ -50,14 +53,14 @@ struct Merges: Sendable {
         _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant,
         into effects: inout [Director.Effect]
     ) {
-        if mayBegin, chart.settings.balances, map.isComplete, chart.hasHeardAll,
+        // One at a time, because each makes the stores flush their data several times.
+        if mayBegin, seeds.isEmpty, chart.settings.balances, map.isComplete, chart.hasHeardAll,
             let run = search.next(map, chart, moves, at: now)
         {
             let quietFor = chart.settings.mergeAfterSeconds
             attempt = Merge(run, quietFor: quietFor, term: term, options: options, at: now)
         }
         attempt?.tick()
-        if attempt != nil, spareID == nil { effects.append(.requestRegionID) }
         advance(map, chart, moves, at: now, into: &effects)
         thaw(map, into: &effects)
         sendSeeds(map, at: now, into: &effects)
@@ -83,7 +86,9 @@ struct Merges: Sendable {
 
     mutating func receive(_ message: MergeMessage) { attempt?.receive(message) }
 
-    mutating func receive(regionID: GroupID) { spareID = regionID }
+    mutating func receive(regionID: GroupID) { if hasRequestedID { spareID = regionID } }
+
+    private mutating func endAttempt() { (attempt, spareID, hasRequestedID) = (nil, nil, false) }
 
     /// Called after each change of the map, and each answer.
     mutating func advance(
@@ -92,10 +97,17 @@ struct Merges: Sendable {
     ) {
         guard var merge = attempt, !isDeciding else { return }
         do throws(Merge.Failure) {
-            try merge.advance(map, moves, at: now, into: &effects)
+            try merge.advance(map, moves, mayFreeze: spareID != nil, at: now, into: &effects)
             attempt = merge
+            if merge.isAgreed, !hasRequestedID {
+                hasRequestedID = true
+                effects.append(.requestRegionID)
+            }
         } catch {
-            attempt = nil
+            endAttempt()
+            for region in error.regions where error.obstacle == .tooLarge {
+                search.noteTooLarge(region, estimate: map[region]?.record.bytes ?? 0)
+            }
             search.leaveAlone(error.regions, chart.settings, at: now)
             guard merge.quietFor == 0 else { return }
             let names = error.regions.map(\.description).joined(separator: " or ")
@@ -128,7 +140,7 @@ struct Merges: Sendable {
         if let (seed, edit) = decision(map, chart) {
             edit.write(into: &batch)
             StoredMerges.put(seed, into: &batch)
-            (writing, spareID) = (.decision(seed, edit), nil)
+            writing = .decision(seed, edit)
             return true
         }
         let grown = seeds.map(\.seed.group).filter { hasGrown($0, map) }
@@ -166,7 +178,7 @@ struct Merges: Sendable {
     ) {
         switch writing.take() {
         case .decision(let seed, let edit)?:
-            attempt = nil
+            endAttempt()
             guard isApplied else { return }
             map.apply(edit)
             finished += 1

@@ -15,7 +15,8 @@ extension RocksEngine {
     /// Writes the data of a merged region in the place of its destroyed sources.
     package func plant(_ data: WriteBatch) throws(StorageError) {
         try write(data, sync: false)
-        try flushTogether()
+        // Requests wait for this flush, so it does not wait for a compaction.
+        try flushTogether(mayStall: true)
     }
 
     /// Follows the tombstone. The metadata is deleted last, because it is what makes a start repeat

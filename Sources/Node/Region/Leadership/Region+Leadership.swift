@@ -40,7 +40,7 @@ extension Region {
                 mutations: settings.mutations)
             if let keys = intent.keys { admission.setIntent(keys, on: &shard.work) }
             try loadRestores(on: shard)
-            let new = Leadership(
+            var new = Leadership(
                 time: RecordedTime(record, writtenAt: succession.timeWrittenAt),
                 oracle: OracleClient(
                     number: succession.oracleNumber, mutations: settings.mutations),
@@ -51,6 +51,7 @@ extension Region {
                 expiries: ExpiryRounds(pause: settings.cleanup.expiryPause), intent: intent,
                 finishes: WaitingFinishes(
                     patience: min(Limits.finishPatience, settings.lockTimeToLive / 4)))
+            if let closing = succession.closing(in: term) { new.closing = closing }
             replaceLeadership(by: new)
             time.beginLeading(after: record)
         } catch {
@@ -121,7 +122,10 @@ extension Region {
         refuseVersionReads(.noLeader, on: &shard)
         let waiters = leadership?.oracle.cancel() ?? []
         shard.work.admitAgain(leadership?.finishes.takeAll() ?? [])
-        if let ended = replaceLeadership(by: nil) { succession.inherit(from: ended) }
+        let frozenIn = status.isServing ? term : nil
+        if let ended = replaceLeadership(by: nil) {
+            succession.inherit(from: ended, frozenIn: frozenIn)
+        }
         refuse(waiters, .noLeader, at: now, on: &shard)
         admission.setLocks([], at: now.instant, on: &shard.work)
         if admission.hasIntent { admission.setIntent(nil, on: &shard.work) }

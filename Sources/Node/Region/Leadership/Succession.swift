@@ -22,6 +22,7 @@ package struct Succession: Sendable {
     private(set) var oracleNumber: UInt64 = 0
     private(set) var awaitsSearch = false
     private(set) var timeWrittenAt = Instant.origin
+    private var closing: (term: Term, state: VersionClosing)?
 
     package init() {}
 
@@ -40,7 +41,16 @@ package struct Succession: Sendable {
 
     mutating func searchEnded() { awaitsSearch = false }
 
-    mutating func inherit(from ended: Leadership) {
+    /// Followers trust the closed version of the current term, so a leadership that follows a thaw
+    /// has to continue it. History otherwise: (1) a prewrite precedes its first grant, and its
+    /// entry has no record, (2) a stale scan looks for no lock, and misses the commit.
+    func closing(in term: Term) -> VersionClosing? {
+        closing.flatMap { $0.term == term ? $0.state : nil }
+    }
+
+    /// - Parameter term: set if the replica goes on leading in it, because it is frozen.
+    mutating func inherit(from ended: Leadership, frozenIn term: Term?) {
+        closing = term.map { ($0, ended.closing) }
         oracleNumber = ended.oracle.number
         awaitsSearch = ended.cleanup.isSearchInFlight
         timeWrittenAt = ended.time.writtenAt

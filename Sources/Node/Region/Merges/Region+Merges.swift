@@ -39,6 +39,8 @@ extension Region {
         guard canChange, let members = replica?.raft.membership, members.learners.isEmpty,
             !members.isJoint, members == replica?.appliedMembership
         else { return .changing }
+        // Neither the freeze nor the thaw might commit.
+        if preference.hasNoRoom || shortageOfOthers != nil { return .diskFull }
         // A frozen region could not end them, and the new one inherits none.
         let hasLocks = !admission.locks.isEmpty
         if hasLocks || admission.isDeleting || admission.hasIntent || restores.hasClosedKeys {

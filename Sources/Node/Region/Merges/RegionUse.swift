@@ -20,7 +20,9 @@ struct RegionUse: Sendable {
             writtenAt = now
         } else if case .raw(.get) = command {
             keyReadAt = now
-        } else if case .transaction(let read) = command, read.isPointRead {
+        } else if case .transaction(let read) = command,
+            read.isPointRead || read.footprint.ranges.isEmpty
+        {
             keyReadAt = now
         }
     }
