@@ -13,12 +13,7 @@ extension RegionRules {
         return mutations.has(.replacedIntentsAreCommitted) ? locks.intents(of: prewrite.id) : nil
     }
 
-    /// A commit is left out of the index only if that was off at its version or later.
-    func isUnindexed(_ version: Timestamp, by commits: UnappliedCommits) -> Bool {
-        guard mutations.has(.finishTrustsOldGrant) else { return version <= commits.unindexedUpTo }
-        return !commits.isIndexGranted
-    }
-
+    var indexesFinishes: Bool { !mutations.has(.finishTrustsOldGrant) }
     var keepsSecondaryVerdicts: Bool { !mutations.has(.secondaryVerdictGoesEarly) }
 }
 

@@ -25,14 +25,13 @@ extension Region {
     }
 
     /// The commit of a locked part joins the next entry. Outside region 1 it comes without a grant
-    /// of its own, and its version may be later than the last one. History: (1) the index is off,
-    /// and part A gets 10, (2) it begins at 12, (3) part B gets 15, (4) A is left out at 15.
+    /// that could say whether the index was on at its version. An earlier grant cannot: (1) the
+    /// index is off, and part A gets 10, (2) it begins at 12, (3) part B gets 15. Nor can a later
+    /// one: (1) a round waits for the lock, and relies on the index, (2) the index ends.
     mutating func noteFinish(_ decision: StepDecision) {
         guard let commit = decision.commit else { return }
         leadership?.closing.noteCommit(at: commit.version)
-        guard isOracle ? writesIndex : !rules.isUnindexed(commit.version, by: unapplied) else {
-            return
-        }
+        guard writesIndex || !isOracle && rules.indexesFinishes else { return }
         unapplied.index(commit.keys, at: commit.version)
     }
 

@@ -16,19 +16,9 @@ package struct UnappliedCommits: Sendable {
     /// The first one-phase commit of each entry. Both numbers ascend.
     private var firsts: [(entry: UInt64, version: Timestamp)] = []
     /// Outside region 1: whether the last grant has asked for the index.
-    package private(set) var isIndexGranted = false
-    /// The index was off at this timestamp, so it can only ever begin above it.
-    package private(set) var unindexedUpTo = Timestamp.zero
+    package var isIndexGranted = false
 
     package init() {}
-
-    /// - Parameter count: the number of its timestamps.
-    package mutating func note(_ grant: TimestampGrant, count: Int) {
-        isIndexGranted = grant.isIndexed
-        guard !grant.isIndexed else { return }
-        let last = Timestamp(rawValue: grant.first.rawValue + UInt64(count - 1))
-        unindexedUpTo = max(unindexedUpTo, last)
-    }
 
     /// A one-phase commit joins this entry.
     package mutating func note(_ version: Timestamp, in entry: UInt64) {

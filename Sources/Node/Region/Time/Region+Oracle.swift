@@ -57,7 +57,7 @@ extension Region {
         guard let grant = call.grant, shard.failure == nil else {
             return refuse(waiters + followers.map { .read($0) }, .noLeader, at: now, on: &shard)
         }
-        unapplied.note(grant, count: call.request.count)
+        unapplied.isIndexGranted = grant.isIndexed
         leadership?.closing.beginGrant()
         var last: Timestamp?
         for (offset, waiter) in waiters.enumerated() {
