@@ -11,7 +11,7 @@ package import Base
 
 extension Limits {
     /// The longest wait of a finish for the next entry. It is short beside `lockTimeToLive`.
-    package static let finishPatience = Duration.milliseconds(50)
+    package static let finishPatience = Duration.milliseconds(100)
     /// Number of waiting finishes that are worth an entry of their own.
     package static let finishesWaiting = 64
 }
@@ -20,7 +20,7 @@ package struct WaitingFinishes: Sendable {
     /// A region is busy for so many times the patience after a finish.
     private static let busyFactor = 2
     /// No finish waits for so many times the patience after a request has met a lock.
-    private static let eagerFactor = 5
+    private static let eagerFactor = 3
 
     private let patience: Duration
     private var waiting: [WriteTask.Handle] = []

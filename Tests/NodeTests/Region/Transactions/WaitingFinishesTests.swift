@@ -25,7 +25,7 @@ import Testing
         _ = waits(at: 0, 1)
         finishes.hurry(at: at(2))
         #expect(finishes.deadline == at(2))
-        let waited = waits(at: 3, 50, 51, 52)
+        let waited = waits(at: 3, 30, 31, 32)
         #expect(waited == [false, false, false, true])
     }
 
