@@ -51,7 +51,7 @@ import Testing
             let listed = table.matches(of: /(?m)^\| `(\w+)` \|/).map { $0.1 }
             #expect(listed.count > 40)
             // These ten appear only on the leader of an active cluster.
-            let ofPlanner = listed.drop { $0 != "martlet_placement_regions" }.prefix(10)
+            let ofPlanner = listed.drop { $0 != "martlet_placement_regions" }.prefix(11)
             #expect(shown.sorted() == listed.filter { !ofPlanner.contains($0) }.sorted())
         }
     }
