@@ -97,8 +97,9 @@ package struct ReadID: Hashable, Sendable {
     package init(_ number: UInt64) { self.number = number }
 }
 
-/// One atomic write. A term without its vote would allow a second vote (docs/bugs.md row 1), and a
-/// snapshot without the truncation of the log would leave a contradicting log (row 56).
+/// One atomic write. A term without its vote would allow a second vote
+/// (docs/bugs-of-other-systems.md row 1), and a snapshot without the truncation of the log would
+/// leave a contradicting log (row 56).
 package struct LogWrite: Hashable, Sendable {
     package var token: DurabilityToken
     package var hardState: HardState?
@@ -144,7 +145,8 @@ package struct RecoveredState: Sendable {
     package var entries: [Entry]
     /// The last entry that the data on disk contains. It is therefore committed.
     package var applied: LogIndex
-    /// The entries up to this index are known to be committed too, and are applied without a leader.
+    /// The entries up to this index are known to be committed too, and are applied without a
+    /// leader.
     package var committed: LogIndex = 0
 
     package init(

@@ -26,7 +26,9 @@ struct Mutants: ParsableCommand {
         }
         let known = KnownBug.all.map(\.description)
         guard let name = names.first(where: { !known.contains($0) }) else { return }
-        let hint = known.contains("cluster.\(name)") ? "use cluster.\(name)" : "see docs/bugs.md"
+        let hint =
+            known.contains("cluster.\(name)")
+            ? "use cluster.\(name)" : "see docs/bugs-of-other-systems.md"
         throw ValidationError("this build has no known bug \(name); \(hint)")
     }
 

@@ -165,7 +165,7 @@ extension SteadyLoad: ExpressibleByArgument {}
 extension KnownBug {
     static func named(_ name: String) throws -> KnownBug {
         guard let bug = all.first(where: { "\($0)" == name }) else {
-            throw ValidationError("\(name) is unknown; use a name from docs/bugs.md")
+            throw ValidationError("\(name) is unknown; see docs/bugs-of-other-systems.md")
         }
         return bug
     }

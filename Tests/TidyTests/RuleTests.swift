@@ -76,7 +76,7 @@ import Testing
         Plant(Words.noMachinePaths, test, "let root = \"/work/" + "trees\""),
         Plant(Words.documentsExist, test, "// As habits.md says."),
         Plant(Words.programsAreReaped, test, "let shell = Process()"),
-        Plant(Words.bugsAreListed, pure, "/// Never twice (docs/bugs.md rows 1, 2 and 500)."),
+        Plant(Words.bugsAreListed, pure, "/// Never twice (rows 1, 2 and 500)."),
         Plant(Words.rolesAreNamed, host, "/// Whoever leads."),
         Plant(Words.rolesAreNamed, host, "case nobodyNamed"),
         Plant(Words.commentsAreComplete, host, "    /// Of the newest broadcast."),

@@ -187,15 +187,15 @@ extension Words {
         }
     }
 
-    /// The numbers in the first column of docs/bugs.md.
+    /// The numbers in the first column of docs/bugs-of-other-systems.md.
     private static let bugs: Set<String> = {
         do {
-            let text = try SourceTree.text("docs/bugs.md")
+            let text = try SourceTree.text("docs/bugs-of-other-systems.md")
             return Set(text.matches(of: /\n\| (\d+) \|/).map { String($0.1) })
-        } catch { fatalError("cannot read docs/bugs.md: \(error)") }
+        } catch { fatalError("cannot read docs/bugs-of-other-systems.md: \(error)") }
     }()
 
-    static let bugsAreListed = Rule(name: "a row that a comment names is in docs/bugs.md") { file in
+    static let bugsAreListed = Rule(name: "a row that a comment names is a listed bug") { file in
         // In SQL and in the Python package, a row is a row of a table.
         guard file.isSource, !file.isScript else { return [] }
         let pattern = /\brows? (\d+(?:, \d+)*(?: (?:and|to) \d+)?)/

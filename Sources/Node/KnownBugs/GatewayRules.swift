@@ -21,7 +21,7 @@ struct GatewayRules: Sendable {
         command.isWrite || mutations.has(.readsHaveUnknownOutcome)
     }
 
-    /// A step whose reply was lost may have taken effect (docs/bugs.md row 95).
+    /// A step whose reply was lost may have taken effect (docs/bugs-of-other-systems.md row 95).
     func outcomeOfLostReply(to command: Command) -> Outcome {
         switch command {
         case .commitStep(.finish) where mutations.has(.lostCommitIsRollback),

@@ -1,4 +1,5 @@
-/// What a simulated world needs for a known bug to show, and where docs/bugs.md lists the bug.
+/// What a simulated world needs for a known bug to show, and where docs/bugs-of-other-systems.md
+/// lists the bug.
 
 extension Mutation {
     /// Whether the bug needs several stores to show.
@@ -131,7 +132,7 @@ extension Mutation {
         }
     }
 
-    /// The matching row of docs/bugs.md, if there is one.
+    /// The matching row of docs/bugs-of-other-systems.md, if there is one.
     package var row: Int? {
         switch self {
         case .staleRouteIsServed: 43

@@ -1,5 +1,6 @@
 /// The term, commit index and applied index of a running replica never decrease (Raft §5.1, §5.3;
-/// docs/bugs.md rows 17 and 57). `VoteOnce` checks terms and votes across restarts.
+/// docs/bugs-of-other-systems.md rows 17 and 57). `VoteOnce` checks terms and votes across
+/// restarts.
 internal import Base
 internal import Node
 package import Raft
