@@ -98,6 +98,7 @@ import Testing
             ("chainIsNotChecked", "backups"),
             ("cluster.replicaReadsOpenVersion", "followers"),
             ("cluster.replicaSkipsLocks", "followers"),
+            ("cluster.closingPassesGrant", "followers"),
             ("cluster.replicaHidesNewerCommits", "followers"),
             ("raft.snapshotKeepsMembership", "snapshots"),
             ("cluster.flushReportedTooFar", "snapshots"),
