@@ -274,6 +274,8 @@ def broken_rule(case):
             judge_lists(*LISTS[where], case.body)
             if writes(case.body) and READS_ONLY & set(query):
                 raise Wrong("who answers and how fresh goes with reads only")
+        if case.path == "/v1/batch" and "replica" in query:
+            raise Wrong("a versioned batch on a replica names its version")
     except Wrong as wrong:
         return str(wrong)
     return None
@@ -306,7 +308,7 @@ def map_case(context, case):
         case.query.pop("age_seconds", None)
     if where in LISTS and isinstance(case.body, dict):
         case.body = repaired_lists(*LISTS[where], case.body)
-        if writes(case.body):
+        if writes(case.body) or case.path == "/v1/batch":
             case.query = {k: v for k, v in (case.query or {}).items() if k not in READS_ONLY}
     return case
 
