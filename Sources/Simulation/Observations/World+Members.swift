@@ -130,6 +130,8 @@ extension World {
             response.status >= 500
         else { return }
         let body = String(decoding: response.body, as: UTF8.self)
+        // A restore closes its keys on purpose.
+        if body.split(separator: "\"").contains("restoring") { return }
         // A region with one replica has no follower to ask.
         if min(shape.nodes, placement.replicas) == 1,
             body.split(separator: "\"").contains("no_follower")
