@@ -32,7 +32,8 @@ import Testing
     }
 
     private func freeze(_ id: UInt64, in term: Term) throws {
-        cluster.regions[id]?.region = try region(id).frozen(in: term)
+        let frozen = try region(id).frozen(in: term)
+        cluster.regions[id]?.region = frozen
         cluster.send([try #require(cluster.regions[id])], from: 1)
     }
 
@@ -119,7 +120,8 @@ import Testing
         try freeze(3, in: 1)
         try receive(part(of: 3, valueBytes: Limits.mergeBytes))
         cluster.wait(.milliseconds(500))
-        cluster.regions[3]?.region = try region(3).thawed
+        let thawed = try region(3).thawed
+        cluster.regions[3]?.region = thawed
         cluster.run(seconds: 70)
         #expect(steps(3).last == .thaw)
     }
