@@ -40,9 +40,7 @@ struct NodeParts {
         storeFailed: @escaping @Sendable (StorageError) -> Void
     ) {
         let engine = store.engine
-        self.engine = engine
-        storeMemoryBound = store.memoryBound
-        self.logger = logger
+        (self.engine, self.logger, storeMemoryBound) = (engine, logger, store.memoryBound)
         let threads = NodeThreads(cores: settings.cores)
         self.threads = threads
         group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores)
@@ -82,9 +80,9 @@ struct NodeParts {
             applyAtOnce: workers.applyAtOnce, refusedForSpace: { engine.noteRefusal() },
             readers: ReaderPool(threads: threads, engine: engine, failpoints: failpoints),
             parserThread: threads.parser, coreCount: settings.cores, clock: clock,
-            failpoints: failpoints,
-            access: AccessLog(logger: logger, failpoints: failpoints), post: switchboard.post,
-            scrape: scraper.scrape, peers: peers, stores: stores, splits: splits,
+            failpoints: failpoints, access: AccessLog(logger: logger, failpoints: failpoints),
+            post: switchboard.post, scrape: scraper.scrape, peers: peers, stores: stores,
+            splits: splits,
             makeOutbox: { [log = store.log] in
                 PeerOutbox(log: log, thread: threads.catchUp, port: $0)
             },

@@ -51,7 +51,8 @@ def generate_everywhere(cluster, seconds, rate, *options, connections=16):
 
     def run(node):
         share = ["--rate", rate // len(cluster.nodes), "--seed", node.id]
-        shape = ["--workload", "mixed", "--connections", connections, "--warmup", f"{WARMUP_SECONDS}s"]
+        shape = ["--workload", "mixed", "--connections", connections]
+        shape += ["--warmup", f"{WARMUP_SECONDS}s"]
         return generate(node.url, seconds, *share, *shape, *options)
 
     with concurrent.futures.ThreadPoolExecutor(len(cluster.nodes)) as pool:

@@ -343,28 +343,6 @@ package struct Gateway {
         requests[handle]?.note(stamp, of: store ?? own, in: region)
     }
 
-    /// Takes the final outcomes of a run, and sends the next run or the response.
-    // Hot path: the exchange is moved out of `requests` and back in, so that it is not copied.
-    mutating func proceed(
-        _ handle: CommandExchange.Handle, with outcomes: [Outcome], endsRequest: Bool = false,
-        at now: Now, into effects: inout Effects
-    ) {
-        if outcomes.first?.isLeaderless == true, triesLastResort(handle, at: now, into: &effects) {
-            return
-        }
-        guard var exchange = requests.remove(handle) else { return }
-        turn.spend(weight: exchange.batch.received(outcomes))
-        exchange.isCutShort = endsRequest
-        if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
-        if endsRequest { exchange.batch.abandon(.noLeader) }
-        if let run = exchange.batch.nextRun() {
-            exchange.beginRun(at: now.instant)
-            sendOrDefer(run, of: requests.add(exchange), at: now, into: &effects)
-        } else {
-            finish(exchange, at: now, into: &effects)
-        }
-    }
-
     /// Responds to a request whose commands all have an outcome.
     // Hot path: nearly every answer is small, and none of those is deferred.
     mutating func finish(

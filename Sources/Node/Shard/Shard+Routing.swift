@@ -113,8 +113,8 @@ extension Shard {
         return slot(for: message, at: now)
     }
 
-    /// Returns the region if core 0 would only pass the message on: it is for a replica that has its
-    /// data and has not been told to stop. Otherwise core 0 gets it.
+    /// Returns the region if core 0 would only pass the message on: it is for a replica that has
+    /// its data and has not been told to stop. Otherwise core 0 gets it.
     private mutating func route(direct message: PeerMessage, from sender: UnitAddress)
         -> RegionSlot?
     {

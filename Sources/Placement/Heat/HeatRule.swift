@@ -1,7 +1,7 @@
 /// Takes work off the stores that have had clearly more than the mean for some time.
 ///
-/// In each round a hot store gets one `Relief`. A region does not return to a store for ten minutes,
-/// and balancing by size leaves the busy regions where they are.
+/// In each round a hot store gets one `Relief`. A region does not return to a store for ten
+/// minutes, and balancing by size leaves the busy regions where they are.
 
 internal import Base
 internal import Raft

@@ -3,7 +3,8 @@
 ///
 /// A commit gets its timestamp before it is in the log, so an applied index proves nothing about a
 /// version. The leader therefore states in its entries which versions it has closed. The statement
-/// stays true under every later leader, so a program that does not know the record only lets it age.
+/// stays true under every later leader, so a program that does not know the record only lets it
+/// age.
 package import Base
 package import Raft
 package import Storage

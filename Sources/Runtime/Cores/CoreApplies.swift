@@ -1,7 +1,8 @@
 /// The committed entries of a core on their way to the data, in their order.
 ///
 /// The entries that all regions commit in one round of events become one write. The core makes it
-/// itself if it is small and the data thread has nothing of this core, and otherwise passes them on.
+/// itself if it is small and the data thread has nothing of this core, and otherwise passes them
+/// on.
 internal import Base
 internal import Node
 internal import Replication

@@ -16,8 +16,8 @@ internal import Peers
 internal import Replication
 internal import Synchronization
 
-/// `@unchecked Sendable`: `client` is used only on the loop of the hub, and the other variables only
-/// on that of the port.
+/// `@unchecked Sendable`: `client` is used only on the loop of the hub, and the other variables
+/// only on that of the port.
 final class PeerAttempt: ClientReceiver, @unchecked Sendable {
     private struct Answer {
         var status = 0

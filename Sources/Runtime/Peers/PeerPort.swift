@@ -4,8 +4,8 @@
 ///     any core ─▶ port of the store's number ─▶ socket ─▶ port that has accepted it ─▶ region
 ///     gateway ◀── the same port ◀────────────── socket ◀─ the same port ◀──────────────┘
 ///
-/// The envelopes of one core for one store take one way, so they keep their order. An envelope for a
-/// store without an open connection goes to the hub, which opens one or refuses the envelope.
+/// The envelopes of one core for one store take one way, so they keep their order. An envelope for
+/// a store without an open connection goes to the hub, which opens one or refuses the envelope.
 internal import API
 internal import Base
 internal import Failpoints

@@ -1,10 +1,33 @@
-/// Defers the runs and responses for which a turn has no budget (`TurnBudget`), and continues them
-/// in later turns.
+/// Takes a request from one run to the next. Runs and responses for which a turn has no budget
+/// (`TurnBudget`) continue in later turns.
 internal import API
 internal import Base
 internal import Commands
+internal import Coordination
 
 extension Gateway {
+    /// Takes the final outcomes of a run, and sends the next run or the response.
+    // Hot path: the exchange is moved out of `requests` and back in, so that it is not copied.
+    mutating func proceed(
+        _ handle: CommandExchange.Handle, with outcomes: [Outcome], endsRequest: Bool = false,
+        at now: Now, into effects: inout Effects
+    ) {
+        if outcomes.first?.isLeaderless == true, triesLastResort(handle, at: now, into: &effects) {
+            return
+        }
+        guard var exchange = requests.remove(handle) else { return }
+        turn.spend(weight: exchange.batch.received(outcomes))
+        exchange.isCutShort = endsRequest
+        if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
+        if endsRequest { exchange.batch.abandon(.noLeader) }
+        if let run = exchange.batch.nextRun() {
+            exchange.beginRun(at: now.instant)
+            sendOrDefer(run, of: requests.add(exchange), at: now, into: &effects)
+        } else {
+            finish(exchange, at: now, into: &effects)
+        }
+    }
+
     mutating func sendOrDefer(
         _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects

@@ -2,8 +2,9 @@
 ///
 /// A leader stays for a tenure after each move, so that measurements include the move. A busy store
 /// gives a region to a much less busy one. It splits a region that has too much load to be moved as
-/// a whole. In an active cluster the planner decides on such transfers (`HeatRule`), because it also
-/// knows the work of followers. A replica stays on its core, so load moves between cores only by a split.
+/// a whole. In an active cluster the planner decides on such transfers (`HeatRule`), because it
+/// also knows the work of followers. A replica stays on its core, so load moves between cores only
+/// by a split.
 package import Base
 package import Commands
 internal import Placement

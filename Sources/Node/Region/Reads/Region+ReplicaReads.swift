@@ -33,7 +33,8 @@ extension Region {
             let awaits = leadership?.oracle.hasAskedForWrites == true && rules.closingWaitsForGrant
             return leadership?.closing.versionOfGrants(awaitsGrant: awaits)
         }
-        // The next leader of region 1 begins above the recorded bound, not above the last timestamp.
+        // The next leader of region 1 begins above the recorded bound, not above the last
+        // timestamp.
         let applied = leadership?.time.record
         guard let record = recorded ?? applied, record.bound.milliseconds > 0 else { return nil }
         return min(time.last, .last(of: record.start))
