@@ -49,7 +49,8 @@ import Testing
     func anAsyncCommitIsAtomicAfterAFaultAtAnyStep(_ fault: String) {
         let splits = ["m", "x"].map { "split kv:\($0)\nawait splits\nawait regions\n" }.joined()
         var outcomes: Set<Bool> = []
-        for step in ["timestamp", "prewrite 2", "commit 0"] {
+        // The first step asks for the spare timestamps of the gateway.
+        for step in ["grant 256", "prewrite 2", "commit 0"] {
             for delay in ["0", "700us", "2"] {
                 let played = Scenario.play(
                     """
