@@ -82,6 +82,15 @@ import Testing
         #expect(cluster.heatMoves == 0 && cluster.notes.contains("leader_moved"))
     }
 
+    @Test func aStoreThatLeadsManySmallBusyRegionsIsRelieved() {
+        let cluster = FakeCluster.active(stores: 3, regions: 120)
+        for id in cluster.userRegions where cluster.leader(of: id) == 1 {
+            cluster.rates[id] = CommandRates(reads: 100, writes: 0)
+        }
+        cluster.run(seconds: 50)
+        #expect(cluster.transfers.count >= 2 && cluster.transfers.allSatisfy { $0.from == 1 })
+    }
+
     @Test func noRegionLosesAZone() {
         let cluster = cluster(busy: 12) { cluster, _ in
             for store in UInt32(1)...6 { cluster.stores[store]?.labels = ["zone": "\(store % 3)"] }

@@ -13,9 +13,10 @@ extension Limits {
     package static let cooledPercent = 110
     /// The work that a store may have to take some from another, in percent of the other's.
     package static let coolerPercent = 85
-    /// The inverse of the share of a store's work that is worth a transfer, and a copy.
-    package static let transferWorkShare = 32
-    package static let moveWorkShare = 200
+    /// The inverse of the share of a store's work that is worth a transfer or a copy.
+    package static let reliefWorkShare = 200
+    /// The same for a transfer after which balancing by number waits for new figures.
+    package static let noticeableWorkShare = 64
 
     /// The regions that one `HeatReport` names. It has only sums of the others.
     package static let busyRegionsPerReport = 32

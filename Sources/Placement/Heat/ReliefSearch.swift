@@ -70,7 +70,7 @@ struct ReliefSearch {
 
     /// The regions that cost a hot store most, the dearest first.
     func regions(on source: Int) -> [GroupID] {
-        let least = max(1, work[source] / Limits.moveWorkShare)
+        let least = max(1, work[source] / Limits.reliefWorkShare)
         let found = (regions[ids[source]] ?? []).filter { $0.loss >= least }
         return found.sorted(by: >).prefix(2 * Limits.busyRegionsPerReport).map(\.id)
     }
@@ -109,7 +109,7 @@ struct ReliefSearch {
             .map {
                 Step(entry: entry, rates: rates, target: $0, leaving: nil, transfersLeader: true)
             }
-            .filter { helps($0, source) && mayLead($0, source, rule) }
+            .filter { helps($0, source) && mayLead($0, rule) }
     }
 
     private mutating func move(
@@ -142,7 +142,7 @@ struct ReliefSearch {
                 entry: entry, rates: rates, target: target, leaving: leaving, transfersLeader: leads
             )
             guard helps(step, source) else { break }
-            if !leads || mayLead(step, source, rule) { return step }
+            if !leads || mayLead(step, rule) { return step }
         }
         return nil
     }
@@ -156,10 +156,8 @@ struct ReliefSearch {
             && work[step.target] + step.gain + step.loss / 2 <= work[source]
     }
 
-    /// The leaders of smaller regions are balanced by their number, which would undo the step.
-    private func mayLead(_ step: Step, _ source: Int, _ rule: HeatRule) -> Bool {
-        step.loss >= work[source] / Limits.transferWorkShare
-            && !loads.avoidsLeading(ids[step.target])
+    private func mayLead(_ step: Step, _ rule: HeatRule) -> Bool {
+        !loads.avoidsLeading(ids[step.target])
             && !rule.hasLeft(ids[step.target], region: step.entry.id, asLeader: true)
     }
 

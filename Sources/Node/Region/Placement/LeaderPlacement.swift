@@ -57,13 +57,13 @@ package struct LeaderPlacement: Sendable {
         guard let own = loads.ownWork else {
             return !isBusy(settings) || loads.isImproved(byMoving: load.rate, to: store)
         }
-        return !changesWork(loads)
+        return load.rate == 0
             || loads.work[store] ?? own <= own - load.rates.leaderWork * 3 / 2
     }
 
-    /// Whether the planner may have placed this leader, even if the load has halved since.
+    /// Whether a transfer of this leader outdates the planner's figures.
     func changesWork(_ loads: StoreLoads) -> Bool {
-        loads.ownWork.map { load.rates.leaderWork > $0 / (2 * Limits.transferWorkShare) } ?? false
+        loads.ownWork.map { load.rates.leaderWork > $0 / Limits.noticeableWorkShare } ?? false
     }
 
     /// What takes load off this store; nil if it is not much busier than one of these voters.

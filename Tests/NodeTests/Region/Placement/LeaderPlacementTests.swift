@@ -45,7 +45,7 @@ import Testing
         let (own, other) = (StoreID(1), StoreID(3))
         // The leadership of this region is a work of 300.
         for (work, fits) in [
-            ([2_000, 1_500], true), ([2_000, 1_600], false), ([30_000, 40_000], true),
+            ([2_000, 1_500], true), ([2_000, 1_600], false), ([30_000, 40_000], false),
         ] {
             (loads.ownWork, loads.work) = (work[0], [own: work[0], other: work[1]])
             #expect(placement.fits(on: other, loads, settings: settings) == fits)
