@@ -1,5 +1,6 @@
 """The verdict, the charts, the regions and the locks, in healthy and in failing clusters."""
 
+import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
 from nodes import call, split, until
@@ -132,22 +133,38 @@ def test_ten_thousand_regions_are_paged(page, node):
     page.wait(f"{ROWS} b", ["9877"])
 
 
-def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
-    node = start("--enable-failpoints")
-    # Three parts of two keys. Each is locked on a reader thread, and the last one pauses there.
+@contextlib.contextmanager
+def stopped_commit(node):
+    """Three parts of two keys. Each is locked on a reader thread, and the last one pauses there."""
     puts = [{"op": "put", "key": f"<k{number}>", "value": "v" * 400_000} for number in range(6)]
     failpoint = "/v1/debug/failpoints/read.begin"
+    hits = node.get(failpoint)["hits"]
     assert call(node.url, "PUT", failpoint, {"actions": "2*off->1*pause"})[0] == 200
     with ThreadPoolExecutor() as pool:
         commit = pool.submit(call, node.url, "POST", "/v1/txn?timeout_ms=300000", {"then": puts})
         try:
-            until(lambda: node.get(failpoint)["hits"], "the last part pauses")
-            page.open(f"{node.url}/ui/#/transactions")
-            page.wait("#locks td:nth-child(5)", "<k0>")
-            page.wait("#history", "10 min")
+            until(lambda: node.get(failpoint)["hits"] > hits, "a read pauses")
+            yield
         finally:
             call(node.url, "DELETE", failpoint)
         assert commit.result()[0] == 200
+
+
+def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
+    node = start("--enable-failpoints")
+    page.open(f"{node.url}/ui/#/transactions")
+    page.wait("#history", "10 min")
+
+    def shows_locks():
+        until(lambda: not node.get("/v1/locks")["locks"], "no commit is left")
+        with stopped_commit(node):
+            # The cleanup reads on the same threads, and may have taken a step of the failpoint.
+            if len(node.get("/v1/locks")["locks"]) != 2:
+                return False
+            page.wait("#locks td:nth-child(5)", "<k0>")
+            return True
+
+    until(shows_locks, "a commit stops at its last part")
     page.wait("#locks", "No locks")
 
 
