@@ -132,8 +132,13 @@ def test_a_step_ends_within_deleted_keys(long_node):
 
 
 def test_a_late_error_aborts_a_stream_and_an_early_one_has_a_status(long_node):
+    with martlet.Client(long_node.url) as db:
+        # More than one page of good rows.
+        for number in range(40):
+            store(db, [(f"u/a{number}", json.dumps({"n": "x" * 250_000}))])
+        store(db, [("u/b", '{"n":0}')])
     with pytest.raises(http.client.IncompleteRead):
-        stream(long_node.url, prefix="t/", columns="n:text")
+        stream(long_node.url, prefix="u/", columns="n:text")
     status, text = call(long_node.url, "GET", "/v1/query?prefix=t/b&columns=n:text")
     assert (status, json.loads(text)["key"]) == (422, "t/b0")
     assert call(long_node.url, "HEAD", "/v1/query?prefix=t/b&columns=n:text") == (200, "")
