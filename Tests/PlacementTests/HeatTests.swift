@@ -82,6 +82,17 @@ import Testing
         #expect(cluster.heatMoves == 0 && cluster.notes.contains("leader_moved"))
     }
 
+    @Test func noLeaderReturnsToAStoreThatItHasLeftForAnotherReason() {
+        let cluster = cluster(busy: 0) { $1.balances = false }
+        let busy = [UInt64(3), 6, 9]
+        for store: UInt32 in [2, 1] {
+            cluster.send(busy.compactMap { cluster.regions[$0] }, from: store)
+        }
+        for id in busy { cluster.rates[id] = CommandRates(reads: 2_000, writes: 0) }
+        cluster.run(seconds: 80)
+        #expect(cluster.transfers.map(\.to) == [3])
+    }
+
     @Test func aStoreThatLeadsManySmallBusyRegionsIsRelieved() {
         let cluster = FakeCluster.active(stores: 3, regions: 120)
         for id in cluster.userRegions where cluster.leader(of: id) == 1 {

@@ -267,8 +267,9 @@ struct ActiveCluster: Sendable {
         _ region: LedRegion, from store: StoreID, at now: Instant,
         into effects: inout [Director.Effect]
     ) {
+        let leader = map[region.record.region.route.region]?.leader
         guard let entry = map.note(region, from: store) else { return }
-        heat.follow(entry)
+        heat.follow(entry, ledBefore: leader, at: now)
         if moves.follow(entry, at: now) { advance(entry.id, at: now, into: &effects) }
     }
 

@@ -25,7 +25,7 @@ struct HeatRule: Sendable {
     private(set) var loads = HeatMap()
     private var hotStores: [StoreID: (since: Instant, examinedAt: Instant)] = [:]
     private var transfers: [GroupID: Transfer] = [:]
-    /// Each counts until its time. The reliefs of a round bound their number.
+    /// Each counts until its time. `departuresRemembered` and the reliefs bound their number.
     private var departures: [Departure: Instant] = [:]
     private var nextRound = Instant.origin
     /// The mean work of the stores in the last round; nil if none of them was busy.
@@ -40,7 +40,15 @@ struct HeatRule: Sendable {
         loads.hear(report, from: store, map: map, at: now)
     }
 
-    mutating func follow(_ entry: MapEntry) { loads.follow(entry) }
+    /// A leader that has left for any reason counts. History otherwise: (1) balancing by number
+    /// takes a leader from a store, (2) a load begins, (3) the leader returns there for its load.
+    mutating func follow(_ entry: MapEntry, ledBefore: StoreID?, at now: Instant) {
+        loads.follow(entry)
+        guard let store = ledBefore, store != entry.leader,
+            departures.count < Limits.departuresRemembered
+        else { return }
+        remember(Departure(region: entry.id, store: store, isOfLeader: true), at: now)
+    }
 
     /// See `ReportReply.work`.
     func work(of stores: some Sequence<StoreID>) -> [StoreID: Int] {

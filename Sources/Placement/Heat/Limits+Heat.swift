@@ -22,6 +22,8 @@ extension Limits {
     package static let busyRegionsPerReport = 32
     /// The hot stores that get relief in one round.
     package static let hotStoresPerRound = 16
+    /// The changes of leaders that the planner remembers besides its own. Each round visits them.
+    package static let departuresRemembered = 16_384
 
     /// The period of `HeatReport`s and of the planner's rounds: half a `loadWindow`.
     package static let pausesPerHeatRound = 5
