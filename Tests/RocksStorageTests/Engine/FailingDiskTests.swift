@@ -52,8 +52,9 @@ private final class SmallDisk: Sendable {
         let disk = try #require(SmallDisk(megabytes: 64))
         let engine = try RocksEngine(
             path: disk.path + "/db", options: .small, creating: true, lease: disk)
+        // One batch stays in memory. With more, a late flush of RocksDB's own needs the room.
         for number in 1...40 as ClosedRange<UInt64> {
-            try engine.write(history.batch(number).batch, sync: false)
+            try engine.write(history.batch(number).batch, sync: number == 39)
         }
         try disk.fill(leaving: 0)
         #expect(try engine.lookAtDisk().space.isFull)
