@@ -12,7 +12,9 @@ extension ChangeFeed {
     package mutating func receive(
         _ outcome: Outcome, of step: FeedStep, for number: GroupNumber, in turn: inout Turn
     ) {
-        let refusal = if case .refused(let refusal) = outcome { refusal } else { Refusal.noLeader }
+        var refusal = if case .refused(let refusal) = outcome { refusal } else { Refusal.noLeader }
+        // Steps go to leaders. One that has stepped down while a step waited answers as a follower.
+        if case .replicaTooStale = refusal { refusal = .noLeader }
         switch (step, outcome) {
         case (.poll(let poll), _) where groups[number]?.poll != poll: break
         case (.poll, .feed(.news(let news))): beginRound(of: number, with: news, in: &turn)
