@@ -8,7 +8,6 @@ import argparse
 import contextlib
 import http.client
 import json
-import os
 import random
 import statistics
 import subprocess
@@ -19,11 +18,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "Sources/Python"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "Sources/Python"))
 
 import duckdb
 import martlet
-from nodes import PROGRAM, Node
+from harness import PROGRAM, SMALL, Node, patience
 from tables import spark_session, store
 
 ATTEMPTS = 3
@@ -68,22 +67,19 @@ class Bench:
     def __init__(self, folder, node, count):
         self.node, self.count, self.file = node, count, folder / "orders.json"
         self.file.write_text("".join(f"{line}\n" for line in rows(count)))
-        with martlet.Client(node.url, timeout=600) as db, self.file.open() as lines:
+        with martlet.Client(node.url, timeout=patience(600)) as db, self.file.open() as lines:
             store(db, ((f"orders/{number:019}", line[:-1]) for number, line in enumerate(lines)))
         # After a restart all rows are in tables, as in a store that has run for a while.
-        node.process.terminate()
-        node.process.wait()
+        node.stop()
         node.start()
         self.snapshot = martlet.snapshot(node.url)
         self.table = self.snapshot.table("orders", SCHEMA)
 
-    def node_seconds(self):
-        fields = Path(f"/proc/{self.node.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
     def request(self, target, body=None):
         """Discards the response, and returns its cursor."""
-        link = http.client.HTTPConnection(self.node.url.removeprefix("http://"), timeout=600)
+        link = http.client.HTTPConnection(
+            self.node.url.removeprefix("http://"), timeout=patience(600)
+        )
         with contextlib.closing(link):
             headers = {"Accept": ARROW, "Content-Type": "application/json"} if body else {}
             link.request("POST" if body else "GET", target, body and json.dumps(body), headers)
@@ -100,8 +96,7 @@ class Bench:
             body["cursor"] = cursor
 
     def per_row(self, clock, work):
-        """Returns a measurement in µs per row. It repeats the work until a clock that counts in
-        hundredths of a second is exact enough."""
+        """Returns a measurement in µs per row. It repeats the work for half a second."""
 
         def measure():
             before, rounds = clock(), 0
@@ -114,11 +109,11 @@ class Bench:
 
     def node_cpu(self):
         def cost(target):
-            return self.per_row(self.node_seconds, lambda: self.request(target))
+            return self.per_row(self.node.cpu_seconds, lambda: self.request(target))
 
         count, scan = cost("/v1/count?prefix=orders/"), cost("/v1/scan?prefix=orders/&stream=true")
         compare("node CPU, µs per row: aggregate / count", 2, cost(AGGREGATE), count)
-        arrow = self.per_row(self.node_seconds, self.read_arrow)
+        arrow = self.per_row(self.node.cpu_seconds, self.read_arrow)
         compare("node CPU, µs per row: 9 columns in Arrow / streamed scan", 0.5, arrow, scan)
 
     def duckdb(self):
@@ -129,7 +124,7 @@ class Bench:
         assert duck.sql(queries[0]).fetchall() == duck.sql(queries[1]).fetchall()
         for title, clock in [
             ("DuckDB", time.process_time),
-            ("DuckDB and the node", lambda: time.process_time() + self.node_seconds()),
+            ("DuckDB and the node", lambda: time.process_time() + self.node.cpu_seconds()),
         ]:
             ways = (self.per_row(clock, lambda q=q: duck.sql(q).fetchall()) for q in queries)
             compare(f"CPU of {title}, µs per row: Martlet / NDJSON file", 2, *ways)
@@ -191,15 +186,12 @@ def main():
     parser.add_argument("--only", choices=parts, action="append")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as name:
-        node = Node(Path(name) / "node", "--cache-size", "512MiB")
-        try:
+        with Node(Path(name) / "node", *SMALL, "--cache-size", "512MiB") as node:
             bench = Bench(Path(name), node, options.rows)
             print(f"{options.rows} rows of {bench.file.stat().st_size // options.rows} bytes\n")
             print("| comparison | medians | ratios | target |\n|---|---:|---:|---|")
             for part in options.only or parts:
                 getattr(bench, part)()
-        finally:
-            node.kill()
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from unittest import mock
 
 import martlet
 import pyarrow as pa
-from nodes import ROOT
+from harness import ROOT
 
 TYPES = {
     "id": ("int64", pa.int64()),

@@ -11,7 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import martlet
 import pytest
-from nodes import environment, leader, problem, refusing_address, split, until
+from harness import WAIT_SECONDS, environment, patience, refusing_address, until
+from harness.proxy import problem
 
 
 def add_one(tx):
@@ -22,7 +23,7 @@ def test_requests_share_a_connection_and_carry_the_authorization(proxy):
     db = martlet.Client(proxy.url, authorization="Bearer secret")
     for number in range(5):
         db.put("a", str(number))
-        assert db.with_timeout(5).get("missing") is None
+        assert db.with_timeout(WAIT_SECONDS).get("missing") is None
     assert proxy.connections == 1
     pickle.loads(pickle.dumps(db)).put("a", "copy")
     assert {headers["Authorization"] for headers, _ in proxy.writes} == {"Bearer secret"}
@@ -53,8 +54,8 @@ def test_a_write_that_reached_no_node_is_not_uncertain(start):
 
 def test_the_next_address_serves_if_one_refuses_or_hangs(db, start):
     hanging = start()
-    with refusing_address() as refusing, hanging.stopped():
-        client = martlet.Client([refusing, hanging.url, db.url], timeout=4)
+    with refusing_address() as refusing, hanging.frozen():
+        client = martlet.Client([refusing, hanging.url, db.url], timeout=patience(4))
         assert client.increment("n") == 1
 
 
@@ -89,7 +90,7 @@ def test_a_commit_is_repeated_unchanged_and_takes_effect_once(db, proxy):
 )
 def test_a_refusal_after_a_lost_response_leaves_the_outcome_unknown(db, proxy, refusal):
     proxy.steps = ["lose"] + [refusal] * 100
-    client = martlet.Client(proxy.url, timeout=1.5)
+    client = martlet.Client(proxy.url, timeout=patience(1.5))
     with pytest.raises(martlet.OutcomeUnknown) as caught:
         client.transact(add_one)
     error = pickle.loads(pickle.dumps(caught.value))
@@ -126,7 +127,7 @@ def test_a_failed_condition_is_known_after_a_lost_response(db, proxy):
 def test_a_lasting_refusal_has_its_exception(proxy, refusal, kind):
     proxy.steps = [refusal] * 100
     with pytest.raises(martlet.MartletError) as caught:
-        martlet.Client(proxy.url, timeout=1).put("a", "1")
+        martlet.Client(proxy.url, timeout=patience(1)).put("a", "1")
     assert type(caught.value) is kind
 
 
@@ -147,10 +148,10 @@ def test_tls_verifies_the_authority_and_the_name(start, tmp_path, monkeypatch):
 
 def test_each_transfer_takes_effect_once_while_nodes_are_killed(cluster):
     """The balances must equal those that follow from the acknowledged transfers."""
-    db = martlet.Client([node.url for node in cluster], timeout=120)
+    db = martlet.Client([node.url for node in cluster], timeout=WAIT_SECONDS)
     accounts = [f"account/{number}" for number in range(10)]
     db.txn(then=[martlet.Put(account, "0") for account in accounts])
-    split(cluster, "account/5")
+    cluster.split("account/5", "kv")
     done, has_ended = [], threading.Event()
 
     def teller(seed):
@@ -175,7 +176,7 @@ def test_each_transfer_takes_effect_once_while_nodes_are_killed(cluster):
     with ThreadPoolExecutor(4) as pool:
         tellers = [pool.submit(teller, seed) for seed in range(4)]
         try:
-            for choose in (lambda: leader(cluster), lambda: cluster[1], lambda: leader(cluster)):
+            for choose in (cluster.leader, lambda: cluster[1], cluster.leader):
                 proceed()
                 victim = choose()
                 victim.kill()

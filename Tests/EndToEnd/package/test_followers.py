@@ -4,7 +4,7 @@ import json
 import re
 import subprocess
 
-from nodes import call, leader, split, until
+from harness import until
 
 STALE = "consistency=stale&max_staleness_seconds=3600"
 
@@ -19,9 +19,7 @@ def curl(node, path, *words):
 
 def write(node, **values):
     puts = [{"op": "put", "key": key, "value": value} for key, value in values.items()]
-    status, text = call(node.url, "POST", "/v1/txn", {"then": puts})
-    assert status == 200, text
-    return json.loads(text)["version"]
+    return node.succeed("POST", "/v1/txn", {"then": puts})["version"]
 
 
 def scan(node, query):
@@ -42,7 +40,7 @@ def await_version(node, version):
 
 
 def test_the_last_of_three_nodes_serves_what_it_can_prove(cluster):
-    leading = leader(cluster)
+    leading = cluster.leader()
     last = next(node for node in cluster if node is not leading)
     first = write(leading, a="1", b="1")
     second = write(leading, a="2", c="2")
@@ -85,8 +83,8 @@ def test_the_last_of_three_nodes_serves_what_it_can_prove(cluster):
 
 
 def test_a_scan_of_two_regions_without_a_majority_shows_one_version(cluster):
-    split(cluster, "m")
-    last = next(node for node in cluster if node is not leader(cluster))
+    cluster.split("m", "kv")
+    last = next(node for node in cluster if node is not cluster.leader())
     write(last, a="1", z="1")
     write(last, a="2", z="2")
     lower = write(last, b="3")

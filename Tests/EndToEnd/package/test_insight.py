@@ -8,11 +8,14 @@ import select
 import subprocess
 
 import pytest
-from nodes import PROGRAM, call, free_port, split, until
+from harness import PROGRAM, WAIT_SECONDS, clean_environment, free_port, until
 
 
 def run(node, *words, status=0):
-    done = subprocess.run([PROGRAM, *words, "--url", node.url], capture_output=True, text=True)
+    command = [PROGRAM, *words, "--url", node.url]
+    done = subprocess.run(
+        command, capture_output=True, text=True, env=clean_environment(), timeout=WAIT_SECONDS
+    )
     assert done.returncode == status, done.stderr
     return done
 
@@ -48,34 +51,28 @@ def on_a_terminal(words, expected):
 
 
 def put(node, key, value, space="/v1"):
-    status, text = call(node.url, "PUT", f"{space}/entry", {"key": key, "value": value})
-    assert status == 200 or status == 201, text
-    return json.loads(text).get("version")
+    return node.succeed("PUT", f"{space}/entry", {"key": key, "value": value}).get("version")
 
 
 def sizes(node, *prefixes):
     body = {"space": "kv", "ranges": [{"prefix": prefix} for prefix in prefixes]}
-    status, text = call(node.url, "POST", "/v1/sizes", body)
-    assert status == 200, text
-    answer = json.loads(text)
+    answer = node.succeed("POST", "/v1/sizes", body)
     return [each["bytes"] for each in answer["sizes"]], answer.get("partial", False)
 
 
-def test_a_node_without_replicas_knows_the_load_and_sizes_of_all(start):
-    first = start("--replicas", "1")
-    second, third = start("--join", first.url), start("--join", first.url)
-    until(lambda: call(first.url, "PATCH", "/v1/stores/3", {"empty": True})[0] == 200, "emptying")
+def test_a_node_without_replicas_knows_the_load_and_sizes_of_all(new_cluster):
+    first, second, third = cluster = new_cluster(3, replicas=1)
+    until(lambda: first.send("PATCH", "/v1/stores/3", {"empty": True}).status == 200, "emptying")
     until(lambda: first.get("/v1/stores")["stores"][2].get("state") == "empty", "store 3 is empty")
-    assert call(first.url, "PATCH", "/v1/settings", {"balance": False})[0] == 200
-    nodes = [first, second]
-    split(nodes, "big/5")
+    assert first.send("PATCH", "/v1/settings", {"balance": False}).status == 200
+    cluster.split("big/5", "kv")
 
     def is_on_store(key, store):
         region = third.get(f"/v1/regions?space=kv&key={key}")["regions"][0]
         homes = [each["store_id"] for each in region["replicas"]]
         move = {"from_store_id": homes[0], "to_store_id": store}
         if homes != [store]:
-            call(third.url, "POST", f"/v1/regions/{region['region_id']}/move", move)
+            third.send("POST", f"/v1/regions/{region['region_id']}/move", move)
         return homes == [store] and region["region_id"]
 
     until(lambda: is_on_store("big/0", "1"), "the lower half is on store 1")
@@ -95,7 +92,7 @@ def test_a_node_without_replicas_knows_the_load_and_sizes_of_all(start):
     ]
 
     def is_hot(command, row):
-        call(third.url, "POST", "/v1/batch", {"ops": [{"op": "get", "key": "big/9"}] * 20})
+        third.send("POST", "/v1/batch", {"ops": [{"op": "get", "key": "big/9"}] * 20})
         return any(re.fullmatch(row, "\t".join(each)) for each in rows(third, *command))
 
     busy = r"([1-9][\d.]*)"
@@ -116,8 +113,7 @@ def test_sizes_are_known_after_a_restart_and_load_without_a_majority(start):
     for number in range(100):
         put(node, f"big/{number}", os.urandom(10_000).hex())
     put(node, "tiny/a", "v")
-    node.process.terminate()
-    node.process.wait()
+    node.stop()
     node.start()
     spaces = json.loads(run(node, "du", "--json").stdout)["spaces"]
     found = {(s["space"], f["prefix"]): f["bytes"] for s in spaces for f in s["folders"]}
@@ -128,10 +124,10 @@ def test_sizes_are_known_after_a_restart_and_load_without_a_majority(start):
 
     other = start("--join", node.url)
     until(lambda: node.get("/v1/stores")["stores"][1]["role"] != "learner", "store 2 votes")
-    until(lambda: call(other.url, "GET", "/v1/raw/kv/raw/a?consistency=stale")[0] == 200, "a copy")
+    until(lambda: other.send("GET", "/v1/raw/kv/raw/a?consistency=stale").status == 200, "a copy")
     node.kill()
     stale = "/v1/raw/kv/raw/a?consistency=stale&max_staleness_seconds=3600"
-    assert call(other.url, "GET", stale)[0] == 200
+    assert other.send("GET", stale).status == 200
     load = other.get("/v1/load")
     assert (load["keys"][0]["key"], load["missing_stores"]) == ("raw/a", ["1"])
 
@@ -141,13 +137,13 @@ def test_sizes_are_known_after_a_restart_and_load_without_a_majority(start):
     [{}, {"ranges": []}, {"ranges": [{}] * 201}, {"ranges": "a"}, {"ranges": [{"key": "a"}]}],
 )
 def test_a_wrong_question_about_sizes_is_explained(node, body):
-    status, text = call(node.url, "POST", "/v1/sizes", body)
-    assert status == 400 and "ranges" in json.loads(text)["detail"]
+    response = node.send("POST", "/v1/sizes", body)
+    assert response.status == 400 and "ranges" in response.json()["detail"]
 
 
 def test_history_lists_versions_with_their_values(node):
     first, second = put(node, "story", "one\ttwo"), put(node, "story", "x" * 5000)
-    assert call(node.url, "DELETE", "/v1/kv/story")[0] < 300
+    assert node.send("DELETE", "/v1/kv/story").status < 300
     listed = rows(node, "kv", "history", "story")
     assert [row[0] for row in listed[1:]] == [second, first]
     assert [row[2:] for row in listed] == [

@@ -5,7 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import martlet
 import pytest
-from nodes import problem, until
+from harness import patience, until
+from harness.proxy import problem
 
 
 def test_holders_follow_each_other_with_rising_tokens(db):
@@ -24,7 +25,7 @@ def test_holders_follow_each_other_with_rising_tokens(db):
 
 
 def test_a_lock_is_renewed_beyond_its_first_expiry(db):
-    with db.lock("lock", ttl=3) as lock:
+    with db.lock("lock", ttl=patience(3)) as lock:
         first = db.get("lock").expires_at.timestamp()
         with pytest.raises(martlet.LockTimeout), db.lock("lock", wait=first - time.time() + 0.5):
             pytest.fail("two holders")
@@ -34,7 +35,7 @@ def test_a_lock_is_renewed_beyond_its_first_expiry(db):
 
 
 def test_a_lost_lock_fences_its_holder_and_leaves_the_next_one_alone(db):
-    with pytest.raises(martlet.LockLost), db.lock("lock", ttl=3) as lock:
+    with pytest.raises(martlet.LockLost), db.lock("lock", ttl=patience(3)) as lock:
         db.put("lock", "another holder")
         assert not db.txn([lock.condition], [martlet.Put("report", "stale")])
         until(lambda: not lock.is_held, "the renewal notices the loss")
@@ -42,7 +43,10 @@ def test_a_lost_lock_fences_its_holder_and_leaves_the_next_one_alone(db):
 
 
 def test_a_holder_without_renewals_gives_up(proxy):
-    with pytest.raises(martlet.LockLost), martlet.Client(proxy.url).lock("lock", ttl=3) as lock:
+    with (
+        pytest.raises(martlet.LockLost),
+        martlet.Client(proxy.url).lock("lock", ttl=patience(3)) as lock,
+    ):
         proxy.steps = [problem(503, "no_leader", "same_request")] * 1000
         lock.run(["sleep", "600"])
         pytest.fail("the command has ended by itself")
@@ -54,7 +58,10 @@ def test_a_success_that_arrives_after_the_expiry_is_no_lock(db, proxy):
 
     taken = martlet.Put("lock", "another holder")
     proxy.steps = [pass_on]
-    with pytest.raises(martlet.LockTimeout), martlet.Client(proxy.url).lock("lock", ttl=1, wait=0):
+    with (
+        pytest.raises(martlet.LockTimeout),
+        martlet.Client(proxy.url).lock("lock", ttl=patience(1), wait=0),
+    ):
         pytest.fail("two holders")
 
 

@@ -15,8 +15,8 @@ import polars as pl
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
+from harness import SMALL, WAIT_SECONDS, Node, patience, until
 from martlet._analytics import snapshot
-from nodes import Node, leader, split, until
 from tables import (
     SCHEMA,
     VALUES,
@@ -39,7 +39,11 @@ TYPES[pa.decimal128(15, 2)] = "decimal(15,2)"
 def spark(tmp_path_factory):
     with spark_session("local-cluster[2,1,1024]", tmp_path_factory.mktemp("spark")) as session:
         status = session.sparkContext._jsc.sc().statusTracker()
-        until(lambda: len(status.getExecutorInfos()) == 3, "two executors join the driver", 300)
+        until(
+            lambda: len(status.getExecutorInfos()) == 3,
+            "two executors join the driver",
+            patience(300),
+        )
         yield session
 
 
@@ -47,8 +51,7 @@ def spark(tmp_path_factory):
 def tpch(tmp_path_factory):
     """The tables by name, and the pairs of query and answer."""
     data = Path(os.environ["TPCH_DATA"])
-    node = Node(tmp_path_factory.mktemp("tpch") / "node")
-    try:
+    with Node(tmp_path_factory.mktemp("tpch"), *SMALL) as node:
         db = martlet.Client(node.url)
         names = [path.stem for path in data.glob("*.parquet")]
         for name in names:
@@ -59,8 +62,6 @@ def tpch(tmp_path_factory):
         with martlet.snapshot(node.url) as shot:
             tables = {name: shot.table(f"s/{name}") for name in names}
             yield tables, json.loads((data / "queries.json").read_text())
-    finally:
-        node.kill()
 
 
 def check_answer(rows, answer):
@@ -112,7 +113,7 @@ def test_random_conditions_with_and_without_pushdown_in_spark(db, spark):
 
 
 def test_the_sum_of_a_bank_is_exact_during_transfers_splits_and_a_failure(cluster, spark):
-    db = martlet.Client([node.url for node in cluster], timeout=120)
+    db = martlet.Client([node.url for node in cluster], timeout=WAIT_SECONDS)
     accounts = [f"bank/{number:04}" for number in range(4000)]
     store(db, ((account, '{"balance":100.10}') for account in accounts))
     done, has_ended = [], threading.Event()
@@ -138,11 +139,11 @@ def test_the_sum_of_a_bank_is_exact_during_transfers_splits_and_a_failure(cluste
             yield bank.polars().select(pl.sum("balance")).collect().item()
             changing.result()
 
-    changes = [lambda key=key: split(cluster, key) for key in accounts[700::1000]]
+    changes = [lambda key=key: cluster.split(key, "kv") for key in accounts[700::1000]]
     with ThreadPoolExecutor(3) as pool:
         tellers = [pool.submit(teller, random.Random(seed)) for seed in range(2)]
         try:
-            for change in [*changes, lambda: leader(cluster).kill()]:
+            for change in [*changes, lambda: cluster.leader().kill()]:
                 assert list(sums(change)) == [Decimal("400400.00")] * 3
         finally:
             has_ended.set()
@@ -159,7 +160,7 @@ def test_a_snapshot_outlives_the_hold_of_its_first_read(start, monkeypatch):
         patch.setenv("FAKETIME", f"+0 x{speed}")
         node = start()
     monkeypatch.setattr(snapshot, "RENEWAL_SECONDS", snapshot.RENEWAL_SECONDS / speed)
-    db = martlet.Client(node.url, timeout=120)
+    db = martlet.Client(node.url, timeout=WAIT_SECONDS)
     old, new, _ = (db.put("s/t/1", f'{{"v":{number}}}') for number in range(3))
     with martlet.snapshot(db, at=new) as kept:
         table = kept.table("s/t", {"v": "int64"})
@@ -171,7 +172,7 @@ def test_a_snapshot_outlives_the_hold_of_its_first_read(start, monkeypatch):
             db.increment("clock")
             return int(node.get("/v1/settings").get("oldest_version", 0)) > old
 
-        until(has_expired, "the closed snapshot expires", 300, pause=0.5)
+        until(has_expired, "the closed snapshot expires", patience(300), pause=0.5)
         with pytest.raises(martlet.SnapshotExpired):
             expired.to_table()
         assert table.to_table().to_pylist() == [{"v": 1}]

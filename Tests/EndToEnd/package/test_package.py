@@ -8,8 +8,8 @@ import venv
 import zipfile
 
 import pytest
-from nodes import ROOT
-from pages import check_examples
+from harness import ROOT
+from harness.pages import check_examples
 
 PIP = [sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check"]
 # The build backend is installed with the tools of the tests, so nothing is downloaded.

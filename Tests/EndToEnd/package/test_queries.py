@@ -1,13 +1,11 @@
 """/v1/query, /v1/ranges and `martlet kv query`, as clients without the package use them."""
 
-import contextlib
 import http.client
 import json
 import random
 import re
 import subprocess
 import threading
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 from urllib.parse import urlencode
@@ -16,8 +14,8 @@ import duckdb
 import martlet
 import pyarrow as pa
 import pytest
-from nodes import PROGRAM, Node, call, environment, leader, split, until
-from pages import blocks
+from harness import PROGRAM, SMALL, WAIT_SECONDS, Node, clean_environment, send, until
+from harness.pages import blocks
 from tables import (
     SCHEMA,
     VALUES,
@@ -36,24 +34,23 @@ N = [{"name": "n", "type": "int64"}]
 
 
 def post(url, status=200, **body):
-    found, text = call(url, "POST", "/v1/query", body)
-    assert found == status, text
-    return json.loads(text, parse_float=Decimal)
+    response = send(url, "POST", "/v1/query", body)
+    assert response.status == status, response
+    return response.json(parse_float=Decimal)
 
 
 def arrow(url, **body):
-    headers = {"Content-Type": "application/json", "Accept": ARROW}
-    request = urllib.request.Request(f"{url}/v1/query", json.dumps(body).encode(), headers)
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
-        table = pa.ipc.open_stream(response.read()).read_all()
+    response = send(url, "POST", "/v1/query", body, {"Accept": ARROW})
+    assert response.status == 200, response
+    table = pa.ipc.open_stream(response.body).read_all()
     table.validate(full=True)
     return table
 
 
 def stream(url, **parameters):
-    status, text = call(url, "GET", f"/v1/query?{urlencode(parameters, doseq=True)}")
-    assert status == 200, text
-    return [json.loads(line) for line in text.splitlines()]
+    response = send(url, "GET", f"/v1/query?{urlencode(parameters, doseq=True)}")
+    assert response.status == 200, response
+    return [json.loads(line) for line in response.body.splitlines()]
 
 
 def as_member(condition):
@@ -66,13 +63,13 @@ def as_member(condition):
     return {"column": name, "op": op, "value": text(rest[0]) if rest else None}
 
 
-def test_random_aggregates_over_regions_equal_those_of_duckdb(start):
-    node = start()
+def test_random_aggregates_over_regions_equal_those_of_duckdb(new_cluster):
+    (node,) = cluster = new_cluster(1)
     offline = {"autoinstall_known_extensions": False}
     with martlet.Client(node.url) as db, duckdb.connect(config=offline) as duck:
         duck.from_arrow(store_random_rows(db, 300)).create("copy")
         for number in (40, 41, 200):
-            split([node], f"s/t/{number:019}")
+            cluster.split(f"s/t/{number:019}", "kv")
         for seed in range(100):
             chance = random.Random(seed)
             where = [random_condition(chance, ORDERED) for _ in range(chance.randint(0, 2))]
@@ -97,24 +94,23 @@ def test_random_aggregates_over_regions_equal_those_of_duckdb(start):
 def test_rows_in_json_can_be_stored_again(node, db):
     expected = store_random_rows(db, 200)
     columns = ",".join(f"{name}:{kind}" for name, kind in SCHEMA.items())
-    status, text = call(node.url, "GET", f"/v1/query?prefix=s/t/&columns={columns}")
-    store(db, ((f"copy/{number:03}", line) for number, line in enumerate(text.splitlines())))
+    response = node.send("GET", f"/v1/query?prefix=s/t/&columns={columns}")
+    store(
+        db, ((f"copy/{number:03}", line) for number, line in enumerate(response.text.splitlines()))
+    )
     found = arrow(node.url, prefix="copy/", columns=COLUMNS)
-    assert (status, comparable(found)) == (200, comparable(expected))
+    assert (response.status, comparable(found)) == (200, comparable(expected))
 
 
 @pytest.fixture(scope="module")
 def long_node(tmp_path_factory):
     """60,000 deleted keys, more than one step passes, and then ten rows."""
-    node = Node(tmp_path_factory.mktemp("long") / "node")
-    try:
-        with martlet.Client(node.url, timeout=120) as db:
+    with Node(tmp_path_factory.mktemp("long"), *SMALL) as node:
+        with martlet.Client(node.url, timeout=WAIT_SECONDS) as db:
             for first in range(0, 60_000, 5_000):
                 db.txn(then=[martlet.Delete(f"t/a{n:05}") for n in range(first, first + 5_000)])
             store(db, ((f"t/b{number}", f'{{"n":{number}}}') for number in range(10)))
         yield node
-    finally:
-        node.kill()
 
 
 def test_a_step_ends_within_deleted_keys(long_node):
@@ -139,25 +135,25 @@ def test_a_late_error_aborts_a_stream_and_an_early_one_has_a_status(long_node):
         store(db, [("u/b", '{"n":0}')])
     with pytest.raises(http.client.IncompleteRead):
         stream(long_node.url, prefix="u/", columns="n:text")
-    status, text = call(long_node.url, "GET", "/v1/query?prefix=t/b&columns=n:text")
-    assert (status, json.loads(text)["key"]) == (422, "t/b0")
-    assert call(long_node.url, "HEAD", "/v1/query?prefix=t/b&columns=n:text") == (200, "")
+    response = long_node.send("GET", "/v1/query?prefix=t/b&columns=n:text")
+    assert (response.status, response.json()["key"]) == (422, "t/b0")
+    assert long_node.send("HEAD", "/v1/query?prefix=t/b&columns=n:text").status == 200
 
 
-def test_the_examples_of_the_manual(node):
+def test_the_examples_of_the_manual(node, programs):
     (block,) = blocks("queries.md", "console")
     lines = block.replace("http://127.0.0.1:7171", node.url).splitlines()
     script = "\n".join(line[2:] for line in lines if line.startswith("$ "))
-    variables = environment(node.url) | {"no_proxy": "*"}
-    variables["PATH"] = f"{PROGRAM.parent}:{variables['PATH']}"
-    done = subprocess.run(["bash", "-ec", script], env=variables, capture_output=True, timeout=60)
-    printed = re.sub(r'"version":"\d+"', '"version":"…"', done.stdout.decode())
+    programs.variables["no_proxy"] = "*"
+    printed = re.sub(r'"version":"\d+"', '"version":"…"', programs.run("bash", "-ec", script).text)
     assert printed.splitlines() == [line for line in lines if not line.startswith("$ ")]
 
 
 def command(node, *arguments):
     words = [PROGRAM, "kv", "query", "--url", node.url, *arguments]
-    done = subprocess.run(words, capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        words, env=clean_environment(), capture_output=True, text=True, timeout=WAIT_SECONDS
+    )
     return done.returncode, done.stdout or done.stderr
 
 
@@ -190,30 +186,26 @@ def test_slow_queries_are_limited_and_leave_threads_to_other_reads(start):
     with ThreadPoolExecutor(33) as pool:
         try:
             # The first two steps keep both places of long reads.
-            assert call(node.url, "PUT", point, {"actions": "2*pause->off"})[0] == 200
-            queries = [pool.submit(call, node.url, "POST", "/v1/query", body) for _ in range(33)]
+            assert node.send("PUT", point, {"actions": "2*pause->off"}).status == 200
+            queries = [pool.submit(node.send, "POST", "/v1/query", body) for _ in range(33)]
             until(lambda: node.get(point)["hits"] >= 2, "two steps have stopped")
             until(lambda: any(each.done() for each in queries), "a query is refused")
             assert db.count("k") == 1
-            assert [each.result()[0] for each in queries if each.done()] == [429]
+            assert [each.result().status for each in queries if each.done()] == [429]
         finally:
-            call(node.url, "DELETE", point)
-    assert sorted(each.result()[0] for each in queries) == [200] * 32 + [429]
+            node.send("DELETE", point)
+    assert sorted(each.result().status for each in queries) == [200] * 32 + [429]
     post(node.url, **body)
 
 
 def test_queries_and_ranges_need_the_right_to_read_their_keys(start):
     node = start()
-    admin = json.loads(call(node.url, "PUT", "/v1/tokens/admin", {"role": "admin"})[1])["secret"]
+    admin = node.succeed("PUT", "/v1/tokens/admin", {"role": "admin"})["secret"]
     rights = [{"space": "kv", "prefix": "r/", "read": True}]
     rights.append({"space": "kv", "prefix": "w/", "write": True})
 
     def status(method, path, body=None, secret=""):
-        headers = {"Content-Type": "application/json"} if body else {}
-        headers |= {"Authorization": f"Bearer {secret}"} if secret else {}
-        with contextlib.closing(http.client.HTTPConnection(node.url[7:], timeout=60)) as link:
-            link.request(method, path, body and json.dumps(body), headers)
-            return link.getresponse().status
+        return send(node.url, method, path, body, secret=secret).status
 
     assert status("GET", "/v1/ranges?prefix=r/") == 401
     assert status("PUT", "/v1/tokens/anonymous", {"rights": rights}, admin) == 201
@@ -247,18 +239,17 @@ def test_ranges_cover_a_prefix_in_equal_parts(node, db, shape):
     assert parts_of(node, db, "empty", 5) == [0]
 
 
-def test_ranges_weigh_tables_memtables_and_regions_alike(start):
-    node = start()
-    db, chance = martlet.Client(node.url, timeout=120), random.Random(1)
+def test_ranges_weigh_tables_memtables_and_regions_alike(new_cluster):
+    (node,) = cluster = new_cluster(1)
+    db, chance = martlet.Client(node.url, timeout=WAIT_SECONDS), random.Random(1)
 
     def fill(numbers):
         store(db, ((f"t/{n:04}", chance.randbytes(500).hex() + " " * 3000) for n in numbers))
 
     fill(range(2000))
-    split([node], "t/1000")
+    cluster.split("t/1000", "kv")
     # A node that stops writes its memtables into tables.
-    node.process.terminate()
-    node.process.wait()
+    node.stop()
     node.start()
     fill(range(2000, 4000))
     sizes = parts_of(node, db, "t", 8)
@@ -267,7 +258,7 @@ def test_ranges_weigh_tables_memtables_and_regions_alike(start):
 
 
 def test_the_sum_of_a_bank_is_exact_on_every_node_during_transfers_splits_and_a_failure(cluster):
-    db = martlet.Client([node.url for node in cluster], timeout=120)
+    db = martlet.Client([node.url for node in cluster], timeout=WAIT_SECONDS)
     accounts = [f"bank/{number:03}" for number in range(400)]
     store(db, ((account, '{"n":100}') for account in accounts))
     done, has_ended = [], threading.Event()
@@ -282,12 +273,12 @@ def test_the_sum_of_a_bank_is_exact_on_every_node_during_transfers_splits_and_a_
 
     def is_exact(node):
         target = "/v1/query?prefix=bank/&columns=n:int64&aggregates=count,sum.n"
-        status, total = call(node.url, "GET", target)
-        assert status == 503 or json.loads(total) == {"count": 400, "sum_n": 40_000}
-        return status == 200
+        total = node.send("GET", target)
+        assert total.status == 503 or total.json() == {"count": 400, "sum_n": 40_000}
+        return total.status == 200
 
     def sum_during_split(key):
-        splitting, goal = pool.submit(split, cluster, key), len(done) + 10
+        splitting, goal = pool.submit(cluster.split, key, "kv"), len(done) + 10
         until(
             lambda: all(map(is_exact, cluster)) and splitting.done() and len(done) > goal,
             "the region has split, and transfers have followed",
@@ -299,7 +290,7 @@ def test_the_sum_of_a_bank_is_exact_on_every_node_during_transfers_splits_and_a_
         try:
             for key in accounts[70::100]:
                 sum_during_split(key)
-            first = leader(cluster)
+            first = cluster.leader()
             first.kill()
             others = [node for node in cluster if node is not first]
             until(lambda: all(map(is_exact, others)), "the other nodes answer")

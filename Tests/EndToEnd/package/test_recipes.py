@@ -8,8 +8,8 @@ import subprocess
 
 import martlet
 import pytest
-from nodes import environment, refusing_address, until
-from pages import blocks
+from harness import WAIT_SECONDS, environment, patience, refusing_address, until
+from harness.pages import blocks
 
 
 class Recipes:
@@ -40,7 +40,7 @@ class Recipes:
 
     def run(self, *words):
         process = self.start(*words)
-        return process.wait(120), process.text()
+        return process.wait(WAIT_SECONDS), process.text()
 
     def is_running(self):
         """Whether a process of CHILD is alive: they hold the lock of a file."""
@@ -52,7 +52,7 @@ class Recipes:
         return False
 
 
-CHILD = "flock alive sleep 100 & wait"
+CHILD = "flock alive sleep 1000 & wait"
 
 
 @pytest.fixture
@@ -85,7 +85,7 @@ def test_transfers_at_the_same_time_move_what_they_report(db, recipes):
     db.txn(then=[martlet.Put("account/a", "20"), martlet.Put("account/b", "20")])
     orders = [("a", "b", "7"), ("b", "a", "5")] * 6
     started = [recipes.start("python3", "transfer.py", *order) for order in orders]
-    has_moved = [process.wait(120) == 0 for process in started]
+    has_moved = [process.wait(WAIT_SECONDS) == 0 for process in started]
     change = 5 * sum(has_moved[1::2]) - 7 * sum(has_moved[::2])
     assert sum(has_moved) >= 6 and abs(change) <= 20
     assert state(db) == {"account/a": str(20 + change), "account/b": str(20 - change)}
@@ -111,7 +111,7 @@ def test_no_transfer_creates_or_takes_money(db, recipes, order):
 def test_a_lock_has_one_holder(db, recipes):
     step = "echo $TOKEN >> tokens; sleep 0.05; echo $TOKEN >> tokens"
     started = [recipes.start("python3", "lock.py", "a", "sh", "-c", step) for _ in range(6)]
-    assert [process.wait(120) for process in started] == [0] * 6
+    assert [process.wait(WAIT_SECONDS) for process in started] == [0] * 6
     tokens = [int(line) for line in (recipes.folder / "tokens").read_text().split()]
     assert tokens == sorted(tokens) and len(set(tokens)) == 6
     assert state(db) == {}
@@ -119,26 +119,28 @@ def test_a_lock_has_one_holder(db, recipes):
 
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGTERM, signal.SIGSTOP, "deleted"])
 def test_no_child_of_the_command_survives_its_lock(db, recipes, fault):
-    recipes.change("lock.py", "ttl=30", "ttl=3")
+    recipes.change("lock.py", "ttl=30", f"ttl={patience(3)}")
     holder = recipes.start("python3", "lock.py", "a", "sh", "-c", CHILD)
     until(recipes.is_running, "the command runs")
     if fault == "deleted":
         db.delete("lock/a")
-        assert holder.wait(60) == 1
+        assert holder.wait(WAIT_SECONDS) == 1
     else:
         holder.send_signal(fault)
         until(lambda: db.get("lock/a") is None, "the lock expires")
-    until(lambda: not recipes.is_running(), "the command has ended", seconds=10)
+    until(lambda: not recipes.is_running(), "the command has ended")
 
 
 def test_no_child_of_a_finished_command_survives_its_lock(recipes):
-    command = "flock alive sh -c 'touch begun; sleep 100' & until [ -e begun ]; do sleep 0.01; done"
+    command = (
+        "flock alive sh -c 'touch begun; sleep 1000' & until [ -e begun ]; do sleep 0.01; done"
+    )
     assert recipes.run("python3", "lock.py", "a", "sh", "-c", command) == (0, "")
-    until(lambda: not recipes.is_running(), "the child has ended", seconds=10)
+    until(lambda: not recipes.is_running(), "the child has ended")
 
 
 def test_a_failed_leader_is_replaced(recipes):
-    recipes.change("leader.sh", ":10}", ":3}")
+    recipes.change("leader.sh", ":10}", f":{patience(3)}}}")
     recipes.change("leader.sh", "sleep 2", "sleep 0.2")
     first = recipes.start("sh", "leader.sh")
     until(lambda: first.text() == "leader\n", "the first one leads")
@@ -152,7 +154,7 @@ def test_a_failed_leader_is_replaced(recipes):
 def test_each_job_is_done_once_by_one_of_many_workers(db, recipes):
     db.txn(then=[martlet.Put(f"job/{number}", f"{number}\n") for number in range(30)])
     workers = [recipes.start("python3", "worker.py", "cat") for _ in range(4)]
-    assert [worker.wait(120) for worker in workers] == [0] * 4
+    assert [worker.wait(WAIT_SECONDS) for worker in workers] == [0] * 4
     done = "".join(worker.text() for worker in workers).split()
     assert (sorted(map(int, done)), state(db)) == (list(range(30)), {})
 
@@ -172,7 +174,7 @@ def test_a_job_that_is_replaced_while_it_runs_is_not_lost(db, recipes):
 
 
 def test_a_job_of_a_failed_worker_is_done_by_another(db, recipes):
-    recipes.change("worker.py", "ttl=60", "ttl=3")
+    recipes.change("worker.py", "ttl=60", f"ttl={patience(3)}")
     db.put("job/1", "work")
     first = recipes.start("python3", "worker.py", "sh", "-c", CHILD)
     until(recipes.is_running, "the job runs")

@@ -5,7 +5,7 @@ import json
 import martlet
 import martlet.spark
 import pytest
-from pages import blocks
+from harness.pages import blocks
 from tables import SCHEMA, comparable, describe, spark_session, store, store_random_rows
 
 

@@ -14,11 +14,11 @@ import martlet
 import pyarrow as pa
 import pyarrow.dataset as ds
 import pytest
+from harness import until
 from martlet._analytics import node_source, snapshot
 from martlet._analytics.changes import changes, newest_change
 from martlet._analytics.row_writer import RowWriter
 from martlet._analytics.values import arrays_of
-from nodes import call, leader, split, until
 from tables import SCHEMA, comparable, describe, store, store_random_rows
 
 EXACT = {
@@ -180,13 +180,13 @@ def test_a_mistake_in_a_query_is_an_error_at_once(db, options):
 
 def test_a_read_survives_splits_writes_and_the_loss_of_its_node(cluster, monkeypatch):
     monkeypatch.setattr(node_source, "PAGE_ROWS_MAX", 10)
-    first = leader(cluster)
+    first = cluster.leader()
     db = martlet.Client([first.url, *(node.url for node in cluster if node is not first)])
     store(db, ((f"s/t/{number:02}", f'{{"v":{number}}}') for number in range(100)))
     shot = martlet.snapshot(db.url)
     batches = shot.table("s/t", {"v": "int64"}).to_batches()
     found = [next(batches)]
-    split(cluster, "s/t/55")
+    cluster.split("s/t/55", "kv")
     db.delete_range("s/t/")
     first.kill()
     assert pa.Table.from_batches([*found, *batches])["v"].to_pylist() == list(range(100))
@@ -218,7 +218,7 @@ def test_a_token_for_the_rows_is_enough_to_read_a_table(start):
     martlet.Client(node.url).put("s/t/1", '{"v":1}')
     rights = [{"space": "kv", "prefix": "s/t/", "read": True}]
     for name, terms in ("anonymous", {"rights": rights}), ("admin", {"role": "admin"}):
-        assert call(node.url, "PUT", f"/v1/tokens/{name}", terms)[0] == 201
+        assert node.send("PUT", f"/v1/tokens/{name}", terms).status == 201
     with martlet.snapshot(node.url) as shot:
         assert shot.table("s/t", {"v": "int64"}).to_table().to_pylist() == [{"v": 1}]
         with pytest.raises(martlet.AccessDenied, match=".tables"):

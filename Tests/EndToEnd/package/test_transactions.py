@@ -4,6 +4,7 @@ import random
 
 import martlet
 import pytest
+from harness import patience
 
 
 @pytest.mark.parametrize("seed", range(20))
@@ -62,7 +63,7 @@ def test_conflicts_end_at_the_timeout(db):
         tx.put("a", "never")
 
     with pytest.raises(martlet.Conflict) as caught:
-        db.with_timeout(1.5).transact(always_late)
+        db.with_timeout(patience(1.5)).transact(always_late)
     assert caught.value.problem["conflicts"][0]["key"] == "a"
     assert db.get("a").text != "never"
 

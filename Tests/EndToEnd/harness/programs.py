@@ -6,9 +6,8 @@ import os
 import signal
 import subprocess
 
-from nodes import PROGRAM, environment, until
-
-WAIT_SECONDS = 60
+from .settings import PROGRAM, WAIT_SECONDS, environment
+from .waiting import until
 
 
 class Running:
@@ -57,7 +56,7 @@ class Running:
             assert result or not has_ended, f"no {what}: {self.text[-2000:]}{self.messages}"
             return result
 
-        return until(holds, what, WAIT_SECONDS)
+        return until(holds, what)
 
     def kill(self):
         # A process that has been reaped may have left its number to another group.
@@ -80,9 +79,8 @@ class Programs:
 
     def environment(self):
         variables = environment(self.url)
-        own = {"MARTLET_URL": self.url, "PATH": f"{self.folder / 'bin'}:{variables['PATH']}"}
-        others = {name: value for name, value in variables.items() if "MARTLET_" not in name}
-        return others | own | self.variables
+        variables["PATH"] = f"{self.folder / 'bin'}:{variables['PATH']}"
+        return variables | self.variables
 
     def start(self, *words):
         stem = self.folder / f"program{len(self.started)}"

@@ -4,7 +4,7 @@ import re
 import subprocess
 import sys
 
-from nodes import ROOT, environment
+from .settings import ROOT, environment, patience
 
 
 def blocks(page, *languages):
@@ -23,7 +23,7 @@ def check_examples(page, url, folder, python=sys.executable, env=None):
         env=environment(url) if env is None else env,
         capture_output=True,
         text=True,
-        timeout=300,
+        timeout=patience(300),
     )
     assert done.returncode == 0, done.stderr
     assert done.stdout == "".join(blocks(page, "text")) != ""

@@ -1,0 +1,74 @@
+"""The fixtures that all suites share. The logs of the nodes stay in pytest's temporary folders."""
+
+import contextlib
+import itertools
+
+import pytest
+from harness import SMALL, WAIT_SECONDS, Cluster, Failure, Node, Programs, require_program
+
+
+def pytest_configure():
+    try:
+        require_program()
+    except Failure as failure:
+        raise pytest.UsageError(str(failure)) from None
+
+
+@pytest.fixture(autouse=True)
+def no_credentials(monkeypatch):
+    for name in ("MARTLET_TLS_CA", "MARTLET_TOKEN_FILE"):
+        monkeypatch.delenv(name, raising=False)
+
+
+@pytest.fixture
+def start(tmp_path):
+    """A function that starts one small node with the given options."""
+    numbers = itertools.count(1)
+    with contextlib.ExitStack() as nodes:
+        yield lambda *options: nodes.enter_context(
+            Node(tmp_path / f"node{next(numbers)}", *SMALL, *options)
+        )
+
+
+@pytest.fixture
+def new_cluster(tmp_path):
+    """A function that starts a cluster. It takes the arguments of `Cluster`."""
+    numbers = itertools.count(1)
+    with contextlib.ExitStack() as clusters:
+        yield lambda stores, **settings: clusters.enter_context(
+            Cluster(stores, folder=tmp_path / f"cluster{next(numbers)}", **settings)
+        )
+
+
+@pytest.fixture
+def cluster(new_cluster):
+    """Three voters."""
+    return new_cluster(3)
+
+
+@pytest.fixture(scope="session")
+def shared_node(tmp_path_factory):
+    with Node(tmp_path_factory.mktemp("shared"), *SMALL) as node:
+        yield node
+
+
+@pytest.fixture
+def node(shared_node):
+    """The shared node, without versioned keys."""
+    shared_node.succeed("POST", "/v1/delete-range", {"all": True})
+    return shared_node
+
+
+@pytest.fixture
+def db(node):
+    """A client of the Python package for `node`."""
+    import martlet
+
+    with martlet.Client(node.url, timeout=WAIT_SECONDS) as client:
+        yield client
+
+
+@pytest.fixture
+def programs(node, tmp_path):
+    with contextlib.closing(Programs(tmp_path, node.url)) as started:
+        yield started

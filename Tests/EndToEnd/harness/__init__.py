@@ -1,0 +1,35 @@
+"""Starts real nodes on loopback for tests and benchmarks. It needs only the standard library.
+
+    with Cluster(stores=4, replicas=3, tokens=True) as cluster:
+        cluster.split("m", "kv")
+        cluster[3].succeed("PUT", "/v1/kv/a", b"1")
+
+MARTLET_PROGRAM names the program, and MARTLET_PATIENCE multiplies every wait and timeout.
+"""
+
+from .client import Client, Response, encode, send, target
+from .cluster import Cluster
+from .node import SMALL, Node
+from .ports import free_port, refusing_address
+from .programs import Programs
+from .regions import is_system, voters
+from .settings import (
+    MIB,
+    PROGRAM,
+    ROOT,
+    WAIT_SECONDS,
+    Failure,
+    clean_environment,
+    environment,
+    patience,
+    require,
+    require_program,
+)
+from .waiting import until
+
+__all__ = [
+    "MIB", "PROGRAM", "ROOT", "SMALL", "WAIT_SECONDS", "Client", "Cluster", "Failure", "Node",
+    "Programs", "Response", "clean_environment", "encode", "environment", "free_port", "is_system",
+    "patience", "refusing_address", "require", "require_program", "send", "target", "until",
+    "voters",
+]  # fmt: skip

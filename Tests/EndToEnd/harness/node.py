@@ -1,0 +1,173 @@
+"""One process of `martlet serve`: its start, its failures, its requests and its metrics."""
+
+import contextlib
+import http.client
+import os
+import re
+import shutil
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+from .client import Client
+from .ports import free_port
+from .settings import PROGRAM, WAIT_SECONDS, Failure, clean_environment, require, require_program
+from .waiting import until
+
+# The options of a node that shares its machine with many others. Later options override them.
+SMALL = ("--cores", "1", "--cache-size", "64MiB")
+
+
+class Node:
+    """Keeps its address, its `data` and its `log` through restarts. `with` starts and closes it."""
+
+    def __init__(self, folder, *options, program=PROGRAM, port=None):
+        self.folder = Path(folder)
+        self.folder.mkdir(parents=True, exist_ok=True)
+        self.name = self.folder.name
+        self.data = self.folder / "data"
+        self.log = self.folder / "log"
+        self.port = port or free_port()
+        self.url = f"{'https' if '--tls-cert' in options else 'http'}://127.0.0.1:{self.port}"
+        self.program = program
+        self.options = list(options)
+        self.variables = {}
+        self.process = None
+        # The token of the requests that tests send through this object.
+        self.secret = None
+        # The id of its store, once a cluster has admitted it.
+        self.id = None
+        # Whether the clients of a cluster send requests to it.
+        self.is_serving = False
+
+    def __repr__(self):
+        return self.name
+
+    def __enter__(self):
+        try:
+            self.start()
+        except BaseException:
+            self.kill()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
+    # The process
+
+    def command(self):
+        address = f"127.0.0.1:{self.port}"
+        return [self.program, "serve", "--data-dir", self.data, "--listen", address, *self.options]
+
+    def launch(self):
+        """Starts the process, and does not wait for it."""
+        require_program(self.program)
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen(
+                self.command(),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=clean_environment() | self.variables,
+            )
+
+    def start(self):
+        """Returns when the node accepts connections. It may still lack a leader."""
+        earlier = self.log.stat().st_size if self.log.exists() else 0
+
+        def has_started():
+            self.require_running()
+            return b'"event":"ready"' in self.log.read_bytes()[earlier:]
+
+        self.launch()
+        until(has_started, f"the start of {self}")
+        self.is_serving = True
+
+    def stop(self, how=signal.SIGTERM):
+        self.is_serving = False
+        if self.process:
+            process, self.process = self.process, None
+            process.send_signal(how)
+            try:
+                status = process.wait(WAIT_SECONDS)
+            finally:
+                process.kill()
+            require(how == signal.SIGKILL or status == 0, f"{self} stopped with {status}")
+
+    def kill(self):
+        self.stop(signal.SIGKILL)
+
+    def close(self):
+        """Ends the node and deletes its data. Fails if it has ended by itself."""
+        try:
+            # The end of a node explains more than the broken connection that follows from it.
+            self.require_running()
+        finally:
+            self.kill()
+            shutil.rmtree(self.data, ignore_errors=True)
+
+    def freeze(self):
+        self.is_serving = False
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitpid(self.process.pid, os.WUNTRACED)
+
+    def thaw(self):
+        self.process.send_signal(signal.SIGCONT)
+
+    @contextlib.contextmanager
+    def frozen(self):
+        self.freeze()
+        try:
+            yield
+        finally:
+            self.thaw()
+            self.is_serving = True
+
+    def require_running(self):
+        if self.process and (status := self.process.poll()) is not None:
+            tail = self.log.read_text(errors="replace")[-3000:]
+            raise Failure(f"{self} ended with status {status}:\n{tail}")
+
+    # Requests
+
+    def connect(self, **options):
+        return Client(self.url, self.secret, **options)
+
+    def send(self, method, path, body=None, headers=None):
+        with self.connect() as client:
+            return client.send(method, path, body, headers)
+
+    def succeed(self, method, path, body=None, headers=None):
+        with self.connect() as client:
+            return client.succeed(method, path, body, headers)
+
+    def get(self, path):
+        return self.succeed("GET", path)
+
+    def is_ready(self):
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            return self.send("GET", "/readyz").status == 200
+        return False
+
+    # Measurements
+
+    def metric(self, name, labels="", is_optional=False):
+        """The sum of the series whose labels contain the given text."""
+        series = re.findall(rf"(?m)^{name}(\{{.*\}})? (\S+)$", self.send("GET", "/metrics").text)
+        require(series or is_optional, f"{self} has no metric {name}")
+        return sum(float(value) for found, value in series if labels in found)
+
+    def cpu_seconds(self):
+        # The clock that clock_getcpuclockid returns on Linux. /proc counts only in 10 ms.
+        return time.clock_gettime(~self.process.pid << 3 | 2)
+
+    def data_bytes(self):
+        """The size of the files with keys and values, without the Raft log."""
+        total = 0
+        for path in (self.data / "db").iterdir():
+            # A compaction may delete a file meanwhile.
+            with contextlib.suppress(FileNotFoundError):
+                total += path.stat().st_size if path.suffix in (".sst", ".blob") else 0
+        return total
