@@ -27,7 +27,7 @@ import Testing
     /// Needs the Python of `make test`, which has a YAML parser.
     @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: Self.python.path)))
     func theCopyInJSONIsTheSameDocument() throws {
-        var check = Program(".ci/openapi-json", "--check").in(Self.root)
+        var check = Program("make/openapi-json", "--check").in(Self.root)
         check.executable = Self.python
         try Tool.succeed(check, within: .seconds(60))
     }

@@ -1,0 +1,58 @@
+# Installation, the Debian package and the container image.
+
+.PHONY: install deb man docker
+
+PREFIX := /usr/local
+# Where the settings are: in /etc, unless everything goes to a folder such as ~/.local.
+SYSCONFDIR := $(if $(filter /usr /usr/local,$(PREFIX)),/etc,$(PREFIX)/etc)
+ZSH_COMPLETIONS := $(PREFIX)/share/zsh/site-functions
+# fish does not look in /usr/local.
+FISH_COMPLETIONS := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(strip \
+    $(PREFIX)/share/fish/vendor_completions.d))
+INSTALL := install -D -m 0644
+CREATE := $(INSTALL) /dev/null
+MANUAL = $(DESTDIR)$(PREFIX)/share/man/man1/martlet.1
+COMPLETIONS_BASH = $(DESTDIR)$(PREFIX)/share/bash-completion/completions/martlet
+COMPLETIONS_ZSH = $(DESTDIR)$(ZSH_COMPLETIONS)/_martlet
+COMPLETIONS_FISH = $(DESTDIR)$(FISH_COMPLETIONS)/martlet.fish
+UNIT = $(DESTDIR)$(PREFIX)/lib/systemd/system/martlet.service
+
+# Installs what `make build` has built, and builds only if there is nothing, so that root needs no
+# Swift for `sudo make install`. Generated files are written directly to their destination, because
+# files in .build would belong to root afterwards.
+install: $(PROGRAM) ## install program, manual page, completions and systemd unit to PREFIX
+	@command -v python3 >/dev/null || make/packages python3
+	install -D -s -m 0755 $(PROGRAM) $(DESTDIR)$(PREFIX)/bin/martlet
+	$(CREATE) $(MANUAL) && make/manual-page $(PROGRAM) > $(MANUAL)
+	gzip -9nf $(MANUAL)
+	$(CREATE) $(COMPLETIONS_BASH) && $(PROGRAM) completion bash > $(COMPLETIONS_BASH)
+	$(CREATE) $(COMPLETIONS_ZSH) && $(PROGRAM) completion zsh > $(COMPLETIONS_ZSH)
+	$(CREATE) $(COMPLETIONS_FISH) && $(PROGRAM) completion fish > $(COMPLETIONS_FISH)
+	$(CREATE) $(UNIT) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
+	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' docker/systemd/martlet.service > $(UNIT)
+	$(CREATE) $(UNIT:.service=-backup.service) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
+	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' docker/systemd/martlet-backup.service \
+	    > $(UNIT:.service=-backup.service)
+	$(INSTALL) docker/systemd/martlet-backup.timer $(UNIT:.service=-backup.timer)
+	test -e $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml || \
+	    $(INSTALL) docker/systemd/martlet.toml $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml
+
+$(PROGRAM):
+	$(MAKE) build
+
+DEB = .build/martlet_$(VERSION)_$(shell dpkg --print-architecture 2>/dev/null).deb
+
+deb: $(PROGRAM) ## make a Debian package
+	@make/packages dpkg-dev
+	rm -rf .build/deb
+	umask 022 && $(MAKE) install PREFIX=/usr DESTDIR=.build/deb \
+	    ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
+	make/deb $(VERSION) .build/deb $(DEB)
+
+man: $(PROGRAM) ## write the manual page, .build/martlet.1
+	@command -v python3 >/dev/null || make/packages python3
+	make/manual-page $(PROGRAM) > .build/martlet.1
+
+docker: ## build the container image, martlet:latest
+	docker build -f docker/Dockerfile -t martlet:latest \
+	    --build-arg REVISION=$(BUILD_REVISION) --build-arg VERSION=$(VERSION) .

@@ -1,0 +1,57 @@
+# The simulator and the long suites.
+
+.PHONY: build-sim sim sim-fixed mutants fuzz endurance test-scaling test-watch-long \
+    test-access-long test-backup-long test-engines test-python-engines test-postgres-engines
+
+SIM := .build/release/martlet-sim
+# Runs a script of the Python suites.
+SCRIPT := PYTHONPATH=$(SUITES) python3 -B $(SUITES)
+
+build-sim: setup
+	$(SWIFT_BUILD) --product martlet-sim
+
+sim: build-sim ## simulate worlds of every kind with new seeds, for MINUTES=10
+	$(SIM) campaign --minutes $(or $(MINUTES),10)
+
+sim-fixed: build-tests
+	$(SIM) campaign
+
+mutants: setup ## print which checker finds each known bug; KILLS=1 is the fastest
+	$(SWIFT_BUILD) --product martlet-sim --scratch-path .build/mutants -Xswiftc -DMARTLET_MUTATIONS
+	.build/mutants/release/martlet-sim mutants --kills $(or $(KILLS),3)
+
+fuzz: build-tests ## run the fuzz tests FUZZ_ROUNDS=100 times as long as in `make test`
+	FUZZ_ROUNDS=$(or $(FUZZ_ROUNDS),100) $(SWIFT_TESTS) --filter '[Ff]uzz'
+	$(SCRIPT)/endurance/limits.py --seed $$(date +%s) --seeds $(or $(SEEDS),10)
+
+endurance: $(BUILT_PROGRAM) ## load three nodes for MINUTES=60 at RATE=1000 requests/s
+	@make/packages python3
+	$(SCRIPT)/endurance/endurance.py
+
+test-scaling: setup-test $(BUILT_PROGRAM) ## grow, shrink and break real clusters
+	$(call pytest,.venv,scaling,long) --verbosity 1
+
+test-backup-long: setup-test $(BUILT_PROGRAM) ## back up and restore while nodes die
+	$(call pytest,.venv,backup,long)
+
+test-watch-long: setup-tools $(BUILT_PROGRAM) ## watches with Chromium, failures and moves
+	$(call pytest,.venv,watch,long)
+
+test-access-long: setup-tools $(BUILT_PROGRAM) ## tokens with the page, Prometheus and a partition
+	$(call pytest,.venv,access,long)
+
+test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and sqllogictest
+
+TPCH_DATA := .build/tpch/data
+
+$(TPCH_DATA)/queries.json: $(SUITES)/package/generate_tpch.py .build/tpch/installed
+	.build/tpch/bin/python $< $(@D)
+
+test-python-engines: setup-tools $(TPCH_DATA)/queries.json $(BUILT_PROGRAM)
+	TPCH_DATA=$(TPCH_DATA) $(call pytest,$(PYTHON_VENV),package,long)
+
+# SQLLOGICTEST=FOLDER adds the files of sqllogictest in that folder.
+test-postgres-engines: setup-tools .build/sql/installed $(TPCH_DATA)/queries.json \
+    $(BUILT_PROGRAM) postgres
+	@make/packages libpostgresql-jdbc-java
+	TPCH_DATA=$(TPCH_DATA) $(IN_SANDBOX) $(call pytest,.build/sql,postgres,long) -rs

@@ -1,0 +1,132 @@
+# The tests and the linters. Each stage is a target that also runs alone, and make/stages.py runs
+# them all. CASE=word selects the tests with this word in their name, and MARTLET_PATIENCE=3 lets
+# every test wait three times as long before it fails.
+
+# Stages with real processes wait more than they compute, so they run side by side, and the longest
+# begin first. They never run beside the pure tests or the simulator, which keep all cores busy.
+SERVICE_STAGES := test-cluster test-program test-durability test-sockets test-contract \
+    test-endurance test-watch test-access test-backup test-placement test-released
+TOOL_STAGES := test-python test-postgres test-clients test-page
+STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
+    $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build build-tests)'
+
+.PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges \
+    $(SERVICE_STAGES) $(TOOL_STAGES) lint tidy fix openapi
+
+test: setup-test ## test the service, and list the failures at the end
+	@$(STAGES) --first build-tests test-pure '$(SERVICE_STAGES)' test-exchanges
+
+test-all: setup-tools ## the same, and the generated clients, the page, Python, Spark and SQL
+	@$(STAGES) --first build-tests test-pure '$(TOOL_STAGES) $(SERVICE_STAGES)' test-exchanges
+
+ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
+	@$(STAGES) --first build-tests lint test-pure '$(TOOL_STAGES) $(SERVICE_STAGES)' \
+	    test-exchanges sim-fixed
+
+# Set-up
+
+TEST_PACKAGES := curl nghttp2-client openssl prometheus python3-venv protobuf-compiler nftables \
+    dpkg-dev jq libfaketime nginx-light
+TOOL_PACKAGES := default-jdk-headless golang-go nodejs node-typescript eslint shellcheck \
+    chromium chromium-driver fonts-dejavu-core $(POSTGRES_PACKAGES)
+SUITES := Tests/EndToEnd
+PYTHON_VENV := .build/python
+
+# Each installs its packages in one step, so that users without root ask their administrator once.
+setup-test:
+	@make/toolchain $(SWIFT_VERSION)
+	@make/packages $(PACKAGES) $(TEST_PACKAGES)
+	@$(MAKE) --silent --no-print-directory .venv/installed
+
+setup-tools:
+	@echo 'This needs Java, Go, Node.js, Chromium and PostgreSQL from Debian, and Spark, DuckDB'
+	@echo 'and Polars from PyPI. What is missing is installed now, and takes up to 3 GB.'
+	@make/toolchain $(SWIFT_VERSION)
+	@make/packages $(PACKAGES) $(TEST_PACKAGES) $(TOOL_PACKAGES)
+	@$(MAKE) --silent --no-print-directory .venv/installed $(PYTHON_VENV)/installed
+
+.venv/installed: $(SUITES)/requirements.txt
+$(PYTHON_VENV)/installed: $(SUITES)/package/requirements.txt
+.build/tpch/installed: $(SUITES)/package/requirements-tpch.txt
+.build/sql/installed: $(SUITES)/postgres/requirements.txt
+.venv/installed $(PYTHON_VENV)/installed .build/tpch/installed .build/sql/installed:
+	@echo Installing the packages of $^ into $(@D)
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check -r $^
+	touch $@
+
+# The Swift tests
+
+# Without @testable imports, the program is compiled exactly as by `make build`, and only once.
+build-tests: setup-test
+	$(SWIFT_BUILD) --build-tests --disable-xctest
+	rm -rf .build/exchanges
+
+SWIFT_TESTS := .build/release/martletPackageTests.xctest --testing-library swift-testing --quiet
+# The targets with real processes, sockets or threads, as regular expressions. All others are pure.
+test-program: TARGETS := Process
+test-cluster: TARGETS := Cluster
+test-durability: TARGETS := Durability
+SOCKET_TARGETS := HTTP|Runtime|RocksStorage|Injection|LoadGenerator
+test-sockets: TARGETS := $(SOCKET_TARGETS)
+
+test-pure: build-tests ## the Swift tests that need no real time: units, scenarios, project rules
+	$(SWIFT_TESTS) --skip '^(Process|Cluster|Durability|$(SOCKET_TARGETS))Tests\.' \
+	    $(if $(CASE),--filter '$(CASE)')
+
+# One test at a time: a test that waits for a process blocks a thread of Swift's small pool, and
+# the time of other tests would run out meanwhile.
+test-program test-cluster test-durability test-sockets: build-tests
+	$(SWIFT_TESTS) --no-parallel --filter '^($(TARGETS))Tests\..*$(CASE)'
+
+# Compares the responses that the Swift tests have recorded with openapi.yaml.
+test-exchanges: setup-test
+	cat .build/exchanges/*.ndjson > .build/exchanges.ndjson
+	.venv/bin/python $(SUITES)/contract/check_exchanges.py openapi.yaml .build/exchanges.ndjson \
+	    --quiet
+
+# The Python suites
+
+# Its arguments are a virtual environment, a folder and the markers.
+pytest = $(1)/bin/pytest --quiet --tb=short $(SUITES)/$(2) -m '$(3)' $(if $(CASE),-k '$(CASE)')
+# The timeouts allow for a busy machine.
+IN_SANDBOX := PGOPTIONS='-c martlet.timeout=300s' PGCTLTIMEOUT=300 $(SANDBOX)
+
+test-contract test-endurance test-watch test-access test-backup test-released: test-%: \
+    setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,$*,not long and not tools)
+
+test-placement: setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,scaling,not long)
+
+test-clients: setup-tools $(BUILT_PROGRAM)
+	$(call pytest,.venv,contract,tools and not long)
+
+test-page: setup-tools $(BUILT_PROGRAM) ## test the page in headless Chromium
+	$(call pytest,.venv,page,not long)
+
+# The linters check the package without the engines, so mypy checks it here with their types.
+test-python: setup-tools $(BUILT_PROGRAM) ## test the Python package, the recipes and the engines
+	.venv/bin/mypy --strict --python-executable $(PYTHON_VENV)/bin/python \
+	    --cache-dir $(PYTHON_VENV)/mypy Sources/Python/martlet
+	$(call pytest,$(PYTHON_VENV),package,not long)
+
+test-postgres: setup-tools $(BUILT_PROGRAM) postgres ## test the PostgreSQL extension
+	$(IN_SANDBOX) $(call pytest,.venv,postgres,not long) --ignore $(SUITES)/postgres/engines
+
+# Style
+
+lint: setup-tools ## run the linters of all languages, without a build
+	@LINT_CFLAGS='$(POSTGRES_CFLAGS)' make/lint
+
+tidy: lint build-tests ## check the style and the project rules
+	$(SWIFT_TESTS) --filter '^TidyTests\.'
+
+fix: setup ## correct the style with swift-format
+	swift format format --in-place --parallel --recursive Package.swift Sources Tests
+
+openapi: setup-tools ## check openapi.yaml with two validators, and convert it for the server
+	.venv/bin/openapi-spec-validator openapi.yaml
+	.venv/bin/python $(SUITES)/contract/house_style.py openapi.yaml
+	.venv/bin/python make/openapi-json
+	.venv/bin/openapi-generator-cli validate --recommend -i openapi.yaml
