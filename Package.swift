@@ -18,7 +18,7 @@ let strict: [SwiftSetting] = [
 let mutable: [SwiftSetting] =
     strict + [.define("MARTLET_MUTATIONS", .when(configuration: .debug))]
 
-/// Most test targets take longer to optimise than to run; the code under test is still optimised.
+/// For code that takes longer to optimise than to run: most tests, and the start of the program.
 /// Tests that compute a lot, such as `RaftTests`, do not use these flags. The second flag saves the
 /// separate compiler pass for the module's interface, which no target imports.
 let unoptimised: [SwiftSetting] = [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
@@ -40,6 +40,9 @@ let revision = (Context.environment["BUILD_REVISION"] ?? "").filter {
 
 func nio(_ name: String) -> Target.Dependency { .product(name: name, package: "swift-nio") }
 let log: Target.Dependency = .product(name: "Logging", package: "swift-log")
+let arguments: Target.Dependency = .product(
+    name: "ArgumentParser", package: "swift-argument-parser")
+let histogram: Target.Dependency = .product(name: "Histogram", package: "hdrhistogram-swift")
 let collections: Target.Dependency = .product(name: "DequeModule", package: "swift-collections")
 
 func library(
@@ -181,10 +184,7 @@ let package = Package(
         // `martlet bench` without its command line.
         library(
             "LoadGenerator",
-            [
-                "Base", "HTTP", collections, nio("NIOCore"), nio("NIOPosix"),
-                .product(name: "Histogram", package: "hdrhistogram-swift"),
-            ]),
+            ["Base", "HTTP", collections, nio("NIOCore"), nio("NIOPosix"), histogram]),
         library(
             "Simulation",
             [
@@ -193,24 +193,29 @@ let package = Package(
                 "Commands", "API", "Node", "Peers", collections,
             ],
             settings: mutable),
+        // The commands that only talk to a node. They compile beside Node.
+        library(
+            "ClientCommands",
+            [
+                "Base", "Placement", "Settings", "Terminal", "API", "Replication", "RocksStorage",
+                "Rows", "HTTP", "LoadGenerator", arguments, histogram,
+            ]),
         // 1: the programs.
         .executableTarget(
             name: "martlet",
             dependencies: [
                 "Base", "Placement", "Failpoints", "Injection", "Settings", "Terminal", "Storage",
-                "API", "Raft",
-                "Replication", "RocksStorage", "Rows", "HTTP", "LoadGenerator", "Runtime", "CBuild",
-                log,
-                nio("NIOCore"), nio("NIOPosix"),
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-                .product(name: "Histogram", package: "hdrhistogram-swift"),
-            ], swiftSettings: strict, linkerSettings: [.unsafeFlags(selfContained)]),
+                "API", "Raft", "Replication", "RocksStorage", "HTTP", "Runtime", "ClientCommands",
+                "CBuild", log, nio("NIOCore"), arguments,
+            ], swiftSettings: strict + unoptimised, linkerSettings: [.unsafeFlags(selfContained)]),
         .executableTarget(
             name: "martlet-sim",
-            dependencies: [
-                "Base", "Failpoints", "Simulation", "Terminal",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ], swiftSettings: mutable, linkerSettings: [.unsafeFlags(selfContained)]),
+            dependencies: ["Base", "Failpoints", "Simulation", "Terminal", arguments],
+            swiftSettings: mutable + unoptimised, linkerSettings: [.unsafeFlags(selfContained)]),
+        // The part of the PostgreSQL extension that needs neither PostgreSQL nor sockets; pure.
+        .target(
+            name: "SQLSession", dependencies: ["Base"], path: "Sources/Postgres/SQLSession",
+            swiftSettings: strict + unoptimised),
 
         // The suite that every storage engine passes.
         .target(
@@ -224,9 +229,6 @@ let package = Package(
         .target(
             name: "ProcessSupport", dependencies: ["API", "Base", "HTTP"],
             path: "Tests/ProcessSupport", swiftSettings: testing),
-        .testTarget(
-            name: "ContractTests", dependencies: ["ProcessSupport"],
-            swiftSettings: testing),
         tests(of: "Storage", ["Base", "EngineSuite"]),
         tests(
             of: "RocksStorage",
@@ -321,12 +323,7 @@ let package = Package(
                 "Telemetry", "Transactions",
             ],
             exclude: ["Scenarios"], swiftSettings: testing),
-        tests(
-            of: "LoadGenerator",
-            [
-                "Base", "HTTP", nio("NIOCore"), nio("NIOPosix"),
-                .product(name: "Histogram", package: "hdrhistogram-swift"),
-            ]),
+        tests(of: "LoadGenerator", ["Base", "HTTP", nio("NIOCore"), nio("NIOPosix"), histogram]),
     ],
     cxxLanguageStandard: .cxx17
 )

@@ -1,6 +1,7 @@
 /// The command that the first words of a command line name, as `kv put` in `martlet kv put a 1`.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 internal import Settings
 internal import Terminal
 
@@ -46,7 +47,7 @@ struct CommandPath {
         let name = path?.joined(separator: " ") ?? sibling
         // The same command line with the corrected name.
         let corrected = meant.flatMap { meant in
-            FamiliarWords.line(
+            pastedCommand(
                 arguments[..<(place - names.count)] + meant + arguments[(place + 1)...])
         }
         throw CommandFailure(

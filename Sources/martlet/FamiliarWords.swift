@@ -3,6 +3,7 @@
 /// The nearest spelling is no help for these: `set` is closer to `get` than to `put`.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 internal import Settings
 
 enum FamiliarWords {
@@ -44,9 +45,6 @@ enum FamiliarWords {
         ("--file", ["--out", "--output-file"]),
     ]
 
-    /// The longest command line that advice repeats; a value can be of any size.
-    private static let adviceBytesMax = 1_000
-
     static func command(for word: String) -> String? {
         commands.first { $0.value.contains(word.lowercased()) }?.key
     }
@@ -86,7 +84,7 @@ enum FamiliarWords {
         // The value of the other option is a secret, which no message may repeat.
         if option == "--token-file" { return "--token-file FILE   # a file with the secret" }
         guard (hosts + ports).contains(familiar) else {
-            return line(
+            return pastedCommand(
                 arguments.map {
                     $0 == familiar || $0.hasPrefix("\(familiar)=")
                         ? option + $0.dropFirst(familiar.count) : $0
@@ -105,12 +103,6 @@ enum FamiliarWords {
         }
         if host == "localhost", option == "--listen" { host = "127.0.0.1" }
         if host.contains(":"), !host.hasPrefix("[") { host = "[\(host)]" }
-        return line(words + [option, "\(option == "--url" ? "http://" : "")\(host):\(port)"])
-    }
-
-    /// `martlet` with these arguments, to be pasted; nil if that is too long to read.
-    static func line(_ arguments: [String]) -> String? {
-        let text = (["martlet"] + arguments.map(shellQuoted)).joined(separator: " ")
-        return text.utf8.count <= adviceBytesMax ? text : nil
+        return pastedCommand(words + [option, "\(option == "--url" ? "http://" : "")\(host):\(port)"])
     }
 }

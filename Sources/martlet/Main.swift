@@ -4,6 +4,7 @@
 /// to standard output as an object. Every failure ends with an `ExitStatus`.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 private import Glibc
 internal import Settings
 internal import Terminal
@@ -28,22 +29,10 @@ struct Martlet: AsyncParsableCommand {
               78 wrong configuration
             """,
         version: Build.sentence,
-        subcommands: [
-            ServeCommand.self, PlaygroundCommand.self, GetCommand<RawOptions>.self,
-            PutCommand<RawOptions>.self, DeleteCommand<RawOptions>.self,
-            TouchCommand<RawOptions>.self, IncrementCommand<RawOptions>.self,
-            ScanCommand<RawOptions>.self, CountCommand<RawOptions>.self,
-            ExportCommand<RawOptions>.self,
-            ImportCommand<RawOptions>.self, KvCommand.self,
-            TxnCommand.self,
-            BackupCommand.self, VerifyCommand.self, RestoreCommand.self,
-            DuCommand.self, TopCommand.self,
-            StoresCommand.self, RegionCommand.self, TransferLeaderCommand.self, DrainCommand.self,
-            UndrainCommand.self, MovesCommand.self, SettingsCommand.self, TokenCommand.self,
-            RecoverCommand.self,
-            StatusCommand.self, HealthcheckCommand.self, DoctorCommand.self, ConfigCommand.self,
-            BenchCommand.self, VersionCommand.self, CompletionCommand.self,
-        ])
+        subcommands: [ServeCommand.self, PlaygroundCommand.self] + CommandList.keys
+            + CommandList.cluster + [RecoverCommand.self] + CommandList.node
+            + [DoctorCommand.self, ConfigCommand.self] + CommandList.load
+            + [VersionCommand.self, CompletionCommand.self])
 
     /// What `martlet` alone prints: at most twelve lines.
     static let summary = """
@@ -62,25 +51,6 @@ struct Martlet: AsyncParsableCommand {
         """
 
     func run() { printLine(Martlet.summary) }
-}
-
-/// Ends a command with an exit status and an optional message.
-struct CommandFailure: Error {
-    var diagnosis: Diagnosis?
-    var status: ExitStatus
-    var format = LogFormat.text
-
-    init(_ status: ExitStatus) { self.status = status }
-
-    init(_ diagnosis: Diagnosis?, _ status: ExitStatus, format: LogFormat = .text) {
-        self.diagnosis = diagnosis
-        self.status = status
-        self.format = format
-    }
-
-    init(_ error: StartError, format: LogFormat) {
-        self.init(error.diagnosis, error.exitStatus, format: format)
-    }
 }
 
 @main
@@ -210,18 +180,4 @@ extension Diagnosis {
         object.add("exit", Int(status.rawValue))
         return object
     }
-}
-
-/// Writes a message to standard error, as text or as a line of JSON.
-func report(_ diagnosis: Diagnosis, format: LogFormat, status: ExitStatus? = nil) {
-    guard format == .json else { return writeLine(diagnosis.text, to: STDERR_FILENO) }
-    var line = JSONObject()
-    line.add("ts", String(decoding: WallTime.current.rfc3339, as: UTF8.self))
-    line.add("level", diagnosis.severity.rawValue)
-    line.add("event", diagnosis.severity == .error ? "start_failed" : "start_warning")
-    line.add("msg", diagnosis.fact)
-    line.add("code", diagnosis.code)
-    if let advice = diagnosis.advice { line.add("try", advice) }
-    if let status { line.add("exit", Int(status.rawValue)) }
-    writeLine(line.text, to: STDERR_FILENO)
 }

@@ -1,6 +1,7 @@
 /// `martlet version` and `martlet completion`.
 internal import ArgumentParser
 private import CBuild
+internal import ClientCommands
 internal import Settings
 internal import Terminal
 
@@ -57,13 +58,11 @@ enum Build {
     }
 
     static var isOptimized: Bool {
-        var isOptimized = true
-        // An assertion is evaluated in debug builds only.
-        assert(
-            {
-                isOptimized = false; return true
-            }())
-        return isOptimized
+        #if DEBUG
+            false
+        #else
+            true
+        #endif
     }
 }
 

@@ -40,7 +40,7 @@ enum CodeNames {
             return code.contains("func \(function)(") || code.contains("func \(function)<")
                 || code.contains("var \(function):") || code.contains("case \(function)")
         }
-        if name.contains(/^(?:Sources|Tests|docs|docker|codegen|\.ci)\//) {
+        if name.contains(/^(?:Sources|Tests|docs|docker|codegen|make|\.ci)\//) {
             return SourceTree.paths.contains { $0 == name || $0.hasPrefix(folder(name)) }
         }
         guard name.contains(/^[A-Z][a-z]+[A-Z0-9]\w*(?:\+\w+)?$/) else { return true }

@@ -12,8 +12,8 @@ struct Manifest {
     /// From the top of the house down; a target may depend only on rows below its own.
     static let rows: [[String]] = [
         ["martlet", "martlet-sim"],
-        ["Runtime", "Simulation", "LoadGenerator"],
-        ["Peers"],
+        ["Runtime", "Simulation", "ClientCommands"],
+        ["Peers", "LoadGenerator"],
         ["Node", "RocksStorage", "HTTP"],
         ["API", "Injection"],
         ["Coordination"],
@@ -21,7 +21,7 @@ struct Manifest {
         ["Replication"],
         ["Raw", "Transactions", "Raft"],
         ["Storage", "Telemetry", "Rows", "Settings", "Terminal"],
-        ["Failpoints"],
+        ["Failpoints", "SQLSession"],
         ["Base"],
         [
             "CRocksDB", "CNghttp2", "COpenSSL", "CZlib", "CSimdjson", "CMalloc", "CHugePages",

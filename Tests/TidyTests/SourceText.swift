@@ -40,7 +40,7 @@ struct SourceText {
 
     /// `Sources/Base/Key.swift` belongs to `Base`, and `Sources/C/CZlib/shim.h` to `CZlib`.
     var target: String? {
-        let parts = path.split(separator: "/").filter { $0 != "C" }
+        let parts = path.split(separator: "/").filter { $0 != "C" && $0 != "Postgres" }
         return parts.count >= 3 ? String(parts[1]) : nil
     }
 

@@ -41,7 +41,7 @@ enum SourceTree {
             ".swift", ".h", ".c", ".cpp", ".modulemap", ".go", ".ts", ".py", ".sh", ".sql", ".mk",
         ]
         return endings.contains { path.hasSuffix($0) } || path.hasPrefix(".ci/")
-            || path == "Makefile"
+            || path.hasPrefix("make/") || path == "Makefile"
     }
 
     private static func sources(where wanted: (String) -> Bool) -> [SourceText] {

@@ -12,6 +12,7 @@ enum Words {
     static let pure: Set<String> = [
         "Base", "Telemetry", "Storage", "Failpoints", "Raft", "Raw", "Transactions", "Replication",
         "Placement", "Commands", "Coordination", "API", "Node", "Peers", "Simulation", "Rows",
+        "SQLSession",
     ]
     /// Where a float could decide something that two nodes must decide alike.
     static let deciding: Set<String> = [
@@ -128,7 +129,8 @@ enum Words {
     }
 
     static let noPrinting = Rule(name: "only the command line prints") { file in
-        guard file.isSource, !file.isScript, let target = file.target, !target.hasPrefix("martlet")
+        guard file.isSource, !file.isScript, let target = file.target, !target.hasPrefix("martlet"),
+            target != "ClientCommands"
         else { return [] }
         // The case of an enum may be called so.
         let pattern = /^(?! *case \w+\()(?:.*[^.\w])?(?:print|debugPrint|dump|puts|printf)\(/

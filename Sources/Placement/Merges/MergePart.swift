@@ -61,7 +61,8 @@ package struct MergePart: Hashable, Sendable {
     var newestVersion: Timestamp {
         content.operations.lazy.map { content.arena[$0.key] }
             .filter { $0.first == VersionedSpace.prefix }
-            .map { Timestamp(rawValue: ~$0.suffix(8).reduce(0) { $0 << 8 | UInt64($1) }) }
+            .map { key in key.suffix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
+            .map { (inverted: UInt64) in Timestamp(rawValue: ~inverted) }
             .max() ?? .zero
     }
 }

@@ -2,6 +2,7 @@
 /// value comes from.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 internal import Settings
 internal import Terminal
 

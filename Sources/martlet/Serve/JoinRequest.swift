@@ -5,6 +5,7 @@
 /// with an identity never joins again.
 internal import API
 internal import Base
+internal import ClientCommands
 internal import Failpoints
 internal import HTTP
 internal import Injection

@@ -5,6 +5,7 @@
 /// three `martlet serve` processes instead.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 internal import Glibc
 internal import HTTP
 internal import Replication

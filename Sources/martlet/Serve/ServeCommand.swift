@@ -4,6 +4,7 @@
 /// appears only when the node answers requests.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 internal import Glibc
 internal import HTTP
 internal import Logging

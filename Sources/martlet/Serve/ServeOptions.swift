@@ -3,6 +3,7 @@
 ///
 /// Values stay text here, so that an invalid one gets the same message from all three sources.
 internal import ArgumentParser
+internal import ClientCommands
 private import Glibc
 internal import Settings
 
@@ -195,24 +196,6 @@ struct FileOption: ParsableArguments {
         }
         return try LayeredSettings(
             flags: flags, configFlag: config, environment: environment, file: file)
-    }
-}
-
-func environmentVariables() -> [String: String] {
-    var variables: [String: String] = [:]
-    var entry = environ
-    while let text = entry.pointee {
-        let (name, value) = String(cString: text).splitOnce("=")
-        variables[name] = value ?? ""
-        entry += 1
-    }
-    return variables
-}
-
-extension String {
-    func splitOnce(_ separator: Character) -> (String, String?) {
-        guard let index = firstIndex(of: separator) else { return (self, nil) }
-        return (String(self[..<index]), String(self[self.index(after: index)...]))
     }
 }
 

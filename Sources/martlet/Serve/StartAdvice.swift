@@ -3,6 +3,7 @@
 /// History: the advice for an unwritable folder once named another unwritable folder. The advice
 /// for a damaged store once created an empty cluster at its address, and clients wrote there.
 internal import Base
+internal import ClientCommands
 internal import Glibc
 internal import RocksStorage
 internal import Settings

@@ -3,8 +3,10 @@
 ///
 /// The checks create no file and listen on no port.
 internal import Base
+internal import ClientCommands
 internal import Glibc
 internal import HTTP
+private import NIOCore
 internal import RocksStorage
 internal import Runtime
 internal import Settings
@@ -287,34 +289,13 @@ extension StartChecks {
         // The listener sets this too. Otherwise connections in TIME_WAIT would block the port.
         var yes: Int32 = 1
         setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, socklen_t(MemoryLayout<Int32>.size))
-        var storage = sockaddr_storage()
-        let size = withUnsafeMutableBytes(of: &storage) { buffer in
-            address.write(to: buffer)
+        let host = ByteBuffer(bytes: address.bytes)
+        do {
+            return try SocketAddress(packedIPAddress: host, port: Int(address.port))
+                .withSockAddr { bind(descriptor, $0, socklen_t($1)) == 0 ? nil : errno }
+        } catch {
+            return EAFNOSUPPORT
         }
-        let result = withUnsafePointer(to: &storage) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { bind(descriptor, $0, size) }
-        }
-        return result == 0 ? nil : errno
-    }
-}
-
-extension ListenAddress {
-    /// Writes a `sockaddr_in` or `sockaddr_in6` and returns its size.
-    fileprivate func write(to buffer: UnsafeMutableRawBufferPointer) -> socklen_t {
-        if isIPv6 {
-            var address = sockaddr_in6()
-            address.sin6_family = sa_family_t(AF_INET6)
-            address.sin6_port = port.bigEndian
-            withUnsafeMutableBytes(of: &address.sin6_addr) { $0.copyBytes(from: bytes) }
-            buffer.storeBytes(of: address, as: sockaddr_in6.self)
-            return socklen_t(MemoryLayout<sockaddr_in6>.size)
-        }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = port.bigEndian
-        withUnsafeMutableBytes(of: &address.sin_addr) { $0.copyBytes(from: bytes) }
-        buffer.storeBytes(of: address, as: sockaddr_in.self)
-        return socklen_t(MemoryLayout<sockaddr_in>.size)
     }
 }
 

@@ -3,6 +3,7 @@
 /// process immediately.
 ///
 /// This uses Dispatch sources, because swift-service-lifecycle does not support the second signal.
+internal import ClientCommands
 private import Dispatch
 private import Glibc
 internal import Runtime

@@ -5,13 +5,15 @@
 internal import Glibc
 internal import Terminal
 
-struct SystemError: Error, Hashable {
-    var number: Int32
+package struct SystemError: Error, Hashable {
+    package var number: Int32
 
-    static var last: SystemError { SystemError(number: errno) }
+    package init(number: Int32) { self.number = number }
+
+    package static var last: SystemError { SystemError(number: errno) }
 
     /// The description of the error for messages.
-    var reason: String {
+    package var reason: String {
         switch number {
         case ENOENT: "there is no such file"
         case EACCES, EPERM: "permission denied for user \(userName())"
@@ -26,7 +28,7 @@ struct SystemError: Error, Hashable {
 }
 
 /// The whole file, if it is no larger than `limit`.
-func readFile(_ path: String, limit: Int) -> Result<[UInt8], SystemError> {
+package func readFile(_ path: String, limit: Int) -> Result<[UInt8], SystemError> {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return .failure(.last) }
     defer { close(descriptor) }
@@ -70,14 +72,14 @@ func awaitReadiness(
 }
 
 /// Returns the name of the effective user, or the user id if there is none.
-func userName() -> String {
+package func userName() -> String {
     let user = geteuid()
     guard let entry = getpwuid(user), let name = entry.pointee.pw_name else { return "\(user)" }
     return String(cString: name)
 }
 
 /// Returns the free bytes and, if the file system counts them, inodes for an unprivileged process.
-func freeSpace(_ path: String) -> Result<(bytes: Int, files: Int?), SystemError> {
+package func freeSpace(_ path: String) -> Result<(bytes: Int, files: Int?), SystemError> {
     var status = statvfs()
     guard statvfs(path, &status) == 0 else { return .failure(.last) }
     return .success(
@@ -88,21 +90,39 @@ func freeSpace(_ path: String) -> Result<(bytes: Int, files: Int?), SystemError>
 }
 
 /// The size of the file system of `path`.
-func capacityBytes(_ path: String) -> Result<Int, SystemError> {
+package func capacityBytes(_ path: String) -> Result<Int, SystemError> {
     var status = statvfs()
     guard statvfs(path, &status) == 0 else { return .failure(.last) }
     return .success(Int(clamping: status.f_blocks) * Int(clamping: status.f_frsize))
 }
 
 /// True for a pseudo file system such as /proc or /sys.
-func isWithoutBlocks(_ path: String) -> Bool {
+package func isWithoutBlocks(_ path: String) -> Bool {
     var status = statvfs()
     return statvfs(path, &status) == 0 && status.f_blocks == 0
 }
 
 /// Returns the absolute path without symbolic links; nil if it does not exist.
-func resolvedPath(_ path: String) -> String? {
+package func resolvedPath(_ path: String) -> String? {
     guard let resolved = realpath(path, nil) else { return nil }
     defer { free(resolved) }
     return String(cString: resolved)
+}
+
+package func environmentVariables() -> [String: String] {
+    var variables: [String: String] = [:]
+    var entry = environ
+    while let text = entry.pointee {
+        let (name, value) = String(cString: text).splitOnce("=")
+        variables[name] = value ?? ""
+        entry += 1
+    }
+    return variables
+}
+
+extension String {
+    package func splitOnce(_ separator: Character) -> (String, String?) {
+        guard let index = firstIndex(of: separator) else { return (self, nil) }
+        return (String(self[..<index]), String(self[self.index(after: index)...]))
+    }
 }

@@ -1,6 +1,6 @@
 /// The output formats of commands that print a table. `--json` is short for `--output json`.
 internal import ArgumentParser
-internal import Base
+package import Base
 internal import Glibc
 internal import Settings
 internal import Terminal
@@ -9,7 +9,7 @@ enum OutputForm: String, CaseIterable, ExpressibleByArgument {
     case json, yaml, table, tsv
 }
 
-struct OutputOptions: ParsableArguments {
+package struct OutputOptions: ParsableArguments {
     @Flag(help: "Print JSON: the same as --output json.") var json = false
 
     @Option(
@@ -19,19 +19,21 @@ struct OutputOptions: ParsableArguments {
                 + "[table on a terminal, else tsv]", valueName: "form"))
     var output: OutputForm?
 
-    func validate() throws {
+    package init() {}
+
+    package func validate() throws {
         if json, let output, output != .json {
             throw ValidationError("--json and --output \(output.rawValue) exclude each other.")
         }
     }
 
     /// True for JSON and YAML.
-    var isDocument: Bool { form == .json || form == .yaml }
+    package var isDocument: Bool { form == .json || form == .yaml }
 
     /// True for JSON. Problem documents of the node are then printed too.
     var isJSON: Bool { form == .json }
 
-    var isAligned: Bool { form == .table }
+    package var isAligned: Bool { form == .table }
 
     private var form: OutputForm {
         if json { return .json }
@@ -40,7 +42,7 @@ struct OutputOptions: ParsableArguments {
 
     /// Whether a failure is printed as JSON. This searches the raw arguments, because no parsed
     /// command exists after a usage error.
-    static func wantsJSON(_ arguments: [String]) -> Bool {
+    package static func wantsJSON(_ arguments: [String]) -> Bool {
         let words = arguments.prefix { $0 != "--" }
         return words.contains { ["--json", "--output=json"].contains($0) }
             || zip(words, words.dropFirst()).contains {
@@ -49,7 +51,7 @@ struct OutputOptions: ParsableArguments {
     }
 
     /// Prints a JSON document unchanged or as YAML, where `---` separates several documents.
-    func emitDocument(_ json: Bytes, isFirst: Bool = true) throws(CommandFailure) {
+    package func emitDocument(_ json: Bytes, isFirst: Bool = true) throws(CommandFailure) {
         guard form == .yaml else { return emit(json) }
         guard let text = YAMLText.text(ofJSON: json) else {
             throw CommandFailure(

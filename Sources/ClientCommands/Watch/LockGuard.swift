@@ -7,7 +7,7 @@
 internal import Base
 internal import Glibc
 
-struct LockGuard {
+package struct LockGuard {
     /// The only argument of a guard.
     static let argument = "--guard-of-a-lock"
 
@@ -39,7 +39,7 @@ struct LockGuard {
     }
 
     /// Runs the guard, if this process has been started as one.
-    static func runIfAsked(_ arguments: [String]) {
+    package static func runIfAsked(_ arguments: [String]) {
         var input = stat()
         guard arguments == [argument], getpgrp() == getpid(), fstat(STDIN_FILENO, &input) == 0,
             input.st_mode & S_IFMT == S_IFSOCK

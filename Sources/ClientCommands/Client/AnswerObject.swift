@@ -1,6 +1,6 @@
 /// A parsed JSON response. Its members keep the server's order, in which commands print them.
-internal import API
-internal import Base
+package import API
+package import Base
 internal import HTTP
 internal import Settings
 internal import Terminal
@@ -22,7 +22,7 @@ struct AnswerMember {
     var value: AnswerValue
 }
 
-struct AnswerObject {
+package struct AnswerObject {
     let members: [AnswerMember]
 
     /// Fails with `not_martlet` if the document is not a JSON object.
@@ -37,7 +37,7 @@ struct AnswerObject {
         }
     }
 
-    init(_ document: Bytes) throws(Problem) {
+    package init(_ document: Bytes) throws(Problem) {
         members = try JSONValue.read(document) { (value) throws(Problem) in
             try AnswerObject.members(value)
         }
@@ -80,7 +80,7 @@ struct AnswerObject {
         if case .boolean(let flag)? = self[name] { flag } else { nil }
     }
 
-    func text(_ name: String) -> String? {
+    package func text(_ name: String) -> String? {
         if case .text(let bytes)? = self[name] {
             String(decoding: bytes, as: UTF8.self)
         } else {

@@ -80,10 +80,9 @@ struct SettingsCommand: AsyncParsableCommand {
         }
         for member in answer.members where member.name != "replica_count" {
             let name = member.name
-            let value =
-                answer.text(name) ?? answer.number(name).map(String.init)
-                ?? answer.flag(name).map(String.init) ?? answer.texts(name).joined(separator: ",")
-            table.add(name, value)
+            let scalar = answer.number(name)?.description ?? answer.flag(name)?.description
+            let list = answer.texts(name).joined(separator: ",")
+            table.add(name, answer.text(name) ?? scalar ?? list)
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }

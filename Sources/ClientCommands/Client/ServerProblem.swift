@@ -1,17 +1,17 @@
 /// Converts an error response to a message, a suggested command and an exit status.
 internal import API
 internal import Base
-internal import HTTP
+package import HTTP
 internal import Settings
 internal import Terminal
 
 /// An error response: a problem document, or the response of another server than Martlet.
-struct ServerProblem {
-    let code: String?
-    let detail: String?
+package struct ServerProblem {
+    package let code: String?
+    package let detail: String?
     private let response: ClientResponse
 
-    init(_ response: ClientResponse) {
+    package init(_ response: ClientResponse) {
         self.response = response
         let isProblem = response["content-type"] == ContentType.problem.rawValue
         (code, detail) = isProblem ? Problem.read(response.body) : (nil, nil)

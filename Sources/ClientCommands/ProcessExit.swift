@@ -3,29 +3,29 @@
 /// The program never calls exit(3). History: (1) exit ran the destructors of OpenSSL and the C++
 /// library, (2) event loops were still closing connections, (3) about one command in three hundred
 /// ended with SIGSEGV. A node syncs and closes its files before it ends.
-internal import Base
+package import Base
 private import Glibc
-internal import Settings
+package import Settings
 internal import Terminal
 
 /// Writes to standard output. If the reader has closed the pipe, as `head` does, the command ends
 /// silently with `status`.
-func emit(_ bytes: Bytes, before status: ExitStatus = .success) {
+package func emit(_ bytes: Bytes, before status: ExitStatus = .success) {
     guard writeAll(bytes, to: STDOUT_FILENO) else { leaveAfterWriteError(SystemError.last, status) }
 }
 
 /// Prints a line to standard output. `print` of the standard library does not report a full disk.
-func printLine(_ text: String, before status: ExitStatus = .success) {
+package func printLine(_ text: String, before status: ExitStatus = .success) {
     emit(Bytes((text + "\n").utf8), before: status)
 }
 
-func leave(_ status: ExitStatus) -> Never { _exit(status.rawValue) }
+package func leave(_ status: ExitStatus) -> Never { _exit(status.rawValue) }
 
 func leave(withStatusOfCommand status: Int32) -> Never { _exit(status) }
 
 /// Opens /dev/null read-only for each closed standard stream. Otherwise the next file or socket
 /// would get its descriptor and receive the output.
-func holdStandardStreams() {
+package func holdStandardStreams() {
     for descriptor in STDIN_FILENO...STDERR_FILENO where fcntl(descriptor, F_GETFD) < 0 {
         _ = open("/dev/null", O_RDONLY)
     }

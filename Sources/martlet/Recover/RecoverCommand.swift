@@ -6,6 +6,7 @@
 /// the cluster id, so it cannot apply to another cluster's directory. The command is idempotent.
 internal import ArgumentParser
 internal import Base
+internal import ClientCommands
 internal import Raft
 internal import Replication
 internal import RocksStorage

@@ -205,7 +205,7 @@ extension Connection {
     /// This command line for the other space; nil if it is too long to show.
     var lineForOtherSpace: String? {
         let words = ProgramArguments.words
-        return FamiliarWords.line(space == .raw ? ["kv"] + words : Array(words.dropFirst()))
+        return pastedCommand(space == .raw ? ["kv"] + words : Array(words.dropFirst()))
     }
 
     private func warnOfOtherSpace(_ fact: String, advice: String?) {

@@ -137,7 +137,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
     private static func emit(_ page: AnswerObject) {
         let lines = page.objects("entries").map { $0.json.text + "\n" }
-        martlet.emit(Bytes(lines.joined().utf8))
+        ClientCommands.emit(Bytes(lines.joined().utf8))
     }
 
     /// Returns the smallest valid key after `key`, or nil if there is none. A key of the maximum

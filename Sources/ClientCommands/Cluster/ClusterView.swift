@@ -1,18 +1,18 @@
 /// Reads `/v1/stores`, and connects to the stores that it lists.
 internal import API
-internal import Base
-internal import HTTP
-internal import Replication
+package import Base
+package import HTTP
+package import Replication
 internal import Settings
 
 /// The stores of a cluster as one of them reports them.
-struct ClusterView {
-    struct Store {
-        var id: StoreID
-        var address: String
-        var role: String
+package struct ClusterView {
+    package struct Store {
+        package var id: StoreID
+        package var address: String
+        package var role: String
         /// True if the queried store can reach this store.
-        var isReachable: Bool
+        package var isReachable: Bool
         /// True if the queried store knows that the disk has no space for further data.
         var isDiskFull: Bool
         /// Whether it votes in region 1, without which no transaction commits.
@@ -21,16 +21,18 @@ struct ClusterView {
         var placement: PlacedStore?
     }
 
-    struct Answer {
+    package struct Answer {
         var bytes: Bytes
         var origin: Origin
+
+        package init(bytes: Bytes, origin: Origin) { (self.bytes, self.origin) = (bytes, origin) }
     }
 
-    let cluster: String
-    let clusterName: String
+    package let cluster: String
+    package let clusterName: String
     /// The store that answered, or the new store in the response to a join.
-    let own: StoreID
-    let stores: [Store]
+    package let own: StoreID
+    package let stores: [Store]
     /// Why the queried store is not a member; nil if it is one.
     private(set) var outsider: String?
     /// True if this view comes from a member instead of the queried store.
@@ -49,7 +51,7 @@ struct ClusterView {
         return Answer(bytes: response.body, origin: server.origin)
     }
 
-    init(_ answer: Answer) throws(CommandFailure) {
+    package init(_ answer: Answer) throws(CommandFailure) {
         origin = answer.origin
         let list = try AnswerObject(answer.bytes, of: answer.origin)
         cluster = list.text("cluster_id") ?? ""
@@ -74,7 +76,7 @@ struct ClusterView {
         StoreID(UInt32(object.text("store_id") ?? "") ?? 0)
     }
 
-    var leader: Store? { stores.first { $0.role == "leader" } }
+    package var leader: Store? { stores.first { $0.role == "leader" } }
 
     func leader(_ options: ConnectionOptions) throws(CommandFailure) -> Connection {
         guard let leader else {
