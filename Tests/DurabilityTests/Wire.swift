@@ -35,7 +35,7 @@ final class Wire {
         if var size = receiveBuffer {
             setsockopt(descriptor, SOL_SOCKET, SO_RCVBUF, &size, socklen_t(4))
         }
-        var wait = timeval(tv_sec: limit, tv_usec: 0)
+        var wait = timeval(tv_sec: Patience.seconds(limit), tv_usec: 0)
         let size = socklen_t(MemoryLayout<timeval>.size)
         setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &wait, size)
         setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &wait, size)

@@ -90,15 +90,13 @@ import Testing
         case "clear all": _ = registry.perform(.clearAll)
         default: _ = registry.perform(try set("log.sync=off"))
         }
-        #expect(group.wait(timeout: .now() + 20) == .success)
+        #expect(group.wait(timeout: .now() + .seconds(Patience.seconds(20))) == .success)
     }
 
     @Test func thoseWhoMustNotWaitAreWaitedFor() async throws {
         let registry = try registry("drain.begin=pause;start.listen=return")
         async let drained = registry.reachedAside(.drainBegin)
-        for _ in 0..<2_000 where registry.perform(.show(.drainBegin))[0].hits < 1 {
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        try await waitUntil("the pause") { registry.perform(.show(.drainBegin))[0].hits > 0 }
         _ = registry.perform(.clear(.drainBegin))
         #expect(await drained == nil)
         #expect(await registry.reachedAside(.startListen) == .addressInUse)

@@ -24,6 +24,8 @@ extension Exchanges {
 extension HTTPClient {
     /// Sends it, and notes what is answered.
     package func ask(_ request: ClientRequest) async throws(ClientError) -> ClientResponse {
+        var request = request
+        request.timeout = request.timeout ?? Patience.scaled(.seconds(30))
         let response = try await send(request)
         func sent(_ name: String) -> String {
             request.headers.filter { $0.name.lowercased() == name }.map(\.value)

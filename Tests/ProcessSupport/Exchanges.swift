@@ -1,5 +1,5 @@
 // Records the responses of all tests. Afterwards `make test` checks them against openapi.yaml
-// (Tests/Contract/check_exchanges.py).
+// (Tests/EndToEnd/contract/check_exchanges.py).
 //
 // They come from a node's process, a gateway in memory, or a front without a node, of which only
 // refusals are checked. Responses to fuzzed requests and those of the simulator are not recorded.
@@ -11,12 +11,12 @@ package enum Exchanges {
     /// Larger bodies are checked only by the test itself.
     private static let bodyMax = 64 << 10
 
-    package static let record = Tool.root.appending(path: ".build/exchanges.ndjson")
+    /// Each process of tests writes a file of its own here.
+    private static let folder = Tool.root.appending(path: ".build/exchanges")
 
     /// Long fuzz runs record nothing, because their exchanges are not checked.
     private static let isWanted = ProcessInfo.processInfo.environment["FUZZ_ROUNDS"] == nil
 
-    /// Made anew by the first exchange of a run.
     private static let file = Mutex<FileHandle?>(nil)
 
     private struct Line: Encodable {
@@ -65,6 +65,9 @@ package enum Exchanges {
             let text = try JSONEncoder().encode(line) + Data("\n".utf8)
             try file.withLock { file in
                 if file == nil {
+                    try FileManager.default.createDirectory(
+                        at: folder, withIntermediateDirectories: true)
+                    let record = folder.appending(path: "\(getpid()).ndjson")
                     try Data().write(to: record)
                     file = try FileHandle(forWritingTo: record)
                 }

@@ -1,7 +1,7 @@
 // Runs the built `martlet` program as a user would: arguments, environment, standard streams,
 // signals.
 //
-// The program is the one beside the test bundle, or MARTLET_BINARY. Output goes to files, so that
+// The program is the one beside the test bundle, or MARTLET_PROGRAM. Output goes to files, so that
 // no pipe can fill up and block, and a run is bounded: what does not end is killed and the test
 // fails.
 package import Foundation
@@ -31,13 +31,13 @@ package struct Program {
         package var text: String { String(decoding: output, as: UTF8.self) }
     }
 
-    package static let binary: URL = {
-        if let path = ProcessInfo.processInfo.environment["MARTLET_BINARY"] {
-            return URL(filePath: path)
-        }
-        let bundle = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        return URL(filePath: bundle ?? "").deletingLastPathComponent().appending(path: "martlet")
-    }()
+    /// The folder of the test bundle, and of the programs that were built with it.
+    package static let builtFolder = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
+        .deletingLastPathComponent()
+
+    package static let binary =
+        ProcessInfo.processInfo.environment["MARTLET_PROGRAM"].map { URL(filePath: $0).absoluteURL }
+        ?? builtFolder.appending(path: "martlet")
 
     /// Runs to its end, which must come within `limit`.
     package func run(within limit: Duration = .seconds(20)) throws -> Outcome {
@@ -196,19 +196,6 @@ private func spawn(_ program: Program, streams: URL) throws -> pid_t {
     let code = posix_spawn(&pid, words[0], &actions, &attributes, arguments, values)
     try #require(code == 0, "\(words[0]): \(String(cString: strerror(code)))")
     return pid
-}
-
-/// Looks again every few milliseconds until `condition` holds; false if it did not within `limit`.
-@discardableResult
-package func poll(
-    _ limit: Duration, _ condition: () throws -> Bool
-) rethrows -> Bool {
-    let deadline = ContinuousClock.now + limit
-    while try !condition() {
-        guard ContinuousClock.now < deadline else { return try condition() }
-        usleep(2000)
-    }
-    return true
 }
 
 /// An empty folder of the test's own.

@@ -1,4 +1,4 @@
-// A node process behind a recording proxy (Tests/Contract/tap.py).
+// A node process behind a recording proxy (Tests/EndToEnd/contract/tap.py).
 //
 // At the end of the test, check_exchanges.py checks every response against openapi.yaml.
 package import Foundation
@@ -13,10 +13,7 @@ package struct RecordedNode {
     private let record: URL
 
     /// Runs a node in a folder of its own, calls `body`, ends it, and checks what was answered.
-    package static func run(
-        everyOperation: Bool = false, _ arguments: String...,
-        body: (RecordedNode) throws -> Void
-    ) throws {
+    package static func run(_ arguments: String..., body: (RecordedNode) throws -> Void) throws {
         try withFolder { folder in
             // Two cores, so that what passes between them is tested.
             let serve = ["serve", "--data-dir", "data", "--listen", "127.0.0.1:0", "--cores", "2"]
@@ -36,18 +33,17 @@ package struct RecordedNode {
                 url: "http://127.0.0.1:\(tapPort)", folder: folder, node: node, tap: tap,
                 record: record)
             try body(recorded)
-            try recorded.judge(everyOperation: everyOperation)
+            try recorded.judge()
         }
     }
 
-    private func judge(everyOperation: Bool) throws {
+    private func judge() throws {
         #expect(node.isRunning, "the node ended: \(node.messages.suffix(2000))")
         tap.send(SIGTERM)
         let ended = try #require(tap.wait(.seconds(30)), "the tap does not end")
         try #require(ended.status == 0, "the tap: \(ended.messages)")
         let check = try Tool.python(
-            arguments: ["check_exchanges.py", Tool.root.appending(path: "openapi.yaml").path]
-                + [record.path] + (everyOperation ? ["--every-operation"] : [])
+            "check_exchanges.py", Tool.root.appending(path: "openapi.yaml").path, record.path
         ).run(within: .seconds(60))
         #expect(check.status == 0, "\(check.text)\(check.messages.suffix(2000))")
     }

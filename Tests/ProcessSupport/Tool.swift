@@ -36,13 +36,13 @@ package enum Tool {
     }
 
     package static func curl(_ arguments: String...) throws -> Program.Outcome {
-        let failing = ["--silent", "--show-error", "--path-as-is", "--max-time", "20"]
+        let failing = ["--silent", "--show-error", "--path-as-is"]
         var program = try system("curl", package: "curl")
         program.arguments = failing + arguments
         return try program.runCurl()
     }
 
-    /// A program of the virtual environment that `make test` fills from Tests/requirements.txt.
+    /// A program of the virtual environment that `make test` fills.
     package static func python(tool name: String, _ arguments: String...) throws -> Program {
         let path = root.appending(path: ".venv/bin/\(name)")
         try #require(
@@ -53,16 +53,12 @@ package enum Tool {
         return program
     }
 
-    /// A script of Tests/Contract.
+    /// A script of Tests/EndToEnd/contract.
     package static func python(_ script: String, _ arguments: String...) throws -> Program {
-        try python(arguments: [script] + arguments)
-    }
-
-    package static func python(arguments: [String]) throws -> Program {
         var program = try python(tool: "python")
-        program.arguments =
-            [root.appending(path: "Tests/Contract/\(arguments[0])").path] + arguments.dropFirst()
-        return program.with("PYTHONDONTWRITEBYTECODE", "1")
+        let suites = root.appending(path: "Tests/EndToEnd").path
+        program.arguments = ["\(suites)/contract/\(script)"] + arguments
+        return program.with("PYTHONDONTWRITEBYTECODE", "1").with("PYTHONPATH", suites)
     }
 
     /// Runs a program that must succeed, and returns its output.

@@ -7,6 +7,7 @@ import Glibc
 import HTTP
 import Injection
 import NIOCore
+import ProcessSupport
 import Runtime
 import Testing
 
@@ -58,17 +59,13 @@ import Testing
 
     private static func untilAnswered(at address: SocketAddress) async throws {
         let origin = Origin(scheme: .http, host: "127.0.0.1", port: try #require(address.port))
-        for _ in 0..<1_000 {
-            do throws(ClientError) {
-                let answer = try await HTTPClient(origin).send(ClientRequest("GET", "/v1/stores"))
-                #expect(answer.status == 200)
-                return
-            } catch {
-                // The port is not open yet.
-                try await Task.sleep(for: .milliseconds(10))
-            }
+        try await waitUntil("a process to listen at \(address)") {
+            // An error means that the port is not open yet.
+            let request = ClientRequest("GET", "/v1/stores")
+            guard let answer = try? await HTTPClient(origin).send(request) else { return false }
+            #expect(answer.status == 200)
+            return true
         }
-        Issue.record("no process listens at \(address)")
     }
 
     @Test(arguments: ["0.0.0.0", "::", "127.0.0.1"])

@@ -7,6 +7,7 @@ import HTTP
 import Injection
 import Logging
 import NIOCore
+import ProcessSupport
 import Replication
 import RocksStorage
 import Runtime
@@ -214,15 +215,8 @@ final class LocalCluster {
         return found
     }
 
-    /// Asks again until it holds; tries are counted and not time.
     func wait(_ what: String, _ holds: () async throws -> Bool) async throws {
-        for _ in 0..<3_000 {
-            if try await holds() { return }
-            try await Task.sleep(for: .milliseconds(10))
-        }
-        Issue.record("waited in vain for \(what)")
-        throw GaveUp()
+        try await waitUntil(what, holds)
     }
 
-    struct GaveUp: Error {}
 }

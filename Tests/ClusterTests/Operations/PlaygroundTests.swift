@@ -82,7 +82,7 @@ import Testing
                 ]
             ).with("TMPDIR", folder.path).in(folder).start()
             defer { program.kill() }
-            let end = ContinuousClock.now + .seconds(20)
+            let end = ContinuousClock.now + Patience.scaled(.seconds(20))
             while try FileManager.default.contentsOfDirectory(atPath: folder.path).isEmpty {
                 try #require(ContinuousClock.now < end, "\(program.messages)")
                 usleep(1_000)

@@ -229,19 +229,13 @@ final class ThreeNodes {
 
     // MARK: Waiting
 
-    /// Polls a condition, and fails after that many minutes. It counts attempts instead of time,
-    /// because other tests may occupy all threads for more than a minute.
+    /// Polls a condition, and fails with the logs of all nodes after that many minutes.
     func wait(_ what: String, minutes: Int = 1, _ holds: () async throws -> Bool) async throws {
-        for _ in 0..<minutes * 1_200 {
-            if try await holds() { return }
-            try await Task.sleep(for: .milliseconds(50))
+        func logs() -> String {
+            programs.sorted { $0.key < $1.key }.map { "\n\($0.key):\n\($0.value.messages)" }
+                .joined()
         }
-        let messages = programs.sorted { $0.key < $1.key }.map {
-            "\($0.key):\n\($0.value.messages)"
-        }
-        Issue.record("waited in vain for \(what)\n\(messages.joined(separator: "\n"))")
-        throw GaveUp()
+        try await waitUntil(
+            what + logs(), within: .seconds(60 * minutes), every: .milliseconds(50), holds)
     }
-
-    struct GaveUp: Error {}
 }

@@ -9,7 +9,7 @@ import Testing
 @Suite struct FrontSocketTests {
     private func curl(_ arguments: [String], input: Data = Data()) throws -> Program.Outcome {
         try Tool.system("curl", package: "curl").reading(input)
-            .with(["-s", "--max-time", "60"] + arguments).run(within: .seconds(70))
+            .with(["-s"] + arguments).run(within: .seconds(70))
     }
 
     @Test(arguments: [

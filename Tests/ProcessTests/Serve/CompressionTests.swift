@@ -6,7 +6,7 @@ import Testing
 @Suite struct CompressionTests {
     private func ask(_ arguments: [String]) throws -> Program.Outcome {
         var program = try Tool.system("curl", package: "curl")
-        program.arguments = ["--silent", "--show-error", "--max-time", "20"] + arguments
+        program.arguments = ["--silent", "--show-error"] + arguments
         return try program.runCurl()
     }
 

@@ -80,7 +80,7 @@ struct FaultyNode {
 
     func curl(_ method: String, _ path: String, _ more: [String] = []) throws -> Program {
         try Tool.system("curl", package: "curl").with(
-            ["--silent", "--max-time", "20", "-X", method] + more
+            ["--silent", "-X", method] + more
                 + [path.hasPrefix("http") ? path : url + path])
     }
 

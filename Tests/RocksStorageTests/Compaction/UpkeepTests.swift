@@ -1,6 +1,7 @@
 // Statistics, compaction with its garbage filter, and the mapping of RocksDB's errors.
 import Base
 import EngineSuite
+import ProcessSupport
 import RocksStorage
 import Storage
 import Synchronization
@@ -48,7 +49,7 @@ import Testing
     @Test func timeThatWritesWaitIsCounted() throws {
         let engine = try RocksSubject(options: .tiny).rocks
         #expect(engine.statistics().stallMilliseconds == 0)
-        let deadline = ContinuousClock.now + .seconds(60)
+        let deadline = ContinuousClock.now + Patience.scaled(.seconds(60))
         // A memtable is full after each write, and its flush takes longer than the next writes.
         while engine.statistics().stallMilliseconds == 0 {
             try #require(.now < deadline, "writes never waited")

@@ -5,6 +5,7 @@ import EngineSuite
 import Failpoints
 import Foundation
 import Injection
+import ProcessSupport
 import Replication
 import RocksStorage
 import Storage
@@ -99,7 +100,7 @@ private final class SmallDisk: Sendable {
         try disk.empty()
         _ = try engine.lookAtDisk()
         engine.noteRefusal()
-        let deadline = ContinuousClock.now + .seconds(60)
+        let deadline = ContinuousClock.now + Patience.scaled(.seconds(60))
         while try !engine.reclaim() {
             try #require(.now < deadline, "what was left out is never tried again")
             usleep(10_000)

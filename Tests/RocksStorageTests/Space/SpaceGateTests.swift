@@ -1,6 +1,7 @@
 // A file system that hangs blocks only the thread that queries it.
 import Base
 import Foundation
+import ProcessSupport
 import RocksStorage
 import Storage
 import Testing
@@ -36,7 +37,7 @@ import Testing
             gate.note(WriteBatch())
             noted.signal()
         }
-        #expect(noted.wait(timeout: .now() + 20) == .success)
+        #expect(noted.wait(timeout: .now() + .seconds(Patience.seconds(20))) == .success)
         disk.answers.signal()
         looked.wait()
     }

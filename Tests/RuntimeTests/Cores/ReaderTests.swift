@@ -5,13 +5,14 @@ import Foundation
 import HTTP
 import Injection
 import NIOCore
+import ProcessSupport
 import Runtime
 import Testing
 
 @Suite struct ReaderTests {
     /// History: two threads read for all cores, so that on 32 of them two cold reads, or two long
     /// counts, held up all others.
-    @Test(.timeLimit(.minutes(10))) func eachCoreHasAReader() async throws {
+    @Test func eachCoreHasAReader() async throws {
         let path = RunningNodeTests.temporaryFolder()
         defer { try? FileManager.default.removeItem(atPath: path) }
         try await Self.readAtATime(4, path)
@@ -34,8 +35,8 @@ import Testing
             return try await group.reduce(into: []) { $0.append($1) }
         }
         defer { _ = registry.perform(.clear(.readBegin)) }
-        while registry.perform(.show(.readBegin))[0].hits < UInt64(count) {
-            try await Task.sleep(for: .milliseconds(10))
+        try await waitUntil("all readers to begin") {
+            registry.perform(.show(.readBegin))[0].hits >= UInt64(count)
         }
         _ = registry.perform(.clear(.readBegin))
         #expect(try await answers == Array(repeating: 200, count: count))

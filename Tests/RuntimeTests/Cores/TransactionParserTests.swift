@@ -5,6 +5,7 @@ import Foundation
 import HTTP
 import Injection
 import NIOCore
+import ProcessSupport
 import Runtime
 import Testing
 
@@ -17,7 +18,7 @@ import Testing
             body: Bytes(#"{"then":[\#(puts.joined(separator: ","))]}"#.utf8))
     }
 
-    @Test(.timeLimit(.minutes(10))) func theEventLoopStaysFree() async throws {
+    @Test func theEventLoopStaysFree() async throws {
         let path = RunningNodeTests.temporaryFolder()
         defer { try? FileManager.default.removeItem(atPath: path) }
         try await Self.serveBesideTheParser(path)
@@ -35,9 +36,7 @@ import Testing
         async let second = client.send(transaction(writing: "b"))
         async let invalid = client.send(transaction(writing: ""))
         defer { _ = registry.perform(.clear(.gatewayParse)) }
-        while registry.perform(.show(.gatewayParse))[0].hits == 0 {
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        try await waitUntil("the parser") { registry.perform(.show(.gatewayParse))[0].hits > 0 }
         #expect(try await client.send(ClientRequest("GET", "/v1/kv/z")).status == 404)
         _ = registry.perform(.clear(.gatewayParse))
         let statuses = try await [first.status, second.status, invalid.status]

@@ -6,6 +6,7 @@ import Foundation
 import HTTP
 import Injection
 import NIOCore
+import ProcessSupport
 import Runtime
 import Testing
 
@@ -43,9 +44,7 @@ import Testing
     private func wait(for count: UInt64, of point: Failpoint, _ registry: FailpointRegistry)
         async throws
     {
-        while registry.perform(.show(point))[0].hits < count {
-            try await Task.sleep(for: .milliseconds(10))
-        }
+        try await waitUntil("\(count) hits of \(point)") { hits(point, registry) >= count }
     }
 
     private func hits(_ point: Failpoint, _ registry: FailpointRegistry) -> UInt64 {
@@ -53,7 +52,7 @@ import Testing
     }
 
     /// History: a leader with one store down wrote out everything at each look, twice a second.
-    @Test(.timeLimit(.minutes(10))) func itIsFlushedForOnce() async throws {
+    @Test func itIsFlushedForOnce() async throws {
         try await withLongLog("flush.begin=yield") { registry in
             try await wait(for: 1, of: .flushBegin, registry)
             try await wait(for: hits(.diskLook, registry) + 4, of: .diskLook, registry)
@@ -62,7 +61,7 @@ import Testing
     }
 
     /// History: the reserve is given back by a look, and a flush that lacks room waits for it.
-    @Test(.timeLimit(.minutes(10))) func theDiskIsLookedAtDuringTheFlush() async throws {
+    @Test func theDiskIsLookedAtDuringTheFlush() async throws {
         try await withLongLog("flush.begin=pause") { registry in
             defer { _ = registry.perform(.clear(.flushBegin)) }
             try await wait(for: 1, of: .flushBegin, registry)
