@@ -14,12 +14,10 @@ struct Mutants: ParsableCommand {
         discussion: "Only a build with MARTLET_MUTATIONS has the bugs of the node itself.")
 
     @OptionGroup var search: SearchOptions
-    @Option(help: "How many bugs are searched at once; by default one for each core.")
-    var jobs: Int?
+    @OptionGroup var jobs: JobOptions
     @Argument(help: "Only these bugs.") var names: [String] = []
 
     func validate() throws {
-        guard jobs ?? 1 > 0 else { throw ValidationError("--jobs is at least 1") }
         guard access(search.scenarios, R_OK) == 0 else {
             throw ValidationError(
                 "\(search.scenarios) cannot be read; run in the repository, or set --scenarios")
@@ -51,21 +49,22 @@ struct Mutants: ParsableCommand {
 
     /// A search that fails counts as a bug that has survived.
     private func searchAll(_ bugs: [KnownBug]) throws -> [Search.Ending] {
-        let jobs = jobs ?? max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
         var waiting = bugs[...]
-        var running: [pid_t: KnownBug] = [:]
+        var running: [pid_t: (bug: KnownBug, child: ChildProcess)] = [:]
         var endings: [Search.Ending] = []
         while endings.count < bugs.count {
-            while running.count < jobs, let bug = waiting.popFirst() {
-                running[try ChildProcess.start(["search", "\(bug)"] + search.arguments)] = bug
+            while running.count < jobs.count, let bug = waiting.popFirst() {
+                let child = try ChildProcess(["search", "\(bug)"] + search.arguments)
+                running[child.pid] = (bug, child)
             }
-            let (child, status) = try ChildProcess.waitForAny()
-            guard let bug = running.removeValue(forKey: child) else { continue }
+            let (pid, status) = try ChildProcess.waitForAny()
+            guard let (bug, child) = running.removeValue(forKey: pid) else { continue }
+            print(child.output, terminator: "")
             let ending = status.flatMap { Search.Ending(rawValue: $0) }
             if ending == nil {
                 print("\(bug)  FAILED: its search ended without a result; try --bug \(bug)")
-                flushStandardOutput()
             }
+            flushStandardOutput()
             endings.append(ending ?? .survived)
         }
         return endings

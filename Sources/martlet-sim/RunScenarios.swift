@@ -59,6 +59,10 @@ enum TextFile {
             throw ValidationError("\(path) cannot be read: \(String(cString: strerror(errno)))")
         }
         defer { fclose(file) }
+        return read(file)
+    }
+
+    static func read(_ file: UnsafeMutablePointer<FILE>) -> String {
         var bytes: [UInt8] = []
         while case let next = getc(file), next != EOF { bytes.append(UInt8(next)) }
         return String(decoding: bytes, as: UTF8.self)

@@ -10,8 +10,8 @@ struct MartletSim: ParsableCommand {
         commandName: "martlet-sim",
         abstract: "Run simulated nodes, disks, clocks and clients from a seed.",
         subcommands: [
-            Run.self, Sweep.self, RunScenarios.self, Mutants.self, Search.self, Trials.self,
-            PlacementModelCommand.self,
+            Run.self, CampaignCommand.self, Sweep.self, RunScenarios.self, Mutants.self,
+            Search.self, Trials.self, PlacementModelCommand.self,
         ],
         defaultSubcommand: Run.self)
 }
@@ -22,8 +22,6 @@ struct Run: ParsableCommand {
 
     @Option(help: "The first seed.") var seed: UInt64 = 1
     @Option(help: "How many seeds, one after the other.") var seeds: UInt64 = 1
-    @Option(help: "Run consecutive seeds for this many minutes.")
-    var minutes: Int?
     @Option(help: "Simulated seconds under faults.") var seconds: Int = 2
     @Option(help: "The number of nodes in the cluster.") var nodes: Int = 1
     @Option(help: "In place of --nodes: so many stores, with each region on some of them.")
@@ -97,10 +95,7 @@ struct Run: ParsableCommand {
         let again: String = given.compactMap { $0 }.joined()
         CrashMessage.prepare()
         var totals = Totals()
-        let start = ContinuousClock.now
-        let end = minutes.map { start + .seconds(60 * $0) }
-        var next = seed
-        while end.map({ ContinuousClock.now < $0 }) ?? (next - seed < seeds) {
+        for next in seed..<seed + seeds {
             var options = WorldOptions(seed: next, duration: .seconds(seconds))
             options.nodes = stores ?? nodes
             (options.hasPlacement, options.isCalm) = (stores != nil, calm ? true : nil)
@@ -123,7 +118,6 @@ struct Run: ParsableCommand {
             totals.add(report)
             if !report.isGood { print(report.text(replay: replay)) }
             if totals.worlds == 1 { print("seed: \(next)\nshape: \(report.shape)") }
-            next += 1
         }
         if coverage { for line in totals.coverage.lines { print(line) } }
         for line in totals.lines(after: ProcessorTime.ofProcess) { print(line) }
