@@ -5,10 +5,11 @@ import pickle
 
 import martlet
 import pytest
-from access import right, send
+from admin import right, send
 from browser import Browser
-from nodes import ROOT, Proxy, call, free_port, until
-from pages import check_console
+from harness import ROOT, Client, free_port, patience, until
+from harness.pages import check_console
+from harness.proxy import Proxy
 
 
 def token(programs, *words, status=0):
@@ -69,11 +70,11 @@ def test_the_first_token_survives_a_lost_response(node, programs):
 
 def test_a_lost_admin_token_is_recovered(node, admin, programs):
     programs.variables["MARTLET_TOKEN_FILE"] = "lost"
-    secret = token(programs, "recover", "--data-dir", node.folder / "data").text.strip()
-    names = [each["name"] for each in send(node, secret, "GET /v1/tokens").json["tokens"]]
+    secret = token(programs, "recover", "--data-dir", node.data).text.strip()
+    names = [each["name"] for each in send(node, secret, "GET /v1/tokens").json()["tokens"]]
     assert names == ["admin", "recovered"] and admin.send("GET /v1/token")
     token(programs, "recover", "--data-dir", programs.folder, status=65)
-    peer_secret = (node.folder / "data/PEER_SECRET").read_text().strip()
+    peer_secret = (node.data / "PEER_SECRET").read_text().strip()
     assert send(node, peer_secret, "GET /v1/scan").status == 401
 
 
@@ -89,7 +90,16 @@ def test_every_command_takes_a_token(admin, programs):
         assert "error[unauthenticated]" in refused.messages and "--token-file" in refused.messages
         programs.variables = {"MARTLET_TOKEN_FILE": str(admin.file)}
         programs.run("martlet", *command.split())
-    load = ["--workload", "put", "--duration", "200ms", "--warmup", "0", "--connections", "1"]
+    load = [
+        "--workload",
+        "put",
+        "--duration",
+        f"{patience(500)}ms",
+        "--warmup",
+        "0",
+        "--connections",
+        "1",
+    ]
     assert json.loads(programs.run("martlet", "bench", programs.url, *load, "--json").text)["count"]
     programs.variables = {"MARTLET_TOKEN_FILE": "deleted after the join"}
     assert programs.run("martlet", "healthcheck").text == "ready\n"
@@ -159,7 +169,8 @@ def test_the_example_for_prometheus(node, admin, programs):
     options = ["--config.file=prometheus.yml", "--storage.tsdb.path=tsdb"]
     server = programs.start("prometheus", *options, f"--web.listen-address={address}")
     server.await_that(lambda: "ready to receive" in server.messages, "ready Prometheus")
-    until(lambda: '"health":"up"' in call(f"http://{address}", "GET", "/api/v1/targets")[1], "up")
+    with Client(f"http://{address}") as client:
+        until(lambda: '"health":"up"' in client.send("GET", "/api/v1/targets").text, "it scrapes")
 
 
 @pytest.mark.long

@@ -1,8 +1,8 @@
 """Tokens in a cluster: revocation, restarts, joins, and a node that is cut off."""
 
 import pytest
-from access import Admin, await_status, right, send
-from nodes import free_port, until
+from admin import Admin, await_status, right, send
+from harness import free_port, patience, until
 
 READ = "GET /v1/kv/a/k"
 
@@ -17,12 +17,12 @@ def test_a_change_holds_on_every_node_when_it_is_answered(cluster):
     assert [send(node, None, READ).status for node in cluster] == [401] * 3
     old = shop_of(admin)
     assert [send(node, old, READ).status for node in cluster] == [200] * 3
-    new = admin.send("PUT /v1/tokens/shop", {"rotate": True}).json["secret"]
+    new = admin.send("PUT /v1/tokens/shop", {"rotate": True}).json()["secret"]
     assert [send(node, each, READ).status for node in cluster for each in (old, new)] == [
         401,
         200,
     ] * 3
-    assert admin.send("DELETE /v1/tokens/shop").json["pending_stores"] == []
+    assert admin.send("DELETE /v1/tokens/shop").json()["pending_stores"] == []
     assert [send(node, new, READ).status for node in cluster] == [401] * 3
 
 
@@ -36,7 +36,8 @@ def test_open_watches_end_with_their_right(cluster, programs, change):
     stream = programs.start(*curl, f"{programs.url}/v1/watch?prefix=a/")
     poll = programs.start(*curl, f"{programs.url}/v1/changes?prefix=a/&wait_seconds=600")
     command = programs.start("martlet", "kv", "watch", "a/", "--token-file", "shop")
-    until(lambda: admin.metric(cluster[2], "martlet_watches_open") == 3, "all of them wait")
+    cluster[2].secret = admin.secret
+    until(lambda: cluster[2].metric("martlet_watches_open") == 3, "all of them wait")
     if change == "revoke":
         admin.send("DELETE /v1/tokens/shop")
     else:
@@ -52,6 +53,7 @@ def test_a_node_that_was_down_never_accepts_a_token_that_was_revoked_meanwhile(c
     admin = Admin(cluster[0])
     secret = shop_of(admin)
     cluster[2].kill()
+    programs.url = cluster[0].url
     revoked = programs.run("martlet", "token", "revoke", "shop", "--token-file", admin.file)
     assert "warning[stores_pending]" in revoked.messages
     cluster[2].start()
@@ -91,7 +93,7 @@ def test_a_node_joins_only_with_an_admin_token(node, admin, start, programs):
     joined = start("--join", node.url, "--token-file", admin.file)
     assert send(joined, None, READ).status in (401, 503)
     await_status(joined, secret, READ, 200)
-    assert len(admin.send("GET /v1/stores").json["stores"]) == 2
+    assert len(admin.send("GET /v1/stores").json()["stores"]) == 2
 
 
 @pytest.mark.long
@@ -114,14 +116,14 @@ def test_a_rate_limit_concerns_only_its_token(node, admin):
 
 
 @pytest.mark.long
-def test_a_node_that_is_cut_off_stops_trusting_its_copy(cluster, programs):
+def test_a_node_that_is_cut_off_stops_trusting_its_copy(cluster):
     admin = Admin(cluster[0])
     secret = admin.create("reader", right("raw", "a/", "r"))
     admin.send("PUT /v1/raw/kv/a/k", b"1")
     local = "GET /v1/raw/kv/a/k?consistency=stale"
     await_status(cluster[2], secret, local, 200)
-    with cluster[0].stopped(), cluster[1].stopped():
+    with cluster[0].frozen(), cluster[1].frozen():
         await_status(cluster[2], "mlt_unknown", local, 503)
-        await_status(cluster[2], secret, "GET /v1/token", 503, seconds=120)
+        await_status(cluster[2], secret, "GET /v1/token", 503, seconds=patience(240))
         assert send(cluster[2], admin.secret, "GET /metrics").status == 200
     await_status(cluster[2], secret, "GET /v1/token", 200)

@@ -6,8 +6,8 @@ import json
 
 import pytest
 import yaml
-from access import Admin, right, send
-from nodes import ROOT, Node
+from admin import Admin, right, send
+from harness import ROOT, SMALL, Node
 from operations import OPERATIONS, VERSION
 
 PATHS = yaml.safe_load((ROOT / "openapi.yaml").read_text())["paths"]
@@ -46,7 +46,7 @@ class Tokens:
     def send(self, secret, method, case):
         body = case.body
         if isinstance(body, dict) and VERSION in body.values():
-            version = self.admin.send("GET /v1/version").json["version"]
+            version = self.admin.send("GET /v1/version").json()["version"]
             body = json.loads(json.dumps(body).replace(VERSION, version))
         return send(self.node, secret, f"{method} {case.target}", body, case.headers)
 
@@ -55,17 +55,16 @@ class Tokens:
             self.admin.send(f"PUT {base}/kv/a/k", b"1")
 
     def state(self):
-        return [self.admin.send(f"GET {base}/scan").json["entries"] for base in ("/v1", "/v1/raw")]
+        return [
+            self.admin.send(f"GET {base}/scan").json()["entries"] for base in ("/v1", "/v1/raw")
+        ]
 
 
 @pytest.fixture(scope="module")
 def tokens(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("tokens") / "node"
-    node = Node(folder, "--enable-failpoints", "--log-level", "debug")
-    try:
+    options = [*SMALL, "--enable-failpoints", "--log-level", "debug"]
+    with Node(tmp_path_factory.mktemp("tokens"), *options) as node:
         yield Tokens(node)
-    finally:
-        node.kill()
 
 
 @pytest.mark.parametrize("operation", DESCRIBED)
@@ -98,7 +97,7 @@ def test_a_cursor_of_another_range_is_refused(tokens):
     for base, space in (("/v1", "kv"), ("/v1/raw", "raw")):
         for key in ("z1", "z2"):
             tokens.admin.send(f"PUT {base}/kv/{key}", b"hidden")
-        cursor = tokens.admin.send(f"GET {base}/scan?prefix=z&limit=1").json["next_cursor"]
+        cursor = tokens.admin.send(f"GET {base}/scan?prefix=z&limit=1").json()["next_cursor"]
         answer = send(tokens.node, tokens.secrets[f"{space}:r"], f"GET {base}/scan?cursor={cursor}")
         assert answer.status == 403 and "hidden" not in answer.text
 
@@ -111,13 +110,13 @@ def test_a_token_does_not_replay_the_transaction_of_another(tokens):
         )
 
     answers = [increment(name) for name in ("kv:rw", "admin", "kv:rw")]
-    assert [answer.json["value"] for answer in answers] == ["1", "2", "1"]
+    assert [answer.json()["value"] for answer in answers] == ["1", "2", "1"]
     assert increment("neighbour").status == 403
 
 
 def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
     audited = tokens.admin.create("audited", right("kv", "planted-key"), audit=True)
-    peer_secret = (tokens.node.folder / "data/PEER_SECRET").read_text().strip()
+    peer_secret = (tokens.node.data / "PEER_SECRET").read_text().strip()
     secrets = [*tokens.secrets.values(), audited, WRONG]
     texts = []
     for secret in (tokens.admin.secret, audited, WRONG):
@@ -130,7 +129,7 @@ def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
                     answer = tokens.send(None, operation.split()[0], signed)
                     texts += [answer.text, str(answer.headers)]
     assert send(tokens.node, audited, "PUT /v1/kv/planted-key", b"1").status == 200
-    log = (tokens.node.folder / "log").read_text()
+    log = tokens.node.log.read_text()
     audit = [line for line in log.splitlines() if '"event":"audit"' in line]
     assert any('"audited"' in line for line in audit) and "planted-key" not in "".join(audit)
     metrics = tokens.admin.send("GET /metrics").text
@@ -138,8 +137,8 @@ def test_no_secret_is_in_a_response_a_log_or_a_file(tokens):
     seen = "\n".join([*texts, log, metrics])
     digests = [hashlib.sha256(secret.encode()).hexdigest() for secret in secrets]
     assert [word for word in (*secrets, *digests, peer_secret) if word[4:] in seen] == []
-    files = [path for path in (tokens.node.folder / "data").rglob("*") if path.is_file()]
+    files = [path for path in tokens.node.data.rglob("*") if path.is_file()]
     stored = b"".join(path.read_bytes() for path in files)
     assert [secret for secret in secrets if secret[4:].encode() in stored] == []
     for name in ("PEER_SECRET", "TOKENS"):
-        assert (tokens.node.folder / "data" / name).stat().st_mode & 0o077 == 0
+        assert (tokens.node.data / name).stat().st_mode & 0o077 == 0

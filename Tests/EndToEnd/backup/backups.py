@@ -7,7 +7,7 @@ import json
 import subprocess
 import zlib
 
-from cluster import PROGRAM, WAIT_SECONDS, require, target
+from harness import PROGRAM, WAIT_SECONDS, clean_environment, require, target
 from read_backup import member, read_backup
 
 PATHS = {"kv": "/v1", "raw": "/v1/raw"}
@@ -21,7 +21,11 @@ def arguments(nodes, *words):
 def run(nodes, *words, status=0, given=b""):
     """Runs a command that must end with this status."""
     result = subprocess.run(
-        arguments(nodes, *words), input=given, capture_output=True, env={}, timeout=WAIT_SECONDS * 3
+        arguments(nodes, *words),
+        input=given,
+        capture_output=True,
+        env=clean_environment(),
+        timeout=WAIT_SECONDS * 3,
     )
     require(result.returncode == status, f"{words}: {result.returncode} {result.stderr}")
     return result
@@ -53,13 +57,13 @@ def state(node, spaces=("kv", "raw"), **query):
     """All keys by scans, in the form of `read_backup`."""
     values = {}
     for space in spaces:
-        page = node.succeed("GET", target(f"{PATHS[space]}/scan", limit=10000, **query))
+        page = node.get(target(f"{PATHS[space]}/scan", limit=10000, **query))
         while True:
             for entry in page["entries"]:
                 values[space, member(entry, "key")] = member(entry, "value")
             if not (cursor := page.get("next_cursor")):
                 break
-            page = node.succeed("GET", target(f"{PATHS[space]}/scan", limit=10000, cursor=cursor))
+            page = node.get(target(f"{PATHS[space]}/scan", limit=10000, cursor=cursor))
     return values
 
 
@@ -97,7 +101,7 @@ def restore(node, data, **query):
 
 
 def unfinished(node):
-    return node.succeed("GET", "/v1/restores")["restores"]
+    return node.get("/v1/restores")["restores"]
 
 
 def end_of_block(data, number):

@@ -20,9 +20,9 @@ from pathlib import Path
 from types import SimpleNamespace
 
 from backups import arguments, encoded, put
-from cluster import MIB, Client, require, wait_for
-from stores import Cluster, free_port
+from harness import MIB, Client, Cluster, free_port, require, until
 
+OPTIONS = ("--cores", "1", "--cache-size", "16MiB")
 VALUE = b"v" * 100
 LOADERS = 8
 # etcd's limit of operations in a transaction.
@@ -47,7 +47,7 @@ def load(count, size, write):
 def p99_during(work, node, *request):
     """The 99th percentile of one client's puts in ms, while the work runs three times."""
     durations = []
-    with ThreadPoolExecutor(1) as pool, contextlib.closing(Client(node)) as client:
+    with ThreadPoolExecutor(1) as pool, Client(node.url) as client:
         running = pool.submit(lambda: [work() for _ in range(3)])
         while not durations or not running.done():
             durations.append(timed(lambda: client.succeed(*request)))
@@ -86,14 +86,8 @@ def watched(node, *words):
     return seconds, peaks[0], peaks[1] - before
 
 
-@contextlib.contextmanager
 def martlet(folder):
-    folder.mkdir()
-    cluster = Cluster(folder)
-    cluster.options = ["--cores", "1", "--cache-size", "16MiB"]
-    with contextlib.closing(cluster):
-        cluster.create(3)
-        yield cluster
+    return Cluster(3, replicas=3, options=OPTIONS, folder=folder)
 
 
 def measure_martlet(folder, count):
@@ -112,7 +106,7 @@ def measure_martlet(folder, count):
         rows["restore, MiB of the command"] = memory[0]
         rows["restore, MiB more on the node, with the memtables of its writes"] = memory[1]
         for node in cluster.nodes:
-            require(node.succeed("GET", "/v1/count")["count"] == count, "keys are missing")
+            require(node.get("/v1/count")["count"] == count, "keys are missing")
     return rows
 
 
@@ -128,7 +122,7 @@ def etcd(folder, snapshot=None):
     initial = ",".join(f"{each.name}=http://127.0.0.1:{each.peer}" for each in members)
 
     def serves(member):
-        with contextlib.closing(Client(member)) as client, contextlib.suppress(OSError):
+        with Client(member.url) as client, contextlib.suppress(OSError):
             return client.send("POST", "/v3/kv/range", {"key": encoded(b"k")}).status == 200
         return False
 
@@ -149,7 +143,7 @@ def etcd(folder, snapshot=None):
             command += ["--listen-peer-urls", f"http://127.0.0.1:{member.peer}"]
             quiet = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
             ends.callback(ends.enter_context(subprocess.Popen(command, **quiet)).kill)
-        wait_for("etcd", lambda: all(map(serves, members)))
+        until(lambda: all(map(serves, members)), "etcd")
         yield members
 
 
@@ -160,7 +154,7 @@ def measure_etcd(folder, count):
 
         def write(values):
             puts = [{"key": encoded(key), "value": encoded(value)} for key, value in values.items()]
-            with contextlib.closing(Client(next(turns))) as client:
+            with Client(next(turns).url) as client:
                 client.succeed("POST", "/v3/kv/txn", {"success": [{"requestPut": p} for p in puts]})
 
         def save(name):

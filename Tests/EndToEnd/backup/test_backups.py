@@ -25,7 +25,7 @@ from backups import (
     upload,
     with_header,
 )
-from cluster import MIB, wait_for
+from harness import MIB, WAIT_SECONDS, patience, until
 
 STORED = Path(__file__).parent / "format1"
 ODD = {b"\x00": b"", b"\xff\xfe": b"\xff", "é\n".encode(): b'"\\\x01', b"k" * 4096: b"long"}
@@ -50,7 +50,7 @@ def test_files_of_format_1_stay_readable(new_node):
     node = new_node()
     run([node], "restore", "--ignore-clock", "--with-settings", *files)
     assert state(node) == expected
-    assert node.succeed("GET", "/v1/settings")["history_seconds"] == 7200
+    assert node.get("/v1/settings")["history_seconds"] == 7200
 
 
 def test_a_chain_of_files_restores_the_last_state(new_node, tmp_path):
@@ -75,7 +75,7 @@ def test_a_chain_of_files_restores_the_last_state(new_node, tmp_path):
     assert goal.send("GET", "/v1/kv/a/0000000").code == "restoring"
     run([goal], "restore", *days)
     assert state(goal) == state(source)
-    saved, restored = (node.succeed("GET", "/v1/entry?key=lasting") for node in (source, goal))
+    saved, restored = (node.get("/v1/entry?key=lasting") for node in (source, goal))
     assert saved["expires_at"] == restored["expires_at"]
     assert not unfinished(goal)
 
@@ -89,7 +89,7 @@ def test_curl_restores_more_than_a_body_may_have(new_node, tmp_path, version):
     file = tmp_path / "all.ndjson"
 
     def curl(*words):
-        command = ["curl", "--silent", "--max-time", "100", version, *map(str, words)]
+        command = ["curl", "--silent", "--max-time", str(WAIT_SECONDS), version, *map(str, words)]
         return subprocess.run(command, capture_output=True, check=True).stdout
 
     curl("--fail", "-o", file, f"{source.url}/v1/backup")
@@ -108,7 +108,7 @@ def test_one_prefix_is_restored_into_a_running_cluster(new_cluster):
         put(node, space, {b"a/0000001": b"wrong", b"b/0000001": b"newer"} | numbered(b"a/x", 11000))
         cluster.split("a/0001200", space)
     node.succeed("DELETE", "/v1/kv/a/0002000")
-    before = node.succeed("GET", "/v1/version")["version"]
+    before = node.get("/v1/version")["version"]
     newer = {(space, b"b/0000001"): b"newer" for space in ("kv", "raw")}
 
     assert b"range_not_empty" in run([node], "restore", "-", given=saved, status=65).stderr
@@ -117,7 +117,7 @@ def test_one_prefix_is_restored_into_a_running_cluster(new_cluster):
         assert (json.loads(said)["restored"], json.loads(said)["deleted"]) == (3, 22000)
     assert state(node) == contents(saved) | newer
     assert node.send("GET", f"/v1/kv/a/0000001?at={before}").body == b"wrong"
-    watched = node.succeed("GET", f"/v1/changes?key=a/0002000&since={before}")["commits"]
+    watched = node.get(f"/v1/changes?key=a/0002000&since={before}")["commits"]
     assert [change["kind"] for commit in watched for change in commit["changes"]] == ["put"]
 
 
@@ -167,7 +167,7 @@ def test_a_paused_restore_overwrites_nothing_after_another_has_ended(new_node):
     cut = end_of_block(saved, 0)
     with upload(goal, saved) as paused:
         paused.send(saved[:cut])
-        restore_id = wait_for("the first block", lambda: unfinished(goal))[0]["restore_id"]
+        restore_id = until(lambda: unfinished(goal), "the first block")[0]["restore_id"]
         assert restore(goal, saved, restore_id=restore_id).status == 200
         put(goal, "kv", {b"a/0001500": b"newer"})
         paused.send(saved[cut:])
@@ -187,16 +187,16 @@ def test_a_read_that_outlasts_a_restore_sees_no_part_of_it(new_node):
     def hold_next_reader(failpoint):
         """Returns a function that tells whether one has arrived."""
         hits = goal.succeed("PUT", failpoint, {"actions": "1*pause"})["hits"]
-        return lambda: goal.succeed("GET", failpoint)["hits"] > hits
+        return lambda: goal.get(failpoint)["hits"] > hits
 
     with ThreadPoolExecutor() as pool:
         is_held = hold_next_reader(begin)
         counted = pool.submit(goal.send, "GET", "/v1/raw/count")
-        wait_for("a reader", is_held)
+        until(is_held, "a reader")
         assert restore(goal, monday, more="true").status == 200
         is_held = hold_next_reader(end)
         goal.send("DELETE", begin)
-        wait_for("its count", is_held)
+        until(is_held, "its count")
         assert restore(goal, tuesday).status == 200
         goal.send("DELETE", end)
         assert counted.result().json()["count"] == 2
@@ -219,7 +219,7 @@ def test_versions_of_a_lost_cluster_and_of_the_future_are_refused(new_node):
     tomorrow = str(int(header(saved)["version"]) + (86_400_000 << 18))
     assert restore(goal, with_header(saved, version=tomorrow)).code == "clock_behind"
     assert restore(goal, with_header(saved, version=tomorrow), ignore_clock="true").status == 200
-    assert int(goal.succeed("GET", "/v1/version")["version"]) < int(tomorrow)
+    assert int(goal.get("/v1/version")["version"]) < int(tomorrow)
     commit = {"read_version": lost, "ops": [{"op": "put", "key": "lost", "value": "3"}]}
     assert goal.send("POST", "/v1/commit", commit).code == "snapshot_expired"
     assert goal.send("GET", f"/v1/scan?at={lost}").code == "snapshot_expired"
@@ -233,13 +233,13 @@ def test_a_watch_of_a_lost_cluster_does_not_pass_the_restore(new_node):
     lost = source.succeed("PUT", "/v1/kv/lost", b"2")["version"]
     put(goal, "kv", {b"b": b"3"})
     changes = "/v1/changes?key=lost&wait_seconds=0&since="
-    reached = goal.succeed("GET", changes + lost)["version"]
+    reached = goal.get(changes + lost)["version"]
     assert restore(goal, saved, replace="true", more="true").status == 200
     assert goal.send("GET", changes + reached).code == "restoring"
     end = restore(goal, saved, replace="true").json()["version"]
     for version in (reached, str(int(end) - 1)):
         assert goal.send("GET", changes + version).code == "history_lost"
-    assert goal.succeed("GET", changes + end)["commits"] == []
+    assert goal.get(changes + end)["commits"] == []
 
 
 def test_a_cursor_continues_the_same_file(new_node):
@@ -267,7 +267,7 @@ def test_a_failed_backup_leaves_the_old_file_and_fails_a_pipe(new_node, tmp_path
         arguments([node], "backup"), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
     ) as command:
         command.stdout.close()
-        assert command.wait(60) == 74
+        assert command.wait(WAIT_SECONDS) == 74
 
 
 def test_a_terminal_shows_the_progress(new_node, tmp_path):
@@ -275,7 +275,7 @@ def test_a_terminal_shows_the_progress(new_node, tmp_path):
     fill(node)
     outer, inner = pty.openpty()
     command = arguments([node], "backup", tmp_path / "all")
-    subprocess.run(command, stderr=inner, env={"TERM": "xterm"}, check=True, timeout=60)
+    subprocess.run(command, stderr=inner, env={"TERM": "xterm"}, check=True, timeout=WAIT_SECONDS)
     shown = os.read(outer, 1 << 16)
     os.close(outer)
     os.close(inner)
@@ -310,10 +310,10 @@ def test_a_restore_outlasts_its_request_timeout(new_node):
     old, new = new_node(), new_node()
     put(old, "raw", numbered(b"a/", 10))
     data = backup(old)
-    with upload(new, data, {"Request-Timeout": "1"}) as connection:
+    with upload(new, data, {"Request-Timeout": str(patience(1))}) as connection:
         connection.send(data[: end_of_block(data, 0)])
-        wait_for("the restore", lambda: unfinished(new))
+        until(lambda: unfinished(new), "the restore")
         # The client stalls.
-        time.sleep(1.5)
+        time.sleep(patience(1) + 0.5)
         connection.send(data[end_of_block(data, 0) :])
         assert connection.getresponse().status == 200

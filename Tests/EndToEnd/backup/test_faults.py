@@ -8,8 +8,9 @@ import threading
 
 import pytest
 from backups import arguments, contents, header, numbered, put, run, state, unfinished
-from cluster import WAIT_SECONDS, wait_for
-from stores import voters
+from harness import WAIT_SECONDS, clean_environment, patience, until, voters
+
+pytestmark = pytest.mark.long
 
 ACCOUNTS = [f"{side}/{number:02}" for side in ("a", "z") for number in range(10)]
 BALANCE = 100
@@ -55,7 +56,7 @@ class Bank:
 
     def wait_for_transfers(self):
         count = len(self.receipts) + 20
-        wait_for("transfers", lambda: len(self.receipts) >= count)
+        until(lambda: len(self.receipts) >= count, "transfers")
         return set(self.receipts)
 
 
@@ -75,7 +76,7 @@ def back_up_through_a_crash(cluster, *options):
     nodes = random.sample(cluster.nodes, len(cluster.nodes))
     command = arguments(nodes, "backup", *options)
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "bufsize": 0}
-    with subprocess.Popen(command, env={}, **pipes) as backup:
+    with subprocess.Popen(command, env=clean_environment(), **pipes) as backup:
         first = backup.stdout.read(1000)
         nodes[0].kill()
         rest, messages = backup.communicate(timeout=WAIT_SECONDS)
@@ -86,9 +87,11 @@ def back_up_through_a_crash(cluster, *options):
 
 def restore_through_a_crash(cluster, files):
     victim = cluster.nodes[0]
-    command = arguments(cluster.nodes, "restore", *files, "--timeout", "20s")
-    with subprocess.Popen(command, env={}, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
-        wait_for("the restore", lambda: run.poll() is not None or unfinished(victim))
+    command = arguments(cluster.nodes, "restore", *files, "--timeout", f"{patience(20)}s")
+    with subprocess.Popen(
+        command, env=clean_environment(), stdout=subprocess.PIPE, stderr=subprocess.PIPE
+    ) as run:
+        until(lambda: run.poll() is not None or unfinished(victim), "the restore")
         victim.kill()
         cluster.start([victim])
         _, messages = run.communicate(timeout=WAIT_SECONDS * 2)
@@ -140,7 +143,7 @@ def test_closed_keys_stay_closed_on_followers_and_after_moves(new_cluster):
         return {each.send("GET", f"/v1/raw/kv/k?{query}").code for each in cluster.nodes}
 
     for query in ("", "replica=follower", "replica=any", "replica=any&consistency=stale"):
-        found = wait_for("leaders", lambda q=query: (c := codes(q)) - {"no_leader"} == c and c)
+        found = until(lambda q=query: (c := codes(q)) - {"no_leader"} == c and c, "leaders")
         assert found == {"restoring"}
     run([cluster.nodes[3]], "restore", "-", given=saved)
     assert codes("replica=follower") == {None}

@@ -1,17 +1,15 @@
 """The roles that backups and restores need, and backups that contain the tokens."""
 
-import contextlib
 import hashlib
 import json
 
 from backups import header, numbered, put, restore, run, with_header
-from cluster import Client, target
+from harness import Client, target
 
 
 def send(node, secret, method, path, body=None, **query):
-    headers = {"Authorization": f"Bearer {secret}"} if secret else {}
-    with contextlib.closing(Client(node)) as client:
-        return client.send(method, target(path, **query), body, headers)
+    with Client(node.url, secret) as client:
+        return client.send(method, target(path, **query), body)
 
 
 def create(node, admin, name, **terms):

@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 import flatness
 import workloads
-from cluster import MIB, Client, Failure, require, three_nodes, wait_for
+from harness import MIB, Cluster, Failure, require, until
 
 # An expired raw value may stay on disk for ten minutes, which have to fit into the warm-up.
 MINUTES_JUDGED = 60
@@ -67,7 +67,7 @@ class Load:
 
     def run(self, workload, index, pause):
         random = Random(f"{index} {pause}")
-        clients = [Client(node) for node in self.nodes]
+        clients = [node.connect() for node in self.nodes]
         requests = workload(index, random)
         request, due = next(requests), time.monotonic() + random.uniform(0, pause)
         try:
@@ -94,7 +94,7 @@ class Load:
             require(is_expected, f"{request.method} {request.path}: {response}")
             return response
 
-        response = wait_for(f"{request.method} {request.path}", attempt)
+        response = until(attempt, f"{request.method} {request.path}")
         if key:
             self.outcomes.append(key)
         return response
@@ -114,7 +114,7 @@ def folder_bytes(folder):
 
 
 def history_seconds(node):
-    oldest = node.succeed("GET", "/v1/settings").get("oldest_time")
+    oldest = node.get("/v1/settings").get("oldest_time")
     return time.time() - datetime.fromisoformat(oldest).timestamp() if oldest else 0
 
 
@@ -125,7 +125,7 @@ class Report:
         self.repeated = collections.Counter()
         self.requests = self.outcomes = 0
         self.began = self.sampled = time.monotonic()
-        self.cpu = sum(node.metrics()["process_cpu_seconds_total"] for node in load.nodes)
+        self.cpu = sum(node.cpu_seconds() for node in load.nodes)
         print("minute", *(f"{column.title:>10}" for column in COLUMNS), sep="  ", flush=True)
 
     def sample(self):
@@ -134,8 +134,7 @@ class Report:
         self.requests += len(latencies)
         self.outcomes += len(drain(self.load.outcomes))
         self.repeated.update(drain(self.load.repeated))
-        metrics = [node.metrics() for node in nodes]
-        cpu = sum(each["process_cpu_seconds_total"] for each in metrics)
+        cpu = sum(node.cpu_seconds() for node in nodes)
         # Without any response, the requests have waited for the whole period.
         waits = latencies or [now - self.sampled]
         values = {
@@ -143,7 +142,7 @@ class Report:
             MEDIAN: waits[len(waits) // 2] * 1e3,
             TAIL: waits[len(waits) * 99 // 100] * 1e3,
             CPU: (cpu - self.cpu) / len(waits) * 1e6,
-            MEMORY: max(each["process_resident_memory_bytes"] for each in metrics) / MIB,
+            MEMORY: max(node.metric("process_resident_memory_bytes") for node in nodes) / MIB,
             DATA: max(folder_bytes(node.data / "db") for node in nodes) / MIB,
             LOG: max(folder_bytes(node.data / "log") for node in nodes) / MIB,
             HISTORY: history_seconds(nodes[0]),
@@ -205,7 +204,9 @@ def main():
     ]
     # A small cache is full before the warm-up ends.
     options = ["--cache-size", "16MiB"]
-    with three_nodes(workloads.RAW_SPLITS, workloads.KV_SPLITS, options) as nodes:
+    with Cluster(3, options=options) as cluster:
+        cluster.divide(workloads.RAW_SPLITS, workloads.KV_SPLITS)
+        nodes = cluster.nodes
         workloads.prepare(nodes[0])
         load = Load(nodes)
         with ThreadPoolExecutor(sum(clients for _, clients, _ in mix)) as pool:

@@ -6,7 +6,7 @@ may run in any order: they change no value of the fixture, and other writes go t
 
 import gzip
 
-from cluster import MIB, encode, require, target
+from harness import MIB, encode, require, target
 
 SPACES = ["/v1/raw", "/v1"]
 # Regions begin in the middle of each part of the fixture.

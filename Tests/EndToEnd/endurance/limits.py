@@ -7,7 +7,6 @@ of each request. Other load on the machine can cause elections, so this test run
 """
 
 import argparse
-import contextlib
 import http.client
 import sys
 import threading
@@ -16,10 +15,10 @@ from concurrent.futures import ThreadPoolExecutor
 from random import Random
 
 import limit_cases
-from cluster import WAIT_SECONDS, Client, Failure, require, three_nodes, wait_for
+from harness import WAIT_SECONDS, Cluster, Failure, patience, require, until
 
 # Several election timeouts: the other stores would long have given this one up.
-LIVEZ_SECONDS = 5
+LIVEZ_SECONDS = patience(5)
 
 
 class Trial:
@@ -29,7 +28,8 @@ class Trial:
         self.nodes = nodes
         self.seed = seed
         self.random = Random(seed)
-        self.limits = nodes[0].succeed("GET", "/v1/limits")
+        self.limits = nodes[0].get("/v1/limits")
+        self.seconds = min(WAIT_SECONDS // 2, self.limits["request_timeout_seconds"])
         self.request_count = 0
 
     def around(self, name, refusal):
@@ -49,10 +49,10 @@ class Trial:
     def send(self, method, path, body=None, headers=None, node=None, may_time_out=False):
         """Requires a success or a clear refusal."""
         node = node or self.random.choice(self.nodes)
-        headers = {"Request-Timeout": str(WAIT_SECONDS // 2), **(headers or {})}
-        what = f"{method} {path[:100]} {str(body)[:300] if body else ''} to node {node.number}"
+        headers = {"Request-Timeout": str(self.seconds), **(headers or {})}
+        what = f"{method} {path[:100]} {str(body)[:300] if body else ''} to {node}"
         self.request_count += 1
-        with contextlib.closing(Client(node)) as client:
+        with node.connect() as client:
             try:
                 response = client.send(method, path, body, headers)
             except (OSError, http.client.HTTPException) as error:
@@ -77,7 +77,7 @@ class Trial:
             response = self.send(method, path, body, headers, node)
             return None if response.code == "overloaded" else response
 
-        response = wait_for(f"room for {method} {path[:100]}", attempt)
+        response = until(attempt, f"room for {method} {path[:100]}")
         require(
             response.code == refusal,
             f"{method} {path[:100]} got {response} instead of {refusal or 'a success'}",
@@ -106,11 +106,12 @@ class Elections:
 
     def count_transfers(self):
         names = "martlet_raft_leaders_balanced_total", "martlet_raft_leads_offered_total"
-        return sum(metrics[name] for metrics in (n.metrics() for n in self.nodes) for name in names)
+        return sum(node.metric(name) for node in self.nodes for name in names)
 
     def read_terms(self):
         terms = {}
-        for region in (region for node in self.nodes for region in node.regions()):
+        views = [node.get("/v1/regions?limit=1000")["regions"] for node in self.nodes]
+        for region in (region for view in views for region in view):
             terms[region["region_id"]] = max(region["term"], terms.get(region["region_id"], 0))
         return terms
 
@@ -126,12 +127,12 @@ class Elections:
 def watch_liveness(node, stop):
     while not stop.wait(0.1):
         # New connections reach all event loops.
-        with contextlib.closing(Client(node, LIVEZ_SECONDS)) as client:
+        with node.connect(timeout=LIVEZ_SECONDS) as client:
             try:
                 response = client.send("GET", "/livez")
             except (OSError, http.client.HTTPException) as error:
-                raise Failure(f"/livez of node {node.number}: {error!r}") from error
-        require(response.status == 200, f"/livez of node {node.number}: {response}")
+                raise Failure(f"/livez of {node}: {error!r}") from error
+        require(response.status == 200, f"/livez of {node}: {response}")
 
 
 def run_cases(trial, cases, watchers):
@@ -151,7 +152,7 @@ def run_cases(trial, cases, watchers):
             if watcher.done():
                 watcher.result()
         elections.require_none()
-    wait_for("the last lock", lambda: not trial.expect(None, "GET", "/v1/locks").json()["locks"])
+    until(lambda: not trial.expect(None, "GET", "/v1/locks").json()["locks"], "the last lock")
     elections.require_none()
 
 
@@ -159,7 +160,9 @@ def run(seed, names):
     cases = [case for case in limit_cases.CASES if not names or case.__name__ in names]
     Random(seed).shuffle(cases)
     options = ["--cores", str(1 + seed % 2), "--cache-size", "256MiB"]
-    with three_nodes(limit_cases.SPLITS, limit_cases.SPLITS, options) as nodes:
+    with Cluster(3, options=options) as cluster:
+        cluster.divide(limit_cases.SPLITS, limit_cases.SPLITS)
+        nodes = cluster.nodes
         trial, stop = Trial(nodes, seed), threading.Event()
         limit_cases.load_fixture(nodes[0], trial.limits)
         with ThreadPoolExecutor(len(nodes)) as pool:
@@ -185,7 +188,7 @@ def main():
         try:
             run(seed, options.case)
         except Failure as failure:
-            sys.exit(f"error: {failure}\nRepeat it: python3 {sys.argv[0]} --seed {seed}")
+            sys.exit(f"error: {failure}\nRepeat it with --seed {seed}")
 
 
 if __name__ == "__main__":

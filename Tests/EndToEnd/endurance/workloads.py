@@ -8,7 +8,7 @@ import itertools
 import uuid
 from typing import NamedTuple
 
-from cluster import require, target
+from harness import require, target
 
 ACCOUNTS = [f"account/{number:03}" for number in range(100)]
 BALANCE = 1000
@@ -115,6 +115,6 @@ class HotKey:
 
     def check(self, node):
         """Call it when no request is in progress."""
-        value = int(node.succeed("GET", "/v1/entry?key=hot")["value"])
+        value = int(node.get("/v1/entry?key=hot")["value"])
         count = sum(self.counts.values())
         require(value == count, f"the hot key is {value} after {count} increments")

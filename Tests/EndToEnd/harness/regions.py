@@ -64,15 +64,15 @@ class Regions:
 
         return self.until(lambda: next(filter(leads, self.serving()), None), "a leader of region 1")
 
-    def transfer_leader(self, key, store_id, space="raw"):
+    def transfer_leader(self, region_id, store_id):
         def attempt():
-            region = self.region_of(key, space)
+            (region,) = (each for each in self.regions() if each["region_id"] == region_id)
             if region.get("leader_store_id") == store_id:
                 return True
             self.send_to_leader(region, "transfer-leader", {"store_id": store_id})
             return False
 
-        self.until(attempt, f"store {store_id} leads the region of {key}")
+        self.until(attempt, f"store {store_id} leads region {region_id}")
 
     def send_to_leader(self, region, action, body):
         """Returns whether the leader of the region has accepted the change."""
@@ -137,3 +137,21 @@ class Regions:
             return is_even and not self.moves()["moves"] and self.is_settled(3, without)
 
         self.until(is_balanced, "an even spread")
+
+    def divide(self, raw_splits, kv_splits):
+        """Splits at the keys, and spreads the leaders as the cluster would after some time."""
+        for space, keys in (("raw", raw_splits), ("kv", kv_splits)):
+            for key in keys:
+                self.split(key, space)
+        self.wait_until_settled()
+        self.spread_leaders()
+
+    def spread_leaders(self):
+        """Does at once what the cluster does within about a minute."""
+        counts = collections.Counter()
+        for region in self.regions():
+            leader = region.get("leader_store_id")
+            chosen = min(voters(region), key=lambda number: (counts[number], number != leader))
+            counts[chosen] += 1
+            if chosen != leader:
+                self.transfer_leader(region["region_id"], chosen)

@@ -8,14 +8,13 @@ result is the work of each store. Each figure is the median of the attempts.
 
 import argparse
 import concurrent.futures
-import contextlib
 import itertools
 import os
 import random
 import statistics
 import time
 
-from cluster import MIB, Client, require
+from harness import MIB, is_system, require, voters
 from heat import measure_heat
 from loads import KEYS_PER_REGION, Ballast
 from measuring import (
@@ -27,10 +26,8 @@ from measuring import (
     medians,
     print_table,
     running,
-    spread_leaders,
     write_bench_keys,
 )
-from stores import is_system, voters
 from threads import measure_threads
 
 PARTS = ("work", "capacity", "costs", "threads", "heat")
@@ -47,7 +44,7 @@ def wait_for_even_leaders(cluster):
         counts = [leaders.count(node.id) for node in cluster.nodes]
         return max(counts) <= 1.2 * statistics.mean(counts) + 2
 
-    cluster.wait_for("an even spread of the leaders", is_even)
+    cluster.until(is_even, "an even spread of the leaders")
 
 
 def measure_work(options):
@@ -74,7 +71,7 @@ def measure_work(options):
                 sizes = [store["bytes"] for store in cluster.stores().values()]
                 share = max(sizes) / (sum(sizes) / 3)
             if options.quick:
-                spread_leaders(cluster)
+                cluster.spread_leaders()
             wait_for_even_leaders(cluster)
             attempts = [max(cpu_during(cluster.nodes, load)[1]) for _ in range(options.attempts)]
             shares.append(share)
@@ -101,14 +98,14 @@ def fill(size, capacity):
         cluster.create(3, "--capacity", f"{capacity}MiB")
         cluster.add(size - 3, "--capacity", f"{capacity}MiB")
         cluster.wait_until_settled()
-        with contextlib.closing(Client(cluster.nodes[0])) as client:
+        with cluster.nodes[0].connect() as client:
             for count in range(2 * size * capacity * MIB // value_bytes):
                 path, value = f"/v1/raw/kv/{random.getrandbits(64):016x}", os.urandom(value_bytes)
                 if (response := client.send("PUT", path, value)).status == 507:
                     if count < 1.03 * refused_at:
                         return count * value_bytes
                     refused_at = count
-                    cluster.wait_for("the moves", lambda: not cluster.moves()["moves"])
+                    cluster.until(lambda: not cluster.moves()["moves"], "the moves")
                     time.sleep(FULL_SECONDS)
                     if (response := client.send("PUT", path, value)).status == 507:
                         return count * value_bytes

@@ -1,22 +1,14 @@
-"""The fixtures. The logs of a failed test stay in its temporary folder."""
-
-import shutil
+"""The fixtures: a cluster that each test creates, and its load."""
 
 import pytest
 from loads import Ballast, Load
-from stores import Cluster
+from sizes import OPTIONS, REGION_SIZE
 
 
 @pytest.fixture
-def cluster(tmp_path):
-    print(f"The logs of the nodes are in {tmp_path}.")
-    cluster = Cluster(tmp_path)
-    try:
-        yield cluster
-    finally:
-        cluster.close()
-    for node in cluster.nodes:
-        shutil.rmtree(node.data, ignore_errors=True)
+def cluster(new_cluster):
+    """It has no store yet, and keeps three copies."""
+    return new_cluster(0, replicas=3, options=[*OPTIONS, *REGION_SIZE])
 
 
 @pytest.fixture

@@ -11,9 +11,8 @@ import json
 import statistics
 import time
 
-from cluster import require
+from harness import is_system, require, voters
 from measuring import cpu_during, generate_everywhere, print_table, running, write_bench_keys
-from stores import is_system, voters
 
 STORES = 6
 REGIONS = 36

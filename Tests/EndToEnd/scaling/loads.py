@@ -12,23 +12,24 @@ import random
 import threading
 import time
 
-from cluster import Client, Failure, require, target
+from harness import Failure, patience, require, target
 
 ACCOUNTS = [f"account/{number:02}" for number in range(40)]
 BALANCE = 1000
 KEYS_PER_REGION = 100
 # The pause of each client between two requests. The nodes share two cores with the clients.
 PAUSE_SECONDS = 0.02
+REQUEST_SECONDS = patience(10)
 CONFLICTS = ("txn_conflict", "txn_aborted")
 OUTAGES = (429, 503, 504, 507)
 
 
 def scan(node, path, prefix):
     """All keys with a prefix, and their values."""
-    page = node.succeed("GET", target(path, prefix=prefix, limit=1000))
+    page = node.get(target(path, prefix=prefix, limit=1000))
     entries = page["entries"]
     while "next_cursor" in page:
-        page = node.succeed("GET", target(path, cursor=page["next_cursor"], limit=1000))
+        page = node.get(target(path, cursor=page["next_cursor"], limit=1000))
         entries += page["entries"]
     return {entry["key"]: entry["value"] for entry in entries}
 
@@ -222,7 +223,7 @@ class Load:
             self.require_no_error()
             return all(count >= goal for count, goal in zip(self.steps, goals, strict=True))
 
-        self.cluster.wait_for("the clients to make progress", has_progressed)
+        self.cluster.until(has_progressed, "the clients to make progress")
 
     @contextlib.contextmanager
     def fault(self):
@@ -261,9 +262,11 @@ class Load:
         node = random.choice(nodes)
         # A restarted node needs a new connection.
         if (life := (node, node.process)) not in clients:
-            clients[life] = Client(node, timeout=20)
+            clients[life] = node.connect(timeout=2 * REQUEST_SECONDS)
         try:
-            response = clients[life].send(method, path, body, {"Request-Timeout": "10"})
+            response = clients[life].send(
+                method, path, body, {"Request-Timeout": str(REQUEST_SECONDS)}
+            )
             if response.status < 300 or response.code in refusals:
                 return response
             require(response.status in OUTAGES, f"{method} {path} on {node.name}: {response}")

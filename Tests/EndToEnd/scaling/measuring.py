@@ -1,28 +1,20 @@
 """What the measurements of `make bench-scaling` share: a cluster, its load, and tables."""
 
-import collections
 import concurrent.futures
-import contextlib
 import json
 import os
 import statistics
 import subprocess
-import tempfile
-from pathlib import Path
 
-from cluster import PROGRAM, require
-from stores import OPTIONS, Cluster, voters
+from harness import PROGRAM, Cluster, patience, require
+from sizes import OPTIONS
 
 VALUE_BYTES = 1024
 WARMUP_SECONDS = 1
 
 
-@contextlib.contextmanager
 def running(region_size="1GiB"):
-    with tempfile.TemporaryDirectory(prefix="martlet-") as folder:
-        with contextlib.closing(Cluster(Path(folder))) as cluster:
-            cluster.options = [*OPTIONS, "--region-size", region_size]
-            yield cluster
+    return Cluster(replicas=3, options=[*OPTIONS, "--region-size", region_size])
 
 
 def print_table(titles, rows):
@@ -39,7 +31,9 @@ def medians(attempts):
 def generate(url, seconds, *options):
     """Runs `martlet bench`, and returns its result. No request may fail."""
     command = [PROGRAM, "bench", url, "--duration", f"{seconds}s", "--json", *map(str, options)]
-    run = subprocess.run(command, capture_output=True, text=True, env={}, timeout=seconds + 600)
+    run = subprocess.run(
+        command, capture_output=True, text=True, env={}, timeout=seconds + patience(600)
+    )
     require(run.returncode == 0, f"martlet bench: {run.stderr}{run.stdout}")
     result = json.loads(run.stdout)
     require(result["count"] and not result["errors"], f"martlet bench: {run.stdout}")
@@ -75,14 +69,3 @@ def write_bench_keys(cluster, count):
         ]
         results = cluster.succeed("POST", "/v1/raw/batch", {"ops": ops})["results"]
         require(all(each["ok"] for each in results), str(results)[:400])
-
-
-def spread_leaders(cluster):
-    """Does at once what the cluster does within about a minute."""
-    counts = collections.Counter()
-    for region in cluster.regions():
-        leader = region.get("leader_store_id")
-        chosen = min(voters(region), key=lambda number: (counts[number], number != leader))
-        counts[chosen] += 1
-        if chosen != leader:
-            cluster.command("transfer-leader", chosen, "--region", region["region_id"])

@@ -1,5 +1,9 @@
 """Stores with different numbers of event loops, whose connections are on different ones."""
 
+import pytest
+
+pytestmark = pytest.mark.long
+
 EVENTS = "martlet_peer_connection_events_total"
 
 
@@ -17,7 +21,7 @@ def test_connections_on_any_loop_carry_moves_and_survive_faults(cluster, start_l
     # A silent store is noticed by the hub, and a dead one by the loop that has the socket.
     with load.fault():
         cluster.nodes[1].freeze()
-        cluster.wait_for("the loss", lambda: cluster.nodes[0].metric(EVENTS, '"lost"') > 0)
+        cluster.until(lambda: cluster.nodes[0].metric(EVENTS, '"lost"') > 0, "the loss")
         cluster.nodes[1].thaw()
         cluster.admit([cluster.nodes[1]])
     with load.fault():

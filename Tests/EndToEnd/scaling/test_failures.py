@@ -3,7 +3,10 @@
 import itertools
 import os
 
-from cluster import MIB
+import pytest
+from harness import MIB
+
+pytestmark = pytest.mark.long
 
 REPLACE_AFTER_SECONDS = 5
 
@@ -20,7 +23,7 @@ def test_two_stores_die_in_turn_and_are_replaced(cluster, start_load):
             victim.kill()
         cluster.wait_until_settled()
         assert cluster.state(victim) == "dead"
-        cluster.wait_for("a tolerated failure", lambda: cluster.tolerated_failures() == 1)
+        cluster.until(lambda: cluster.tolerated_failures() == 1, "a tolerated failure")
     load.check()
 
 
@@ -35,7 +38,7 @@ def test_a_replaced_store_returns_and_drops_its_replicas(cluster, start_load):
         node.kill()
     cluster.wait_until_settled()
     cluster.start([node])
-    cluster.wait_for("no replica", lambda: node.metric("martlet_raft_regions") == 0)
+    cluster.until(lambda: node.metric("martlet_raft_regions") == 0, "no replica")
     load.wait_for_progress()
     load.check()
 
@@ -45,7 +48,7 @@ def test_all_stores_are_killed_during_moves(cluster, start_load):
     load = start_load()
     cluster.configure(move_bytes_per_second=MIB)
     cluster.add(3)
-    cluster.wait_for("a move", lambda: cluster.moves()["moves"])
+    cluster.until(lambda: cluster.moves()["moves"], "a move")
     with load.fault():
         for node in cluster.nodes:
             node.kill()
@@ -81,15 +84,15 @@ def test_a_zone_that_is_cut_off_is_not_replaced(cluster, start_load):
     with load.fault():
         for node in zone:
             node.freeze()
-        cluster.wait_for("two dead stores", lambda: {*map(cluster.state, zone)} == {"dead"})
-    cluster.wait_for("the reason of the pause", lambda: cluster.moves()["blocked"])
+        cluster.until(lambda: {*map(cluster.state, zone)} == {"dead"}, "two dead stores")
+    cluster.until(lambda: cluster.moves()["blocked"], "the reason of the pause")
     load.wait_for_progress(30)
     assert len(cluster.placement() - before) <= 3
     assert cluster.tolerated_failures() == 0
     for node in zone:
         node.thaw()
     cluster.admit(zone)
-    cluster.wait_for("a tolerated failure", lambda: cluster.tolerated_failures() == 1)
+    cluster.until(lambda: cluster.tolerated_failures() == 1, "a tolerated failure")
     assert len(cluster.placement() - before) <= 3
     load.check()
 
@@ -113,10 +116,10 @@ def test_full_stores_refuse_writes_until_the_cluster_grows(cluster, start_load):
             written[key] = value
         load.ballast.check(cluster)
         cluster.add(3, "--capacity", "1GiB")
-        cluster.wait_for("space for a write", lambda: write("fill/last", b"1"))
-        cluster.wait_for(
-            "space on all stores",
+        cluster.until(lambda: write("fill/last", b"1"), "space for a write")
+        cluster.until(
             lambda: not any(node.metric("martlet_store_disk_full") for node in cluster.nodes),
+            "space on all stores",
         )
     for (key, value), node in zip(written.items(), itertools.cycle(cluster.nodes)):
         assert node.send("GET", f"/v1/raw/kv/{key}").body == value, key

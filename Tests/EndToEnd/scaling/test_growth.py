@@ -1,8 +1,10 @@
 """Stores join, are emptied and are removed. No request may fail meanwhile."""
 
-from cluster import MIB
+import pytest
+from harness import MIB, is_system, voters
 from loads import Ballast
-from stores import is_system, voters
+
+pytestmark = pytest.mark.long
 
 
 def test_a_node_without_a_replica_serves_a_region_that_moves(cluster, start_load):
@@ -25,13 +27,13 @@ def test_a_leader_without_a_replica_of_region_1_splits(cluster):
     cluster.create(3)
     cluster.configure(balance=False)
     (node,) = cluster.add(1)
-    cluster.wait_for("the system region", lambda: any(map(is_system, cluster.regions())))
+    cluster.until(lambda: any(map(is_system, cluster.regions())), "the system region")
     cluster.move("m", "1", node.id)
     region = cluster.region_of("m")["region_id"]
     cluster.command("transfer-leader", node.id, "--region", region)
     response = node.send("POST", f"/v1/regions/{region}/split", {"key": "m"})
     assert response.status == 200, response
-    cluster.wait_for("the new region", lambda: cluster.region_of("m").get("start") == "m")
+    cluster.until(lambda: cluster.region_of("m").get("start") == "m", "the new region")
 
 
 def test_three_stores_grow_to_nine(cluster, start_load):
@@ -60,9 +62,9 @@ def test_an_emptied_store_frees_its_disk_and_is_removed(cluster, start_load):
     with load.fault():
         node.stop()
         cluster.start([node])
-    cluster.wait_for("the state empty", lambda: cluster.state(node) == "empty")
+    cluster.until(lambda: cluster.state(node) == "empty", "the state empty")
     cluster.wait_until_settled(without=[node])
-    cluster.wait_for("the disk space", lambda: node.data_bytes() < MIB)
+    cluster.until(lambda: node.data_bytes() < MIB, "the disk space")
     load.wait_for_progress()
     node.is_serving = False
     load.wait_for_progress(2)
@@ -75,14 +77,14 @@ def test_the_founder_is_emptied_restarted_and_filled_again(cluster, start_load):
     cluster.create(4)
     load = start_load(regions=12)
     founder = cluster.nodes[0]
-    identity = founder.succeed("GET", "/v1/stores")["cluster_id"]
+    identity = founder.get("/v1/stores")["cluster_id"]
     cluster.command("drain", founder.id, "--empty")
-    cluster.wait_for("the state empty", lambda: cluster.state(founder) == "empty")
+    cluster.until(lambda: cluster.state(founder) == "empty", "the state empty")
     # It has neither a log of region 1 nor --join, and must not create a cluster.
     with load.fault():
         founder.kill()
         cluster.start([founder])
-    view = founder.succeed("GET", "/v1/stores")
+    view = founder.get("/v1/stores")
     assert (view["cluster_id"], len(view["stores"])) == (identity, 4)
     assert cluster.state(founder) == "empty"
     cluster.command("undrain", founder.id, through=founder)
@@ -99,7 +101,7 @@ def test_each_region_has_a_replica_in_each_zone(cluster, start_load):
     cluster.create(4, zones="aabb")
     load = start_load(regions=12)
     cluster.add(2, "--label", "zone=c")
-    cluster.wait_for("a replica in each zone", is_spread)
+    cluster.until(is_spread, "a replica in each zone")
     cluster.wait_until_balanced()
     # The other store of its zone takes all of its regions, although it becomes the fullest.
     emptied = cluster.nodes[0]
@@ -121,6 +123,6 @@ def test_thirty_stores_start_and_serve(cluster, start_load):
         used = [voters(region) for region in cluster.regions() if not is_system(region)]
         return len(set().union(*used)) == 30
 
-    cluster.wait_for("a region on each store", is_each_store_used)
+    cluster.until(is_each_store_used, "a region on each store")
     assert [store["state"] for store in cluster.stores().values()] == ["up"] * 30
     load.check()

@@ -1,6 +1,9 @@
 """Changes that meet a failure or each other. Each of these has stuck in TiKV."""
 
-from cluster import MIB
+import pytest
+from harness import MIB
+
+pytestmark = pytest.mark.long
 
 
 def test_a_broken_store_of_three_is_replaced(cluster, start_load):
@@ -22,7 +25,7 @@ def test_a_store_is_removed_while_it_fills(cluster, start_load):
     load = start_load(regions=9)
     cluster.configure(move_bytes_per_second=MIB)
     (node,) = cluster.add(1)
-    cluster.wait_for("a move", lambda: cluster.moves()["moves"])
+    cluster.until(lambda: cluster.moves()["moves"], "a move")
     node.is_serving = False
     load.wait_for_progress(2)
     cluster.command("stores", "--remove", node.id, "--yes")
@@ -40,7 +43,7 @@ def test_a_store_is_emptied_while_another_is_down(cluster, start_load):
     with load.fault():
         dead.kill()
     cluster.command("drain", leaving.id, "--empty")
-    cluster.wait_for("the state empty", lambda: cluster.state(leaving) == "empty")
+    cluster.until(lambda: cluster.state(leaving) == "empty", "the state empty")
     load.check()
 
 
@@ -50,7 +53,7 @@ def test_the_destination_of_a_move_dies(cluster, start_load):
     load = start_load(regions=9)
     cluster.configure(move_bytes_per_second=MIB // 4, replace_after_seconds=5)
     (node,) = cluster.add(1)
-    cluster.wait_for("a move", lambda: cluster.moves()["moves"])
+    cluster.until(lambda: cluster.moves()["moves"], "a move")
     with load.fault():
         node.kill()
     cluster.configure(move_bytes_per_second=128 * MIB)

@@ -1,14 +1,11 @@
 """The manifests against the schema of Kubernetes, and the start command of their pods for real."""
 
-import contextlib
 import os
-import subprocess
 
 import kubernetes_validate
 import pytest
 import yaml
-from cluster import PROGRAM, ROOT, Client
-from stores import Node
+from harness import PROGRAM, ROOT, Node
 
 MANIFESTS = list(yaml.safe_load_all((ROOT / "docker/kubernetes/martlet.yaml").read_text()))
 (STATEFUL_SET,) = (each for each in MANIFESTS if each["kind"] == "StatefulSet")
@@ -39,13 +36,16 @@ class Pod(Node):
     """Runs the command of the container. Only addresses and paths differ from the manifest."""
 
     def __init__(self, folder, number):
-        super().__init__(folder, f"martlet-{number}", PROGRAM, [])
+        super().__init__(folder / f"martlet-{number}")
         self.create_file = folder / f"create-{number}"
         # The node to which the service leads.
         self.service = self
         self.zone = "a" if number else ""
 
-    def start(self):
+    def command(self):
+        return CONTAINER["command"]
+
+    def launch(self):
         variables = {each["name"]: each.get("value") for each in CONTAINER["env"]}
         replaced = {
             "POD": self.name,
@@ -59,11 +59,10 @@ class Pod(Node):
             "MARTLET_ADVERTISE": self.url,
         }
         assert replaced.keys() <= variables.keys()
-        path = f"{self.data.parent / 'bin'}:{os.defpath}"
-        with self.log.open("w") as log:
-            self.process = subprocess.Popen(
-                CONTAINER["command"], stderr=log, env={**variables, **replaced, "PATH": path}
-            )
+        self.variables = (
+            variables | replaced | {"PATH": f"{self.folder.parent / 'bin'}:{os.defpath}"}
+        )
+        super().launch()
 
 
 def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
@@ -78,10 +77,8 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     first.create_file.touch()
     cluster.start(cluster.nodes)
     cluster.wait_until_settled()
-    identity = first.succeed("GET", "/v1/stores")["cluster_id"]
-    with contextlib.closing(Client(first)) as client:
-        headers = {"Host": "martlet.default.svc:7171"}
-        assert client.send("PUT", "/v1/raw/kv/a", b"1", headers).status == 200
+    identity = first.get("/v1/stores")["cluster_id"]
+    first.succeed("PUT", "/v1/raw/kv/a", b"1", {"Host": "martlet.default.svc:7171"})
 
     # Pod 0 loses its volume while no other pod runs.
     for pod in cluster.nodes:
@@ -89,14 +86,15 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     first.data.rename(tmp_path / "lost")
     first.service = second
     calls.write_text("")
-    first.start()
-    cluster.wait_for("a second look", lambda: calls.read_text().count("healthcheck") >= 2)
+    first.log.write_text("")
+    first.launch()
+    cluster.until(lambda: calls.read_text().count("healthcheck") >= 2, "a second look")
     assert "serve" not in calls.read_text()
     assert "kubectl exec martlet-0 -- touch" in first.log.read_text()
     cluster.start([second, third])
     cluster.admit([first])
     assert first.id == "4"
-    assert first.succeed("GET", "/v1/stores")["cluster_id"] == identity
+    assert first.get("/v1/stores")["cluster_id"] == identity
     assert first.send("GET", "/v1/raw/kv/a").body == b"1"
     for pod in cluster.nodes:
         pod.stop()

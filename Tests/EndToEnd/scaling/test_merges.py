@@ -1,10 +1,12 @@
 """A queue and ascending keys with a time to live leave no trail of empty regions."""
 
 import hashlib
-import time
 
-from cluster import MIB, require
+import pytest
+from harness import MIB, patience, require
 from loads import scan
+
+pytestmark = pytest.mark.long
 
 VALUE_BYTES = 8192
 KEYS_PER_BATCH = 128
@@ -13,7 +15,7 @@ ROUNDS = 3
 # Region 1, the region with the newest keys, and a few whose garbage is not worth a compaction.
 REGIONS_LEFT_MAX = 5
 # An idle region records its time every ten minutes, and compactions drop nothing beyond that.
-EXPIRY_SECONDS = 900
+EXPIRY_SECONDS = 600 + patience(300)
 
 
 def value(key):
@@ -33,7 +35,7 @@ def append(cluster, turn, **options):
         keys = [f"jobs/{turn}/{number:03}/{each:03}" for each in range(KEYS_PER_BATCH)]
         batch(cluster, [{"op": "put", "key": k, "value": value(k), **options} for k in keys])
         batches.append(keys)
-    cluster.wait_for("splits", lambda: len(cluster.regions()) >= before + 6)
+    cluster.until(lambda: len(cluster.regions()) >= before + 6, "splits")
     return batches
 
 
@@ -47,22 +49,16 @@ def kill_during_a_merge(cluster):
         most = max(most, count)
         return count < most
 
-    wait(cluster, "a merge", has_begun)
+    cluster.until(has_begun, "a merge", pause=0.05, seconds=EXPIRY_SECONDS)
     victim = cluster.leader()
     victim.kill()
     cluster.start([victim])
 
 
-def wait(cluster, what, probe):
-    deadline = time.monotonic() + EXPIRY_SECONDS
-    while not probe():
-        cluster.require_running()
-        require(time.monotonic() < deadline, f"no {what}:\n{cluster.command('region', 'list')}")
-        time.sleep(0.05)
-
-
 def require_few_regions(cluster, kept):
-    wait(cluster, "few regions", lambda: len(cluster.regions()) <= REGIONS_LEFT_MAX)
+    cluster.until(
+        lambda: len(cluster.regions()) <= REGIONS_LEFT_MAX, "few regions", seconds=EXPIRY_SECONDS
+    )
     for node in cluster.serving():
         assert scan(node, "/v1/raw/scan", "jobs/") == kept
 

@@ -1,7 +1,10 @@
 """Several survivors continue after regions have lost their majority."""
 
+import pytest
+from harness import voters
 from loads import Ballast
-from stores import voters
+
+pytestmark = pytest.mark.long
 
 
 def lag(node):
@@ -13,7 +16,7 @@ def lose(cluster, load, lost):
     """Kills all nodes, and returns the arguments of `recover` that all survivors share."""
     # A write that only the lost stores have may be lost, so each replica gets every write first.
     load.check()
-    cluster.wait_for("complete logs", lambda: not any(map(lag, cluster.nodes)))
+    cluster.until(lambda: not any(map(lag, cluster.nodes)), "complete logs")
     identity = cluster.succeed("GET", "/v1/stores")["cluster_id"]
     for node in cluster.nodes:
         node.kill()

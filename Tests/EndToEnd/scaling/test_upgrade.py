@@ -8,8 +8,10 @@ program.
 import os
 
 import pytest
-from cluster import PROGRAM
-from stores import OPTIONS, REGION_SIZE
+from harness import PROGRAM
+from sizes import OPTIONS, REGION_SIZE
+
+pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize("variable", ["MARTLET_WITHOUT_REGIONS", "MARTLET_WITH_REGIONS"])

@@ -11,7 +11,7 @@ import contextlib
 import statistics
 from pathlib import Path
 
-from measuring import generate_everywhere, print_table, running, spread_leaders, write_bench_keys
+from measuring import generate_everywhere, print_table, running, write_bench_keys
 
 CORES = 4
 REGIONS = 50
@@ -38,7 +38,7 @@ def measure_threads(options):
         for region in range(1, REGIONS):
             cluster.split(f"bench:{region * KEYS // REGIONS:010}")
         write_bench_keys(cluster, KEYS)
-        spread_leaders(cluster)
+        cluster.spread_leaders()
         before = [thread_seconds(node) for node in cluster.nodes]
         generate_everywhere(cluster, options.seconds, options.rate, "--keys", KEYS)
         for node, then in zip(cluster.nodes, before, strict=True):

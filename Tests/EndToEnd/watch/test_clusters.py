@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import martlet
 import pytest
+from harness import WAIT_SECONDS, until
 from martlet import Delete, Put
-from nodes import leader, split, until
 
 KEYS = [f"k{number:02}" for number in range(40)]
 
@@ -17,7 +17,7 @@ class History:
     """Writes transactions across regions, and knows each of them by its version."""
 
     def __init__(self, urls):
-        self.db = martlet.Client(urls, timeout=120)
+        self.db = martlet.Client(urls, timeout=WAIT_SECONDS)
         self.since = self.db.version()
         self.commits = {}
         self.has_ended = threading.Event()
@@ -100,26 +100,26 @@ def test_through_splits_and_the_death_of_leaders(cluster, programs, kills):
     check = follow(programs, cluster, history)
     borders = iter(["k20", "k10", "k30", "k05", "k15", "k25", "k35"])
     with history.writing():
-        split(cluster, next(borders))
+        cluster.split(next(borders), "kv")
         for _ in range(kills):
             history.await_commits()
-            victim = leader(cluster)
+            victim = cluster.leader()
             victim.kill()
             history.await_commits()
             victim.start()
-            split(cluster, next(borders))
+            cluster.split(next(borders), "kv")
     check()
 
 
 @pytest.mark.long
-def test_through_moves(cluster, start, programs):
+def test_through_moves(cluster, programs):
     programs.url = cluster[0].url
     programs.run("martlet", "settings", "--balance", "false")
-    split(cluster, "k20")
-    nodes = [start("--join", cluster[0].url), *cluster]
+    cluster.split("k20", "kv")
+    nodes = [*cluster.add(1), *cluster[:3]]
     history = History([node.url for node in nodes])
     check = follow(programs, nodes, history)
-    stores = {node.get("/v1/status")["store_id"] for node in nodes}
+    stores = {node.id for node in nodes}
 
     def region(key):
         found = cluster[0].get(f"/v1/regions?space=kv&key={key}")["regions"][0]

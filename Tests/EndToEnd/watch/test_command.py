@@ -5,8 +5,8 @@ import signal
 
 import martlet
 import pytest
+from harness import patience, refusing_address, until
 from martlet import Delete, Put
-from nodes import refusing_address, until
 
 
 def watch(programs, *words):
@@ -122,8 +122,7 @@ def test_it_continues_at_another_node(cluster, programs):
     versions = [db.put("k", "before")]
     for node, how in zip(cluster, (signal.SIGTERM, signal.SIGKILL), strict=False):
         command.await_events("commit", len(versions))
-        node.process.send_signal(how)
-        node.process.wait(60)
+        node.stop(how)
         versions.append(db.put("k", "meanwhile"))
         node.start()
     events = command.await_events("commit", 3)
@@ -135,8 +134,8 @@ def test_it_continues_at_another_node(cluster, programs):
 def test_it_leaves_a_node_that_hangs(cluster, programs):
     programs.url = ",".join(node.url for node in cluster)
     command = watch(programs)
-    iterator = martlet.Client(programs.url, timeout=15).watch()
-    with cluster[0].stopped():
+    iterator = martlet.Client(programs.url, timeout=patience(15)).watch()
+    with cluster[0].frozen():
         version = martlet.Client(cluster[1].url).put("k", "1")
         assert next(iterator).version == version
         assert command.await_events("commit")[0]["version"] == str(version)
@@ -168,7 +167,7 @@ def test_the_iterator_of_the_package(db):
 def test_the_iterator_continues_after_an_exception(start):
     node = start()
     db = martlet.Client(node.url)
-    watch = db.with_timeout(0.5).watch()
+    watch = db.with_timeout(patience(1.0)).watch()
     version = db.put("k", "1")
     node.kill()
     with pytest.raises(martlet.Unavailable):

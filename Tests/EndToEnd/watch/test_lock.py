@@ -8,10 +8,11 @@ import signal
 
 import martlet
 import pytest
-from nodes import refusing_address, until
+from harness import patience, refusing_address, until
 
 # The processes hold the lock of a file while they live, and ignore SIGTERM.
-STUBBORN = "trap '' TERM; flock alive sleep 100 & wait"
+STUBBORN = "trap '' TERM; flock alive sleep 1000 & wait"
+SHORT_TTL = f"{patience(3)}s"
 
 
 @pytest.fixture(autouse=True)
@@ -78,8 +79,8 @@ def test_a_signal_ends_a_client_that_waits(db, node, programs):
 
 
 def test_the_lock_is_renewed_and_its_owner_fences_writes(db, programs):
-    script = "echo $MARTLET_LOCK_OWNER; flock alive sleep 100"
-    holder = hold(programs, script, "--ttl", "3s")
+    script = "echo $MARTLET_LOCK_OWNER; flock alive sleep 1000"
+    holder = hold(programs, script, "--ttl", SHORT_TTL)
     first = db.get("lock")
     assert holder.text == f"{first.text}\n"
     until(lambda: db.get("lock").expires_at > first.expires_at, "the lock is renewed")
@@ -111,7 +112,7 @@ def test_the_command_inherits_the_standard_streams_and_nothing_else(programs):
 
 @pytest.mark.parametrize("name", ["TERM", "INT", "HUP", "QUIT", "USR1"])
 def test_a_signal_is_passed_on_and_the_lock_is_held_to_the_end(db, programs, name):
-    script = f"trap 'martlet kv get lock && exit 7' {name}; flock alive sleep 100 & wait"
+    script = f"trap 'martlet kv get lock && exit 7' {name}; flock alive sleep 1000 & wait"
     holder = hold(programs, script)
     holder.process.send_signal(signal.Signals[f"SIG{name}"])
     assert holder.wait() == 7 and db.get("lock") is None
@@ -120,7 +121,7 @@ def test_a_signal_is_passed_on_and_the_lock_is_held_to_the_end(db, programs, nam
 
 @pytest.mark.parametrize("fault", [signal.SIGKILL, signal.SIGSTOP])
 def test_the_command_ends_before_the_next_holder_begins(programs, fault):
-    holder = hold(programs, STUBBORN, "--ttl", "3s")
+    holder = hold(programs, STUBBORN, "--ttl", SHORT_TTL)
     holder.process.send_signal(fault)
     assert lock(programs, "flock --nonblock alive true").wait() == 0
     if fault == signal.SIGSTOP:
@@ -131,9 +132,9 @@ def test_the_command_ends_before_the_next_holder_begins(programs, fault):
 def test_the_command_ends_if_the_cluster_hangs(start, programs):
     node = start()
     programs.url = node.url
-    script = "trap 'echo warned' TERM; (trap '' TERM; flock alive sleep 100) & wait; wait"
-    holder = hold(programs, script, "--ttl", "3s")
-    with node.stopped():
+    script = "trap 'echo warned' TERM; (trap '' TERM; flock alive sleep 1000) & wait; wait"
+    holder = hold(programs, script, "--ttl", SHORT_TTL)
+    with node.frozen():
         assert (holder.wait(), holder.text) == (76, "warned\n")
         until(lambda: not is_running(programs), "the child has ended")
     assert "warning[lock_not_renewed]" in holder.messages
@@ -141,7 +142,7 @@ def test_the_command_ends_if_the_cluster_hangs(start, programs):
 
 
 def test_a_lock_that_is_taken_away_is_lost_and_left_alone(db, programs):
-    holder = hold(programs, STUBBORN, "--ttl", "3s")
+    holder = hold(programs, STUBBORN, "--ttl", SHORT_TTL)
     db.put("lock", "another holder")
     assert holder.wait() == 76 and "deleted or replaced" in holder.messages
     until(lambda: not is_running(programs), "the child has ended")
@@ -160,7 +161,7 @@ def test_without_a_cluster_nothing_runs(programs):
 def test_a_lock_outlives_the_node_that_gave_it(cluster, programs):
     programs.url = ",".join(node.url for node in cluster)
     holder = hold(
-        programs, "flock alive sh -c 'until [ -e go ]; do sleep 0.05; done'", "--ttl", "20"
+        programs, "flock alive sh -c 'until [ -e go ]; do sleep 0.05; done'", "--ttl", patience(20)
     )
     waiter = lock(programs, "flock --nonblock alive true")
     until(lambda: cluster[0].metric("martlet_watches_open") == 1, "the second client waits")

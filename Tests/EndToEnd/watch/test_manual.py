@@ -1,6 +1,6 @@
 """The examples of docs/watch.md, as a reader types them."""
 
-from pages import check_console
+from harness.pages import check_console
 
 
 def test_the_page_shows_what_happens(programs):

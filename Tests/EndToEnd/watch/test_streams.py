@@ -4,13 +4,12 @@ import json
 import shutil
 import signal
 import socket
-from urllib.parse import urlsplit
 
 import martlet
 import pytest
 from browser import Browser
+from harness import WAIT_SECONDS, free_port, until
 from martlet import Delete, Put
-from nodes import call, free_port, split, until
 
 PROTOCOLS = ["--http1.0", "--http1.1", "--http2-prior-knowledge"]
 NDJSON = "Accept: application/x-ndjson"
@@ -92,8 +91,7 @@ def test_event_source_resumes_after_a_restart(start, tmp_path):
         until(lambda: browser.run("return seen"), "the snapshot arrives")
         db.put("a/1", "live")
         until(lambda: len(browser.run("return seen")) == 2, "the first commit arrives")
-        node.process.terminate()
-        assert node.process.wait(60) == 0
+        node.stop()
         node.start()
         db.put("a/2", "while the browser is away")
         seen = until(lambda: (all := browser.run("return seen"))[2:] and all, "it has resumed")
@@ -157,11 +155,11 @@ def test_a_stopped_reader_loses_nothing_and_delays_no_other(db, programs, protoc
     assert stopped.await_events("commit", 30) == other.events("commit")
 
 
-def test_a_stopping_node_says_where_to_resume(start, programs):
-    node = start()
+def test_a_stopping_node_says_where_to_resume(new_cluster, programs):
+    (node,) = cluster = new_cluster(1)
     programs.url = node.url
     db = martlet.Client(node.url)
-    split([node], "m")
+    cluster.split("m", "kv")
     curls = [watch(programs, "", protocol) for protocol in PROTOCOLS]
     poll = programs.start("curl", "-sS", f"{node.url}/v1/changes?key=idle&wait_seconds=600")
     until(lambda: node.metric("martlet_watches_open") == 4, "all of them wait")
@@ -170,7 +168,7 @@ def test_a_stopping_node_says_where_to_resume(start, programs):
         assert curl.await_events("commit")[0]["changes"] == [put("a", "1"), put("z", "1")]
     node.process.terminate()
     assert [program.wait() for program in (*curls, poll)] == [0] * 4
-    assert node.process.wait(60) == 0 and json.loads(poll.text)["code"] == "not_ready"
+    assert node.process.wait(WAIT_SECONDS) == 0 and json.loads(poll.text)["code"] == "not_ready"
     node.start()
     db.put("z", "2")
     for curl in curls:
@@ -190,8 +188,7 @@ def test_a_client_that_leaves_cancels_its_request(node, programs, protocol, rout
 
 
 def test_the_end_of_the_input_cancels_a_request(node):
-    address = urlsplit(node.url)
-    with socket.create_connection((address.hostname, address.port), timeout=60) as link:
+    with socket.create_connection(("127.0.0.1", node.port), timeout=WAIT_SECONDS) as link:
         link.sendall(b"GET /v1/changes?key=idle&wait_seconds=600 HTTP/1.0\r\n\r\n")
         until(lambda: node.metric("martlet_watches_open") == 1, "the request waits")
         link.shutdown(socket.SHUT_WR)
@@ -224,16 +221,15 @@ def test_metrics_count_events_and_their_delay(db, node, programs):
     ],
 )
 def test_an_invalid_parameter_is_named(node, target, code, word):
-    status, text = call(node.url, "GET", f"/v1/{target}")
-    problem = json.loads(text)
-    assert (status, problem["code"]) == (400, code) and word in problem["detail"]
+    response = node.send("GET", f"/v1/{target}")
+    assert (response.status, response.code) == (400, code) and word in response.json()["detail"]
 
 
 @pytest.mark.parametrize("route", ["watch", "changes"])
 def test_a_version_before_the_history_is_refused(node, route):
-    status, text = call(node.url, "GET", f"/v1/{route}?since=1")
-    problem = json.loads(text)
-    assert (status, problem["code"]) == (410, "history_lost") and int(problem["oldest_version"]) > 1
+    response = node.send("GET", f"/v1/{route}?since=1")
+    assert (response.status, response.code) == (410, "history_lost")
+    assert int(response.json()["oldest_version"]) > 1
 
 
 @pytest.mark.long
@@ -243,8 +239,8 @@ def test_too_many_watches_are_refused_and_the_node_goes_on(start, programs):
     load = programs.start("h2load", "-c200", "-m100", "-n20000", url)
     until(lambda: node.metric("martlet_watches_open") == 20_000, "all are open", pause=0.5)
     for route in ("watch", "changes"):
-        status, text = call(node.url, "GET", f"/v1/{route}?key=k")
-        assert (status, json.loads(text)["limit"]) == (429, 20_000)
+        response = node.send("GET", f"/v1/{route}?key=k")
+        assert (response.status, response.json()["limit"]) == (429, 20_000)
     martlet.Client(node.url).put("k", "1")
     until(lambda: node.metric("martlet_watch_commits_total") == 20_000, "all get it", pause=0.5)
     load.kill()

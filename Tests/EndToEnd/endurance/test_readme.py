@@ -7,10 +7,8 @@ on one node.
 import itertools
 import re
 import subprocess
-import sys
-import tempfile
 
-from cluster import ROOT, Failure, require, three_nodes
+from harness import ROOT, WAIT_SECONDS, environment, require
 
 
 def steps():
@@ -23,16 +21,22 @@ def steps():
             yield command, output.rstrip("\n")
 
 
-def follow(nodes, folder):
+def test_the_examples_work_on_three_nodes_with_regions(cluster, tmp_path):
+    cluster.divide(["b", "img/v", "session/", "users/"], ["account/", "account/b", "credit/b"])
     assignments, count = [], 0
-    for (command, expected), node in zip(steps(), itertools.cycle(nodes)):
+    for (command, expected), node in zip(steps(), itertools.cycle(cluster)):
         if re.fullmatch(r"\w+=\S*", command):
             assignments.append(command)
             continue
-        script = "\n".join([f"export MARTLET_URL={node.url}", *assignments, command])
+        script = "\n".join([*assignments, command])
         script = script.replace("http://127.0.0.1:7171", node.url)
         output = subprocess.run(
-            ["bash", "-c", script], cwd=folder, capture_output=True, encoding="utf-8", timeout=120
+            ["bash", "-c", script],
+            cwd=tmp_path,
+            env=environment(node.url),
+            capture_output=True,
+            encoding="utf-8",
+            timeout=WAIT_SECONDS,
         ).stdout.rstrip("\n")
         # In the README, an ellipsis stands for any text.
         pattern = ".*".join(map(re.escape, expected.split("…")))
@@ -42,17 +46,3 @@ def follow(nodes, folder):
         )
         count += 1
     require(count >= 15, "the README is not read as it is written")
-    return count
-
-
-def main():
-    splits = ["b", "img/v", "session/", "users/"], ["account/", "account/b", "credit/b"]
-    with three_nodes(*splits) as nodes, tempfile.TemporaryDirectory() as folder:
-        print(f"README: {follow(nodes, folder)} commands work on three nodes with regions")
-
-
-if __name__ == "__main__":
-    try:
-        main()
-    except Failure as failure:
-        sys.exit(f"error: {failure}")
