@@ -1,0 +1,148 @@
+// Descriptions, guards, rows, index entries and counters keep their released keys and values.
+import Base
+import SQLSession
+import Testing
+
+struct TableTests {
+    @Test func aNewTableIsStoredInTheReleasedFormat() throws {
+        let empty = Step.succeeded(#"{"entries":[]}"#)
+        let nodes = ScriptedTransport([.succeeded(#"{"found":false}"#), empty, empty, .succeeded()])
+        let transaction = try nodes.begin()
+        let change = SchemaChange(in: transaction, at: Stamp(), mayCommit: false)
+        var table = try change.create(
+            schema: bytes("shop"), name: bytes("users"), catalog: bytes("{\(Users.catalog)}"))
+        let indexes: [(String, String, TableDescription.Constraint?)] = [
+            ("users_pkey", "id", .primary), ("users_email_key", "email", .unique),
+            ("by.day", "born", nil),
+        ]
+        for (name, column, constraint) in indexes {
+            let index = TableDescription.Index(
+                name: bytes(name), columns: [bytes(column)], isUnique: constraint != nil,
+                constraint: constraint)
+            table = try change.add(index, to: table)
+        }
+        #expect(text(table.text) == Users.description)
+        try transaction.commit()
+
+        let commit = try #require(nodes.requests.last)
+        #expect(commit.list("compare") == ["key=shop/.tables/users exists=false"])
+        var expected = ["op=delete_range prefix=shop/users.", "op=delete_range prefix=shop/users/"]
+        expected += repeatElement("op=put key=GUARD value=HASH", count: 32)
+        expected.append("op=put key=shop/.sequences/users_id value=0")
+        expected.append("op=put key=shop/.tables/users value=DESCRIPTION")
+        #expect(commit.list("then") == expected)
+        let guards = (0..<32).map { "shop/.guards/users/\($0 / 10)\($0 % 10)" }
+        #expect(commit.keys("then").starts(with: guards))
+    }
+
+    static let damage: [(String, String)] = [
+        (#""format":1"#, #""format":2"#), (#""key":["id"]"#, #""key":["other"]"#),
+        (#"["born"]"#, "[]"), (#"["born"]"#, #"["other"]"#), (#""date""#, #""interval""#),
+        (#"{"name":"born""#, #"{"name":"email""#), (#""checks":[]"#, #""checks":1"#),
+        (#""dropped":[]}"#, #""dropped":[]"#),
+    ]
+
+    @Test(arguments: damage)
+    func refusesADamagedDescription(old: String, new: String) {
+        #expect(state { try Users.table(replacing: old, with: new) } == "XX001")
+    }
+
+    @Test func namesCannotReachTheKeysOfAnotherTable() throws {
+        let description = Users.description.replacing(#""users""#, with: #""a.b/c""#)
+        let table = try Table(schema: bytes("x.y"), text: bytes(description))
+        #expect(text(table.descriptionKey.bytes) == "x~2Ey/.tables/a~2Eb~2Fc")
+        let counters = ["a_seq", "a"].map { Sequences.key(schema: bytes("s"), name: bytes($0)) }
+        #expect(counters == [Key(utf8: "s/.sequences/a"), Key(utf8: "s/.sequences/a.")])
+    }
+
+    @Test func anInsertionWritesTheRowAndItsIndexEntries() throws {
+        let transaction = try ScriptedTransport([]).begin()
+        try transaction.write([.integer(42), .bytes(bytes("ada@example.org")), .integer(59)])
+        try transaction.write([.integer(43), .null, .null])
+        let expected = [
+            "shop/users.by~2Eday/2000-02-29/0000000000000000042=\(Users.key(42))",
+            "shop/users.by~2Eday/~/0000000000000000043=\(Users.key(43))",
+            "shop/users.email_key/ada@example.org=\(Users.key(42))",
+            Users.key(42) + #"={"id":42,"email":"ada@example.org","born":"2000-02-29"}"#,
+            Users.key(43) + #"={"id":43}"#,
+        ]
+        #expect(transaction.written == expected)
+    }
+
+    @Test func anUpdateMovesChangedEntriesAndKeepsUnknownMembers() throws {
+        let table = try Users.table(replacing: #""dropped":[]"#, with: #""dropped":["old"]"#)
+        let transaction = try ScriptedTransport([]).begin()
+        let old = Users.row(1, #"{"note":[1.0],"email":"a","old":2,"id":1}"#)
+        try transaction.write([.integer(1), .bytes(bytes("b")), .null], over: old, in: table)
+        let expected = [
+            "shop/users.email_key/a", "shop/users.email_key/b=\(Users.key(1))",
+            Users.key(1) + #"={"id":1,"email":"b","note":[1.0]}"#,
+        ]
+        #expect(transaction.written == expected)
+    }
+
+    @Test func aDuplicateNamesItsConstraint() throws {
+        // The comparisons are the description, the row key and the entry of the unique index.
+        let transaction = try ScriptedTransport([.failed(comparison: 2)]).begin()
+        let writer = try transaction.write([.integer(1), .bytes(bytes("a")), .null])
+        let stored = failure { try writer.checkUniqueness() }
+        #expect(stored?.state == .uniqueViolation)
+        #expect(stored?.constraint == bytes("users_email_key"))
+        let buffered = failure { try transaction.write([.integer(1), .null, .null]) }
+        #expect(buffered?.detail == "Key (id)=(1) already exists.")
+    }
+
+    @Test func decodesOnlyRowsThatFitTheTable() throws {
+        let table = try Users.table()
+        let row = Users.row(1, #"{"born":"2000-01-02","email":5,"x":{},"id":1.0}"#)
+        #expect(try table.decode(row, columns: [2]) == [.integer(1), .null, .integer(1)])
+        #expect(state { try table.decode(row, columns: [1]) } == "22000")
+        for (value, code) in [("[]", "22000"), (#"{"id":2}"#, "22000"), ("{}", "23502")] {
+            #expect(state { try table.decode(Users.row(1, value), columns: []) } == code)
+        }
+    }
+
+    @Test func aSequenceTakesGrowingBlocks() throws {
+        // Another server takes the numbers from 4 to 10.
+        let nodes = ScriptedTransport([1, 3, 14].map { .reply(200, #"{"value":"\#($0)"}"#) })
+        let transaction = try nodes.begin()
+        var sequences = Sequences()
+        let numbers = try (0..<7).map { _ in
+            try sequences.next(Key(utf8: "k"), in: transaction, at: Stamp())
+        }
+        #expect(numbers == [1, 2, 3, 11, 12, 13, 14])
+        let expected = [1, 2, 4].map { #"{"key":"k","delta":\#($0)}"# }
+        #expect(nodes.requests.map { text($0.body) } == expected)
+    }
+
+    @Test func aScanMergesEachPageWithEarlierWrites() throws {
+        func entries(_ ids: [Int]) -> String {
+            let rows = ids.map { #"{"key":"\#(Users.key($0))","value":"stored","version":"7"}"# }
+            return #""entries":[\#(rows.joined(separator: ","))]"#
+        }
+        let nodes = ScriptedTransport([
+            .succeeded(#"{\#(entries([2, 4])),"next_cursor":"c"}"#),
+            .reply(200, "{\(entries([6, 8]))}"),
+        ])
+        let transaction = try nodes.begin()
+        let writes: [(Int, String?, UInt32)] = [
+            (1, "below", 0), (3, "own", 0), (4, "own", 0), (6, nil, 0), (7, "too late", 1),
+            (9, "own", 0), (10, "above", 0),
+        ]
+        for (id, value, command) in writes {
+            try transaction.buffer.append(
+                .write(Users.row(id).key, value.map(bytes)), at: Stamp(command: command))
+        }
+        let scan = try RowScan(
+            Users.table(), path: 0, in: transaction, view: transaction.view(), before: 1)
+        scan.select(
+            [], lower: .init(.integer(1), isInclusive: false),
+            upper: .init(.integer(9), isInclusive: true))
+        var found: [String] = []
+        while let row = try scan.next() {
+            found.append(text(row.key.bytes.suffix(1)) + " " + text(row.value))
+        }
+        #expect(found == ["2 stored", "3 own", "4 own", "8 stored", "9 own"])
+        #expect(nodes.requests.last?.target.contains("&at=10&") == true)
+    }
+}
