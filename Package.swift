@@ -76,6 +76,7 @@ let package = Package(
             name: "CNghttp2", path: "Sources/C/CNghttp2", pkgConfig: "libnghttp2",
             providers: [.apt(["libnghttp2-dev"])]),
         .systemLibrary(name: "CMalloc", path: "Sources/C/CMalloc"),
+        .systemLibrary(name: "CReaper", path: "Sources/C/CReaper"),
         .systemLibrary(
             name: "COpenSSL", path: "Sources/C/COpenSSL", pkgConfig: "openssl",
             providers: [.apt(["libssl-dev"])]),
@@ -198,7 +199,7 @@ let package = Package(
             "ClientCommands",
             [
                 "Base", "Placement", "Settings", "Terminal", "API", "Replication", "RocksStorage",
-                "Rows", "HTTP", "LoadGenerator", arguments, histogram,
+                "Rows", "HTTP", "LoadGenerator", "CReaper", arguments, histogram,
             ]),
         // 1: the programs.
         .executableTarget(

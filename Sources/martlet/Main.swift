@@ -58,7 +58,7 @@ enum Program {
     static func main() async {
         holdStandardStreams()
         let arguments = ProgramArguments.words
-        LockGuard.runIfAsked(arguments)
+        CommandGuard.runIfAsked(arguments)
         do {
             try refuseUndecodable()
             try CommandPath(arguments).refuseUnknown()

@@ -25,7 +25,7 @@ struct Manifest {
         ["Base"],
         [
             "CRocksDB", "CNghttp2", "COpenSSL", "CZlib", "CSimdjson", "CMalloc", "CHugePages",
-            "CArguments", "CRocksExtras", "CBuild", "COpenAPI", "CPage",
+            "CArguments", "CRocksExtras", "CBuild", "COpenAPI", "CPage", "CReaper",
         ],
     ]
 

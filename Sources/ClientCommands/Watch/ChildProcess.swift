@@ -20,6 +20,8 @@ struct ChildProcess {
                 ? .exited(high) : low == 0x7F ? .stopped(signal: high) : .killed(signal: low)
         }
 
+        var hasEnded: Bool { if case .stopped = self { false } else { true } }
+
         /// The number that a shell reports.
         var shellStatus: Int32 {
             switch self {
@@ -86,16 +88,9 @@ struct ChildProcess {
     private static func withholdEventLoops() {
         let expected = Bytes("anon_inode:[eventpoll]".utf8)
         var name = Bytes(repeating: 0, count: expected.count)
-        guard let folder = opendir("/proc/self/fd") else { return }
-        defer { closedir(folder) }
-        while let entry = readdir(folder) {
-            let number = withUnsafeBytes(of: entry.pointee.d_name) {
-                String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
-            }
-            guard let descriptor = Int32(number),
-                readlink("/proc/self/fd/\(number)", &name, name.count) == name.count,
-                name == expected
-            else { continue }
+        for descriptor in numbers(in: "/proc/self/fd") {
+            let count = readlink("/proc/self/fd/\(descriptor)", &name, name.count)
+            guard count == name.count, name == expected else { continue }
             _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
         }
     }

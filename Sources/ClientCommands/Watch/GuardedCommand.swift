@@ -1,5 +1,5 @@
-/// The command of `martlet kv lock` in a process group of its own: its deadlines, the signals that
-/// are passed on to it, and its use of the terminal.
+/// A command that never outlives this process, in a process group of its own: the deadlines of its
+/// lock, the signals that are passed on to it, and its use of the terminal.
 ///
 /// It has a thread of its own, so that no request to the cluster can delay a deadline. The command
 /// gets the terminal only when it asks for it, because another program of a pipeline may need it.
@@ -12,11 +12,17 @@ struct GuardedCommand {
         var state: ChildProcess.State
         /// The command was ended because the lock was lost.
         var wasCutOff: Bool
+
+        /// Ends this process as the command has ended.
+        func passOn() -> Never {
+            // A shell ends its loop only if Ctrl-C has killed the program that it waits for.
+            if state == .killed(signal: SIGINT) { CaughtSignals.raiseWithDefaultAction(SIGINT) }
+            leave(withStatusOfCommand: state.shellStatus)
+        }
     }
 
-    private let term: LockTerm
-    private let lockGuard: LockGuard
-    private let child: pid_t
+    private let term: LockTerm?
+    private let commandGuard: CommandGuard
     /// The last deadline that the guard has been sent.
     private var guardedUntil: Instant
     private var wasCutOff = false
@@ -27,9 +33,9 @@ struct GuardedCommand {
     /// How often the deadlines are checked, in milliseconds.
     private static let tickMilliseconds: Int32 = 50
 
-    /// Returns when the command has ended and the rest of its group has been killed.
+    /// Returns when the command has ended and all its descendants have been killed.
     static func run(
-        _ words: [String], variables: [String: String], during term: LockTerm
+        _ words: [String], variables: [String: String] = [:], during term: LockTerm? = nil
     ) async -> Result<End, SystemError> {
         await withCheckedContinuation { continuation in
             DispatchQueue(label: "martlet.lock").async {
@@ -43,13 +49,12 @@ struct GuardedCommand {
     }
 
     private init(
-        _ words: [String], _ variables: [String: String], _ term: LockTerm
+        _ words: [String], _ variables: [String: String], _ term: LockTerm?
     ) throws(SystemError) {
         self.term = term
-        guardedUntil = term.deadlines.kill
-        lockGuard = try LockGuard(until: guardedUntil)
-        try CaughtSignals.begin(Self.forwarded + [SIGCHLD])
-        child = try ChildProcess(words: words, variables: variables, group: lockGuard.group).start()
+        guardedUntil = term?.deadlines.kill ?? .distantFuture
+        try CaughtSignals.begin(Self.forwarded)
+        commandGuard = try CommandGuard(words, variables: variables, until: guardedUntil)
     }
 
     private mutating func supervise() -> End {
@@ -57,28 +62,26 @@ struct GuardedCommand {
         var blocked = sigset_t(of: [SIGTTOU])
         pthread_sigmask(SIG_BLOCK, &blocked, nil)
         while true {
-            var status: Int32 = 0
-            if waitpid(child, &status, WNOHANG | WUNTRACED) == child {
-                let state = ChildProcess.State(status)
-                guard case .stopped(let signal) = state else { return finish(state) }
-                handleStop(by: signal)
-            }
-            let deadlines = term.deadlines
-            if deadlines.kill != guardedUntil {
-                guardedUntil = deadlines.kill
-                lockGuard.extend(until: guardedUntil)
-            }
-            enforce(deadlines)
-            let caught = CaughtSignals.next(withinMilliseconds: Self.tickMilliseconds)
-            if let caught, caught != SIGCHLD { send(caught) }
+            if let term { enforce(term) }
+            let (caught, hasChanged) = CaughtSignals.wait(
+                orFor: commandGuard.link, milliseconds: Self.tickMilliseconds)
+            if let caught { send(caught) }
+            guard hasChanged else { continue }
+            let state = commandGuard.nextState()
+            guard case .stopped(let signal) = state else { return finish(state) }
+            handleStop(by: signal)
         }
     }
 
-    private mutating func enforce(_ deadlines: LockTerm.Deadlines) {
-        let now = Instant.sinceBoot
+    private mutating func enforce(_ term: LockTerm) {
+        let (deadlines, now) = (term.deadlines, Instant.sinceBoot)
+        if deadlines.kill != guardedUntil {
+            guardedUntil = deadlines.kill
+            commandGuard.extend(until: guardedUntil)
+        }
         guard now >= deadlines.terminate else { return }
         if now >= deadlines.kill {
-            send(SIGKILL)
+            commandGuard.kill()
         } else if !wasCutOff {
             term.giveUp()
             send(SIGTERM)
@@ -87,17 +90,16 @@ struct GuardedCommand {
     }
 
     private func finish(_ state: ChildProcess.State) -> End {
-        kill(-lockGuard.group, SIGKILL)
         _ = takeTerminalBack()
         let wasKilledByGuard = state == .killed(signal: SIGKILL) && guardedUntil <= .sinceBoot
         return End(state: state, wasCutOff: wasCutOff || wasKilledByGuard)
     }
 
-    /// Signals the group, and the command itself if it has left the group.
+    /// Signals the group, and the command if it has left the group, as `timeout` does.
     private func send(_ signal: Int32) {
-        let targets =
-            getpgid(child) == lockGuard.group ? [-lockGuard.group] : [-lockGuard.group, child]
-        for target in targets {
+        let (group, command) = (commandGuard.group, commandGuard.command)
+        let own = getpgid(command)
+        for target in [-group] + (own == group ? [] : [own == command ? -command : command]) {
             kill(target, signal)
             // A stopped process would not act on the signal.
             if signal == SIGTERM || signal == SIGHUP { kill(target, SIGCONT) }
@@ -109,70 +111,18 @@ struct GuardedCommand {
     private func handleStop(by signal: Int32) {
         guard [SIGTSTP, SIGTTIN, SIGTTOU].contains(signal) else { return }
         if signal != SIGTSTP, terminal >= 0, tcgetpgrp(terminal) == getpgrp() {
-            tcsetpgrp(terminal, lockGuard.group)
+            tcsetpgrp(terminal, commandGuard.group)
         } else {
             CaughtSignals.suspend(withGroup: takeTerminalBack())
             // A process without a shell cannot be suspended, and its command would stop again.
             usleep(UInt32(Self.tickMilliseconds) * 1000)
         }
-        if Instant.sinceBoot < term.deadlines.kill { send(SIGCONT) }
+        if Instant.sinceBoot < term?.deadlines.kill ?? .distantFuture { send(SIGCONT) }
     }
 
     /// Returns whether the command had the terminal.
     private func takeTerminalBack() -> Bool {
-        terminal >= 0 && tcgetpgrp(terminal) == lockGuard.group
+        terminal >= 0 && tcgetpgrp(terminal) == commandGuard.group
             && tcsetpgrp(terminal, getpgrp()) == 0
-    }
-}
-
-/// Turns signals into bytes of a pipe, so that one thread handles them in order.
-enum CaughtSignals {
-    private static let ends: (read: Int32, write: Int32)? = {
-        var ends: [Int32] = [0, 0]
-        guard pipe(&ends) == 0 else { return nil }
-        for end in ends {
-            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
-            _ = fcntl(end, F_SETFL, O_NONBLOCK)
-        }
-        return (ends[0], ends[1])
-    }()
-
-    /// A signal that is ignored, as under `nohup`, stays so, and the command inherits that.
-    fileprivate static func begin(_ signals: [Int32]) throws(SystemError) {
-        guard ends != nil else { throw SystemError(number: EMFILE) }
-        for number in signals {
-            var present = sigaction()
-            sigaction(number, nil, &present)
-            guard !present.isIgnoring else { continue }
-            signal(number) { number in
-                let saved = errno
-                var byte = UInt8(number)
-                _ = write(CaughtSignals.ends?.write ?? -1, &byte, 1)
-                errno = saved
-            }
-        }
-        var unblocked = sigset_t(of: signals)
-        pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)
-    }
-
-    fileprivate static func next(withinMilliseconds limit: Int32) -> Int32? {
-        var wish = pollfd(fd: ends?.read ?? -1, events: Int16(POLLIN), revents: 0)
-        var byte: UInt8 = 0
-        return poll(&wish, 1, limit) > 0 && read(wish.fd, &byte, 1) == 1 ? Int32(byte) : nil
-    }
-
-    /// Stops this process as Ctrl-Z does, and returns when it continues.
-    fileprivate static func suspend(withGroup: Bool) {
-        let handler = signal(SIGTSTP, SIG_IGN)
-        if withGroup { kill(0, SIGTSTP) }
-        raiseWithDefaultAction(SIGTSTP)
-        signal(SIGTSTP, handler)
-    }
-
-    static func raiseWithDefaultAction(_ number: Int32) {
-        signal(number, SIG_DFL)
-        var unblocked = sigset_t(of: [number])
-        pthread_sigmask(SIG_UNBLOCK, &unblocked, nil)
-        raise(number)
     }
 }

@@ -12,9 +12,9 @@ struct LockCommand: AsyncParsableCommand {
         abstract: "Run a command while holding a lock for all machines.",
         discussion: """
             Waits until the key is free, takes it, and renews it while the command runs.
-            If the renewals fail, the command's process group gets SIGTERM and then
-            SIGKILL before the lock can expire. The exit status is the command's; 75 if
-            the lock stayed taken, and 76 if it was lost.
+            If the renewals fail, the command gets SIGTERM, and it is killed with all
+            its descendants before the lock can expire. The exit status is the command's;
+            75 if the lock stayed taken, and 76 if it was lost.
 
             The command gets MARTLET_FENCING_TOKEN, which is higher for each later holder,
             and MARTLET_LOCK_OWNER, the value that the key has while the lock is held.
@@ -71,10 +71,7 @@ struct LockCommand: AsyncParsableCommand {
         switch result {
         case .failure(let error): leaveWithoutStart(error)
         case .success(let end) where end.wasCutOff || !wasOwn: throw lost(term, end)
-        case .success(let end):
-            // A shell ends its loop only if Ctrl-C has killed the program that it waits for.
-            if end.state == .killed(signal: SIGINT) { CaughtSignals.raiseWithDefaultAction(SIGINT) }
-            leave(withStatusOfCommand: end.state.shellStatus)
+        case .success(let end): end.passOn()
         }
     }
 

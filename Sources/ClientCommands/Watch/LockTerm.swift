@@ -9,7 +9,7 @@ final class LockTerm: Sendable {
     struct Deadlines {
         /// When the command gets SIGTERM.
         var terminate: Instant
-        /// When its process group gets SIGKILL.
+        /// When it is killed with its descendants.
         var kill: Instant
     }
 

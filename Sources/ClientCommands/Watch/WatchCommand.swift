@@ -47,6 +47,8 @@ struct WatchCommand: AsyncParsableCommand {
                 + "watch ends with exit status 1.", valueName: "command"))
     var exec: String?
 
+    @Flag(help: .private) var guarded = false
+
     @OptionGroup var form: TextForm
     @OptionGroup var connection: ConnectionOptions
 
@@ -62,6 +64,7 @@ struct WatchCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
+        if exec != nil, !guarded { try await runUnderGuard() }
         signal(SIGPIPE, SIG_IGN)
         var server = try connection.connect(to: .versioned)
         server.momentOption = "--since"
@@ -87,6 +90,22 @@ struct WatchCommand: AsyncParsableCommand {
         }
     }
 
+    /// Runs this watch again below a guard, so that no command outlives it. One guard serves all
+    /// events, and what a command leaves in the background lives as long as the watch.
+    private func runUnderGuard() async throws(CommandFailure) -> Never {
+        var words = ProgramArguments.words
+        words.insert("--guarded", at: words.firstIndex(of: Self._commandName).map { $0 + 1 } ?? 0)
+        switch await GuardedCommand.run(["/proc/self/exe"] + words) {
+        case .success(let end):
+            if case .killed(let signal) = end.state { CaughtSignals.raiseWithDefaultAction(signal) }
+            end.passOn()
+        case .failure(let error):
+            let fact = "the guard of --exec cannot be started: \(error.reason)"
+            throw CommandFailure(
+                Diagnosis(.error, "command_failed", fact, advice: "ulimit -a"), .no)
+        }
+    }
+
     /// Whether the reader of a pipe has ended, as `head` does. A watch of idle keys would otherwise
     /// not notice it.
     private var isOutputClosed: Bool {
@@ -99,7 +118,10 @@ struct WatchCommand: AsyncParsableCommand {
         guard let exec else { return emit(line + [0x0A]) }
         let fact: String
         do throws(SystemError) {
-            let end = try ChildProcess.run(["/bin/sh", "-c", exec], input: line + [0x0A])
+            // The command gets the same signal, and may clean up before the guard would kill it.
+            let end = try CaughtSignals.postponingTheEnd { () throws(SystemError) in
+                try ChildProcess.run(["/bin/sh", "-c", exec], input: line + [0x0A])
+            }
             guard end.shellStatus != 0 else { return }
             fact = "the command of --exec has ended with status \(end.shellStatus)"
         } catch {

@@ -1,6 +1,5 @@
 """`martlet kv lock`: exclusion, statuses, signals, the terminal, and the end of the command."""
 
-import fcntl
 import os
 import pty
 import select
@@ -9,6 +8,7 @@ import signal
 import martlet
 import pytest
 from harness import patience, refusing_address, until
+from jobs import is_running
 
 # The processes hold the lock of a file while they live, and ignore SIGTERM.
 STUBBORN = "trap '' TERM; flock alive sleep 1000 & wait"
@@ -29,15 +29,6 @@ def no_ignored_signals():
 
 def lock(programs, script, *options):
     return programs.start("martlet", "kv", "lock", "lock", *options, "--", "sh", "-c", script)
-
-
-def is_running(programs):
-    with (programs.folder / "alive").open("a") as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return True
-    return False
 
 
 def hold(programs, script=STUBBORN, *options):
