@@ -324,6 +324,7 @@ let package = Package(
                 "Telemetry", "Transactions",
             ],
             exclude: ["Scenarios"], swiftSettings: testing),
+        tests(of: "SQLSession", ["Base"]),
         tests(of: "LoadGenerator", ["Base", "HTTP", nio("NIOCore"), nio("NIOPosix"), histogram]),
     ],
     cxxLanguageStandard: .cxx17

@@ -3,7 +3,7 @@
 //
 // They come from a node's process, a gateway in memory, or a front without a node, of which only
 // refusals are checked. Responses to fuzzed requests and those of the simulator are not recorded.
-package import Foundation
+private import Foundation
 private import Synchronization
 private import Testing
 

@@ -141,8 +141,9 @@ import Testing
         }
     }
 
-    /// A core without the replica cannot write the record.
-    @Test func anotherCorePassesTheReadOn() throws {
+    /// A core without the replica cannot write the record. With a jump of the wall clock, the
+    /// leader's time may have followed it before this core's.
+    @Test(arguments: [false, true]) func anotherCorePassesTheReadOn(afterJump: Bool) throws {
         var host = ShardHost()
         _ = host.run(Self.put("1", for: 10))
         let address = UnitAddress(core: 1, unit: .shard)
@@ -151,16 +152,16 @@ import Testing
             settings: ShardSettings(cores: 2))
         var effects: Effects = []
         let later = Now(
-            instant: host.now.instant + .seconds(11), wall: host.now.wall.adding(seconds: 11))
-        func tell(_ body: Envelope.Body) {
+            instant: host.now.instant + (afterJump ? .milliseconds(1) : .seconds(11)),
+            wall: host.now.wall.adding(seconds: 11))
+        func tell(_ body: Envelope.Body, at now: Now) {
             let envelope = Envelope(from: ShardHost.shardAddress, to: address, body: body)
-            reader.step(.received(envelope), at: later, into: &effects)
+            reader.step(.received(envelope), at: now, into: &effects)
         }
-        tell(.serving(true, number: 1, time: host.now.wall))
+        tell(.serving(true, number: 1, time: host.now.wall), at: host.now)
         effects = []
-        tell(
-            .request(
-                RegionRequest(number: 1, deadline: .distantFuture, commands: [.get("k")])))
+        let request = RegionRequest(number: 1, deadline: .distantFuture, commands: [.get("k")])
+        tell(.request(request), at: later)
         guard case .send(let envelope)? = effects.first, case .request = envelope.body else {
             Issue.record("\(effects)")
             return
