@@ -50,7 +50,9 @@ package struct StandardErrorLog: LogHandler {
         }
     }
 
-    private func text(_ record: LogRecord) -> String { form == .json ? record.json : record.logfmt }
+    private func text(_ record: LogRecord) -> String {
+        (form == .json ? record.json : record.logfmt).hidingSecrets
+    }
 }
 
 extension LogRecord.Field {
@@ -72,9 +74,9 @@ extension WallTime {
     }
 }
 
-/// Writes the line and its end in one call, so that lines of several threads do not mix.
+/// Writes a message and its end in one call, so that lines of several threads do not mix.
 package func writeLine(_ line: String, to descriptor: Int32) {
-    var bytes = Array(line.utf8)
+    var bytes = Array(line.hidingSecrets.utf8)
     bytes.append(0x0A)
     writeAll(bytes, to: descriptor)
 }

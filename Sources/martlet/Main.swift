@@ -86,7 +86,7 @@ enum Program {
     private static func end(_ arguments: [String], _ failure: CommandFailure) -> Never {
         if let diagnosis = failure.diagnosis {
             if OutputOptions.wantsJSON(arguments) {
-                printLine(diagnosis.object(status: failure.status).text, before: failure.status)
+                diagnosis.printAsJSON(status: failure.status)
             } else {
                 report(diagnosis, format: failure.format, status: failure.status)
             }
@@ -116,7 +116,7 @@ enum Program {
             advice: familiar?.advice ?? dashAdvice(command, arguments, fact ?? "")
                 ?? addressAdvice(arguments, fact ?? "") ?? "\(command.text) --help")
         if OutputOptions.wantsJSON(arguments), !isLogged {
-            printLine(diagnosis.object(status: .usage).text, before: .usage)
+            diagnosis.printAsJSON(status: .usage)
         } else {
             report(diagnosis, format: isLogged ? .json : .text, status: .usage)
         }
@@ -172,12 +172,12 @@ enum Program {
 
 extension Diagnosis {
     /// The failure for `--json`: `code` and `detail` as in a problem document, advice and status.
-    fileprivate func object(status: ExitStatus) -> JSONObject {
+    fileprivate func printAsJSON(status: ExitStatus) {
         var object = JSONObject()
         object.add("code", code)
         object.add("detail", fact)
         if let advice { object.add("try", advice) }
         object.add("exit", Int(status.rawValue))
-        return object
+        printLine(object.text.hidingSecrets, before: status)
     }
 }

@@ -234,6 +234,26 @@ extension Connection {
     ) async -> Bool {
         var other = self
         other.space = space.other
-        do throws(CommandFailure) { return try await isTrue(other) } catch { return false }
+        do throws(CommandFailure) {
+            return try await mayReadOtherSpace() ? try await isTrue(other) : false
+        } catch {
+            return false
+        }
+    }
+
+    /// Whether the token may read there whatever it may use here. A refused look for a hint would
+    /// appear in the audit log as an attempt to reach forbidden keys.
+    private func mayReadOtherSpace() async throws(CommandFailure) -> Bool {
+        guard hasToken else { return true }
+        let response = try await exchange("GET", Bytes("/v1/token".utf8))
+        guard response.status == 200 else { return response.status == 404 }
+        let token = try AnswerObject(response.body, of: origin)
+        let own = space == .raw ? "raw" : "kv"
+        let rights = token.objects("rights")
+        let readable = rights.filter { $0.text("space") != own && $0.flag("read") == true }
+        return rights.filter { $0.text("space") == own }.allSatisfy { right in
+            let prefix = right.bytes("prefix") ?? []
+            return readable.contains { prefix.starts(with: $0.bytes("prefix") ?? []) }
+        }
     }
 }

@@ -38,6 +38,11 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
             scheme = known
             rest = rest[separator.upperBound...]
         }
+        // A password may contain any character, so no part before the `@` is repeated.
+        if let end = rest.lastIndex(of: "@"), !Self.beginsWithAddress(rest[..<end]) {
+            let shown = "\(scheme.rawValue)://***\(rest[end...])"
+            throw .invalidURL(url: shown, reason: "it has user information")
+        }
         let authorityEnd = rest.firstIndex { "/?#".contains($0) } ?? rest.endIndex
         let authority = rest[..<authorityEnd]
         let tail = rest[authorityEnd...]
@@ -45,7 +50,6 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
         guard tail.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }) else {
             throw refused("its path has white space or a control character; percent-encode it")
         }
-        guard !authority.contains("@") else { throw refused("it has user information") }
         let (host, portText) = try split(authority, refused)
         guard !host.isEmpty else { throw refused("it has no host") }
         var port = portDefault
@@ -57,6 +61,15 @@ package struct Origin: Hashable, Sendable, CustomStringConvertible {
         }
         let target = tail.first == "/" ? Bytes(tail.utf8) : [UInt8(ascii: "/")] + Bytes(tail.utf8)
         return (Origin(scheme: scheme, host: String(host), port: port), target)
+    }
+
+    /// Whether a host and its port end within this text, so that the rest belongs to a path.
+    private static func beginsWithAddress(_ text: Substring) -> Bool {
+        guard let end = text.firstIndex(where: "/?".contains), !text[..<end].contains("@") else {
+            return false
+        }
+        let afterHost = text[..<end].split(separator: "]", omittingEmptySubsequences: false).last
+        return afterHost?.drop { $0 != ":" }.dropFirst().allSatisfy(\.isNumber) ?? true
     }
 
     private static func split(

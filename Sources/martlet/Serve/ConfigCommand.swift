@@ -36,12 +36,12 @@ struct ConfigShowCommand: ParsableCommand {
             var object = JSONObject()
             object.add("settings", SettingName.allCases.map { layers.object(of: $0) })
             object.add("warnings", layers.warnings.map(\.fact))
-            return try output.emitDocument(Bytes("\(object.text)\n".utf8))
+            return try output.emitDocument(Bytes("\(object.text.hidingSecrets)\n".utf8))
         }
         var table = origin ? Table("setting", "value", "origin") : Table("setting", "value")
         for name in SettingName.allCases {
             let stated = layers.stated[name]
-            let value = stated?.texts.joined(separator: ", ") ?? "(\(name.unstated))"
+            let value = stated?.texts.joined(separator: ", ").hidingSecrets ?? "(\(name.unstated))"
             if origin {
                 table.add(name.key, value, "\(stated?.origin ?? .default)")
             } else {
@@ -81,7 +81,7 @@ struct ConfigValidateCommand: ParsableCommand {
             object.add("valid", true)
             object.add("stated", stated)
             object.add("warnings", layers.warnings.map(\.fact))
-            printLine(object.text)
+            printLine(object.text.hidingSecrets)
         } else {
             printLine("valid: \(stated) of \(SettingName.allCases.count) settings stated")
         }

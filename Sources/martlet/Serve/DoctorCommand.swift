@@ -51,10 +51,10 @@ struct DoctorCommand: ParsableCommand {
             var object = JSONObject()
             object.add("healthy", isHealthy)
             object.add("checks", findings.map(\.object))
-            printLine(object.text)
+            printLine(object.text.hidingSecrets)
         } else {
             let isPainted = StandardStream.isPainted(STDOUT_FILENO)
-            for finding in findings { printLine(finding.text(isPainted: isPainted)) }
+            for finding in findings { printLine(finding.text(isPainted: isPainted).hidingSecrets) }
         }
         if !isHealthy { throw CommandFailure(.no) }
     }
