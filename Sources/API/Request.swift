@@ -54,6 +54,8 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case requestTimeout = "request-timeout"
     case secFetchSite = "sec-fetch-site"
     case traceparent
+    /// The name of `Idempotency-Key` at several payment services.
+    case xIdempotencyKey = "x-idempotency-key"
 
     /// Whether the field must not be repeated. The values of other repeated fields form a list (RFC
     /// 9110 §5.3), or only identify the request.

@@ -195,6 +195,8 @@ struct Connection {
 
     /// The addresses in a list with commas. Spaces and a comma at the end do not matter.
     private static func origins(_ list: String) throws(ClientError) -> [Origin] {
+        // A password may contain a comma, and its first part would then be shown as a port.
+        if list.contains("@") { _ = try Origin.parse(list) }
         var texts = list.split(separator: ",").map { item in
             String(item.drop { $0 == " " }.prefix { $0 != " " })
         }.filter { !$0.isEmpty }
@@ -236,6 +238,8 @@ struct Connection {
     /// What a request changes. It determines the advice after a lost response.
     enum Change {
         case nothing, key, stores, regions, tokens
+        /// A write whose command gives its own advice. Like all writes it goes to one node only.
+        case unnamed
     }
 
     /// Sends a request and returns the response, whatever its status.
@@ -255,7 +259,22 @@ struct Connection {
     func send(
         _ request: ClientRequest, changes: Change
     ) async throws(CommandFailure) -> ClientResponse {
-        try await nodes.send(request) { await explain($0, changes: changes) }
+        try await nodes.send(withTimeout(request), isWrite: changes != .nothing) {
+            await explain($0, changes: changes)
+        }
+    }
+
+    /// Tells the node to work on a request for as long as the user waits, if that is longer than
+    /// its default.
+    func withTimeout(_ request: ClientRequest) -> ClientRequest {
+        let name = HeaderName.requestTimeout.rawValue
+        guard timeout > Limits.requestTimeoutDefault,
+            !request.headers.contains(where: { $0.name == name })
+        else { return request }
+        var request = request
+        let seconds = min(timeout, Limits.requestTimeoutMax).components.seconds
+        request.headers.append(ClientHeader(name, "\(seconds)"))
+        return request
     }
 
     /// The message and the exit status for a request without a complete response.

@@ -30,9 +30,8 @@ final class NodeAddresses {
     /// The answer of the first node that gives one.
     /// - Parameter failed: called for each node that gives none, while it is the current one.
     func send(
-        _ request: ClientRequest, failed: (ClientError) async -> CommandFailure
+        _ request: ClientRequest, isWrite: Bool, failed: (ClientError) async -> CommandFailure
     ) async throws(CommandFailure) -> ClientResponse {
-        let isWrite = request.method != "GET"
         let response = try await ask(isWrite: isWrite, failed: failed) {
             (node) throws(ClientError) in
             try await node.send(request)

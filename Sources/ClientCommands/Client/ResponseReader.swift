@@ -23,7 +23,9 @@ struct ResponseReader {
         var request = request
         request.timeout = request.timeout ?? server.timeout
         self.server = server
-        response = try await server.nodes.stream(request) { await server.explain($0) }
+        response = try await server.nodes.stream(server.withTimeout(request)) {
+            await server.explain($0)
+        }
     }
 
     /// The whole response if its status is an error; otherwise nil.

@@ -12,6 +12,7 @@ struct ImportEntries {
     /// One of the two readers exists once the start of the input has been read.
     private var documents: ImportDocuments?
     private var table: CSVReader?
+    private var looksLikeAssignments = false
 
     /// White space and the bytes of a byte-order mark.
     private static let blanks: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D, 0xEF, 0xBB, 0xBF]
@@ -62,11 +63,19 @@ struct ImportEntries {
             return
         }
         if let (fact, advice) = input.source.wrapping(of: start) { throw refused(1, fact, advice) }
+        looksLikeAssignments = keyColumn == nil && Self.isAssignments(start)
         do throws(CSVMistake) {
             table = try CSVReader(start: start, keyColumn: keyColumn)
         } catch {
             throw refused(error)
         }
+    }
+
+    /// Whether the first line that is not a comment is `NAME=value`.
+    private static func isAssignments(_ start: Bytes) -> Bool {
+        let lines = String(decoding: start, as: UTF8.self).split(whereSeparator: \.isNewline)
+        let first = lines.first { !$0.contains(/^\u{FEFF}?\s*(#|$)/) }
+        return first?.contains(/^\u{FEFF}?(export +)?[A-Za-z_][A-Za-z0-9_.]*=/) ?? false
     }
 
     private mutating func nextRow() throws(CommandFailure) -> ImportEntry? {
@@ -82,6 +91,13 @@ struct ImportEntries {
 
     private func refused(_ mistake: CSVMistake) -> CommandFailure {
         let source = input.source
+        if looksLikeAssignments {
+            // The rules for quotes and variables differ between the programs that read such files.
+            let filter = #"capture("^(export +)?(?<key>[\\w.]+)=(?<value>[^\r]*)") | {key, value}"#
+            return refused(
+                1, "the input has lines of NAME=value, as a .env file does",
+                source.command(after: "jq -Rc \(shellQuoted(filter))", because: "keeps the quotes"))
+        }
         let advice =
             switch mistake.remedy {
             case .edit: "correct the line and repeat the command"

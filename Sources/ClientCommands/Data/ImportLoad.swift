@@ -49,7 +49,8 @@ struct ImportLoad {
             if !lines.isEmpty {
                 let response = try await server.call(
                     "POST", server.target("batch"),
-                    headers: [ClientHeader("content-type", "application/json")], body: body)
+                    headers: [ClientHeader("content-type", "application/json")], body: body,
+                    changes: .unnamed)
                 let answer = try AnswerObject(response.body, of: server.origin)
                 for (line, result) in zip(lines, answer.objects("results")) {
                     if let problem = result.object("error") { return failure(problem, line) }

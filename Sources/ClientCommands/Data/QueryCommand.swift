@@ -85,9 +85,7 @@ struct QueryCommand: AsyncParsableCommand {
     func run() async throws {
         let server = try connection.connect(to: .versioned)
         let (text, version) = (try query().text, try await moment.version(at: server))
-        let milliseconds =
-            min(server.timeout, Limits.requestTimeoutMax).wholeNanoseconds / 1_000_000
-        let target = server.target("query", ["timeout_ms=\(max(milliseconds, 1))"])
+        let target = server.target("query")
         var rest = limit
         var cursor: Bytes?
         repeat {

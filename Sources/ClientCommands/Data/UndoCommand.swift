@@ -199,7 +199,9 @@ private struct UndoOutcome {
     }
 
     func sentence(isPlan: Bool) -> String {
-        guard !isEmpty || kept > 0 else { return "no key has changed since then" }
+        guard !isEmpty || kept > 0 else {
+            return "no key has changed since then, apart from values that have expired"
+        }
         let verb = isPlan ? " would be" : ""
         let rest = kept == 0 ? "" : "; \(counted(kept)) changed meanwhile and keep their values"
         return "\(counted(restored))\(verb) restored, \(counted(deleted))\(verb) deleted\(rest)"

@@ -39,7 +39,8 @@ struct ClusterLock: Sendable {
                     await awaitChange(of: holder, since: version, at: server, until: deadline)
                 }
             } catch {
-                guard Instant.sinceBoot < deadline else { throw error }
+                // Each address gets one attempt, even with `--wait 0`.
+                guard Instant.sinceBoot < deadline || outage.hasAddressLeft else { throw error }
                 try await outage.wait(after: error)
             }
         }
@@ -169,7 +170,8 @@ struct ClusterLock: Sendable {
     ) async throws(CommandFailure) -> AnswerObject {
         var request = request(condition, operation, at: server)
         request.timeout = min(server.timeout, limit ?? server.timeout)
-        let response = try await server.send(request, changes: .nothing)
+        let response = try await server.send(
+            request, changes: condition == nil ? .nothing : .unnamed)
         return try AnswerObject(
             try server.success(response, changes: .nothing).body, of: server.origin)
     }

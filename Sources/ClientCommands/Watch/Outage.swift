@@ -16,6 +16,9 @@ struct Outage {
 
     init(at server: Connection) { self.server = server }
 
+    /// Whether an address is untried after the failure that has just happened.
+    var hasAddressLeft: Bool { failures + 1 < server.nodes.count }
+
     /// Notes a success.
     mutating func end() {
         (hasSucceeded, failures, pause) = (true, 0, Self.pauses.lowerBound)
