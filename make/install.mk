@@ -31,8 +31,9 @@ install: $(PROGRAM) ## install program, manual page, completions and systemd uni
 	$(CREATE) $(UNIT) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
 	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' docker/systemd/martlet.service > $(UNIT)
 	$(CREATE) $(UNIT:.service=-backup.service) && sed -e 's|/usr/bin/martlet|$(PREFIX)/bin/martlet|' \
-	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' docker/systemd/martlet-backup.service \
-	    > $(UNIT:.service=-backup.service)
+	    -e 's|/etc/martlet|$(SYSCONFDIR)/martlet|' -e 's|/usr/lib/martlet|$(PREFIX)/lib/martlet|' \
+	    docker/systemd/martlet-backup.service > $(UNIT:.service=-backup.service)
+	install -D -t $(DESTDIR)$(PREFIX)/lib/martlet docker/systemd/nightly-backup
 	$(INSTALL) docker/systemd/martlet-backup.timer $(UNIT:.service=-backup.timer)
 	test -e $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml || \
 	    $(INSTALL) docker/systemd/martlet.toml $(DESTDIR)$(SYSCONFDIR)/martlet/martlet.toml

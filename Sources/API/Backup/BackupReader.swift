@@ -34,6 +34,7 @@ package struct BackupReader: Sendable {
 
     private static let lineFeed = UInt8(ascii: "\n")
     private static let entryStart = Bytes("{\"key".utf8)
+    private static let beginningBytes = 8
 
     private let readsEntries: Bool
     /// Up to the last checkpoint, or the last line.
@@ -45,6 +46,8 @@ package struct BackupReader: Sendable {
     private var lineStart = 0
     private var searched = 0
     private var line: Bytes = []
+    /// The first bytes of the file, which tell other formats apart.
+    private var beginning: Bytes = []
 
     /// - Parameter readsEntries: false only counts the entries, and returns empty blocks.
     package init(readsEntries: Bool = true) { self.readsEntries = readsEntries }
@@ -53,11 +56,13 @@ package struct BackupReader: Sendable {
         input.removeFirst(lineStart)
         (searched, lineStart) = (searched - lineStart, 0)
         input += bytes
+        beginning += bytes.prefix(Self.beginningBytes - beginning.count)
     }
 
     /// Forgets the input behind the last checkpoint.
     package mutating func rewind() {
         (progress, block, input, lineStart, searched) = (checked, nil, [], 0, 0)
+        if checked.lineCount == 0 { beginning = [] }
     }
 
     /// The next block; nil if the input so far has no further one.
@@ -86,14 +91,33 @@ package struct BackupReader: Sendable {
         throw problem("is \(lineStart < input.count ? "incomplete" : "missing"): the file is cut")
     }
 
+    /// A change on the way that has left the backup intact, and the command that takes it back.
+    package var wrapping: (fact: String, filter: String)? {
+        if line.suffix(2) == [0x0D, Self.lineFeed] {
+            return ("The line ends of the file were changed to CRLF", "tr -d '\\r'")
+        }
+        let known: [(start: Bytes, fact: String, filter: String)] = [
+            ([0x1F, 0x8B], "is compressed", "gzip -d"),
+            ([0x28, 0xB5, 0x2F, 0xFD], "is compressed", "zstd -d"),
+            ([0xFD, 0x37, 0x7A, 0x58, 0x5A], "is compressed", "xz -d"),
+            (Bytes("BZh".utf8), "is compressed", "bzip2 -d"),
+            ([0x04, 0x22, 0x4D, 0x18], "is compressed", "lz4 -d"),
+            ([0xEF, 0xBB, 0xBF], "begins with a byte order mark", "tail -c +4"),
+            ([0xFF, 0xFE], "was converted to UTF-16", "iconv -f UTF-16 -t UTF-8"),
+            ([0xFE, 0xFF], "was converted to UTF-16", "iconv -f UTF-16 -t UTF-8"),
+        ]
+        return known.first { beginning.starts(with: $0.start) }
+            .map { ("The file \($0.fact)", $0.filter) }
+    }
+
     private func problem(_ cause: String) -> Problem {
         let others: [(start: Bytes, hint: String)] = [
-            ([0x1F, 0x8B], "The file is compressed: pass it through gzip -d."),
-            ([0x28, 0xB5, 0x2F, 0xFD], "The file is compressed: pass it through zstd -d."),
             (Bytes("{\"type\":".utf8), "The file is an error response: curl -f refuses those."),
             (Self.entryStart, "The file looks like an export, which martlet import reads."),
         ]
-        let hint = others.first { progress.lineCount == 0 && input.starts(with: $0.start) }?.hint
+        let hint =
+            wrapping.map { "\($0.fact): pass it through \($0.filter)." }
+            ?? others.first { beginning.starts(with: $0.start) }?.hint
         return Problem(.backupInvalid, hint ?? "Line \(progress.lineCount + 1) \(cause).")
     }
 

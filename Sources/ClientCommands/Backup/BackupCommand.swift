@@ -65,7 +65,7 @@ struct BackupCommand: AsyncParsableCommand {
         if let since, UInt64(since) == nil || access(since, F_OK) == 0 {
             let earlier = try BackupFile(since)
             base = (earlier, try earlier.header())
-            if resolvedPath(since) == resolvedPath(file), file != "-" {
+            if file != "-", let path = resolvedPath(file), path == resolvedPath(since) {
                 throw ValidationError("The backup would replace the file that it needs.")
             }
         }

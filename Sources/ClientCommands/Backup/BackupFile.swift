@@ -54,6 +54,10 @@ final class BackupFile {
         }
     }
 
+    func isReadable(before deadline: ContinuousClock.Instant) -> Bool {
+        awaitReadiness(descriptor, POLLIN, until: deadline)
+    }
+
     /// Returns to the beginning of a plain file.
     func rewind() throws(CommandFailure) {
         guard byteCount != nil, lseek(descriptor, start, SEEK_SET) < 0 else { return }
@@ -97,7 +101,11 @@ final class BackupFile {
                 reader.append(piece)
                 while try reader.next() != nil {}
             } catch {
-                throw refusal(error.code, error.detail, advice: "use another copy of this backup")
+                let filter = reader.wrapping?.filter
+                throw refusal(
+                    error.code, error.detail,
+                    advice: filter.map { "\($0) < \(shellQuoted(path)) | martlet verify -" }
+                        ?? "use another copy of this backup")
             }
         }
         return (reader.checked.header ?? BackupHeader(), reader.checked)

@@ -65,7 +65,7 @@ struct RestoreCommand: AsyncParsableCommand {
         if list { return try await listRestores(at: server) }
         if let abandon {
             let target = server.target("restores/\(abandon)")
-            let answer = try await server.call("DELETE", target, json: json)
+            let answer = try await server.call("DELETE", target, changes: .unnamed, json: json)
             return json ? emit(answer.body) : printLine("restore \(abandon) is abandoned")
         }
         let sources = try BackupFile.all(files)
@@ -156,6 +156,8 @@ private struct Transfer {
     var mayBeComplete = false
     /// The last response, if it was an error.
     var refusal: ServerProblem?
+    /// The input, while a request that has not begun leaves it unsent.
+    var unsent: SteadyInput?
 
     /// - Returns: the body of the response.
     mutating func run(_ failover: inout Failover) async throws(CommandFailure) -> Bytes {
@@ -183,13 +185,16 @@ private struct Transfer {
         // The node waits for leaders, and closes and opens each region, without a sign of life.
         let request = ClientRequest("PUT", target, headers: [type], timeout: server.timeout * 6)
         (sentBytes, refusal) = (0, nil)
-        try file.rewind()
+        if unsent == nil { try file.rewind() }
+        var input = if let unsent { unsent } else { try SteadyInput(file) }
+        unsent = input
         let upload: Upload
         do { upload = try await server.nodes.current.upload(request) } catch {
             throw await server.explain(error)
         }
+        unsent = nil
         var isTaken = true
-        while isTaken, let piece = try file.nextPiece() {
+        while isTaken, let piece = try input.next() {
             sentBytes += piece.count
             isTaken = await upload.send(piece)
             line.show(file.progress("sent", sentBytes))
