@@ -101,6 +101,8 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
+          # Otherwise a control plane counts as an empty host, and no worker gets a second pod.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app.kubernetes.io/name: martlet}
       containers:
@@ -123,6 +125,8 @@ spec:
                 "--allow-host=martlet" "--allow-host=martlet.$NAMESPACE" \
                 "--allow-host=martlet.$NAMESPACE.svc" \
                 "--allow-host=martlet.$NAMESPACE.svc.cluster.local"
+              # A cluster with tokens admits a new store only with the secret of an admin.
+              [ ! -e "$JOIN_TOKEN" ] || export MARTLET_TOKEN_FILE="$JOIN_TOKEN"
               if [ ! -e "$MARTLET_DATA_DIR/IDENTITY" ]; then
                 echo "Waiting for $SERVICE. If there is no cluster yet, create one:" \
                   "kubectl exec $POD -- touch $CREATE_FILE" >&2
@@ -147,6 +151,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
             - {name: SERVICE, value: "http://martlet:7171"}
             - {name: CREATE_FILE, value: /run/martlet/create-cluster}
+            - {name: JOIN_TOKEN, value: /etc/martlet/join/token}
             # A folder within the volume, whose root may contain lost+found.
             - {name: MARTLET_DATA_DIR, value: /data/store}
             - {name: MARTLET_LISTEN, value: "[::]:7171"}
@@ -183,9 +188,12 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: run, mountPath: /run/martlet}
+            - {name: join, mountPath: /etc/martlet/join, readOnly: true}
       volumes:
         - name: run
           emptyDir: {}
+        - name: join
+          secret: {secretName: martlet-join, optional: true, defaultMode: 0440}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -42,7 +42,7 @@ tests:
           - exp_labels: {severity: warning, job: martlet}
             exp_annotations:
               summary: "a store of martlet has 14000 of at most 16384 regions"
-              runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). Regions cannot be merged."
+              runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). martlet region merge joins small regions."
   # Ten regions are spread, and node b has fewer than a. Two regions lose their leader for ten
   # minutes. Later region 1 does, and with it the number of regions is unknown.
   - interval: 1m
@@ -351,6 +351,27 @@ tests:
             exp_annotations:
               summary: "the last backup is 1d 3h 0m 0s old"
               runbook: "Run martlet backup, and look for the cause with journalctl -u martlet-backup."
+
+  # No backup has ever succeeded. Long polls wait, and the probes of a drained node fail.
+  - interval: 1m
+    input_series:
+      - {series: 'martlet_backup_last_success_timestamp_seconds{job="martlet",instance="a"}', values: "0x1700"}
+      - {series: 'martlet_http_request_duration_seconds_bucket{job="martlet",route="/v1/changes",le="0.25"}', values: "0x40"}
+      - {series: 'martlet_http_request_duration_seconds_bucket{job="martlet",route="/v1/changes",le="10"}', values: "0+5x40"}
+      - {series: 'martlet_http_request_duration_seconds_bucket{job="martlet",route="/v1/changes",le="+Inf"}', values: "0+5x40"}
+      - {series: 'martlet_http_requests_total{job="martlet",route="/readyz",code="503"}', values: "0+600x40"}
+      - {series: 'martlet_http_requests_total{job="martlet",route="/v1/txn",code="200"}', values: "0+600x40"}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: MartletSlowRequests, exp_alerts: []}
+      - {eval_time: 30m, alertname: MartletHighErrorRatio, exp_alerts: []}
+      - {eval_time: 25h, alertname: MartletBackupMissing, exp_alerts: []}
+      - eval_time: 27h
+        alertname: MartletBackupMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: martlet}
+            exp_annotations:
+              summary: "no backup of martlet is known"
+              runbook: "Enable martlet-backup.timer on one machine. If it runs, look for the cause with journalctl -u martlet-backup."
 
   # A single expired snapshot at first, and later one every minute.
   - interval: 1m

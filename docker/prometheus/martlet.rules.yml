@@ -5,10 +5,11 @@ groups:
     rules:
       - record: job:martlet_http_requests:rate5m
         expr: sum by (job) (rate(martlet_http_requests_total[5m]))
+      # The 503 of a probe means that one node starts or stops, and no client has seen it.
       - record: job:martlet_http_errors:ratio_rate5m
         expr: >-
-          sum by (job) (rate(martlet_http_requests_total{code=~"5.."}[5m]))
-          / (sum by (job) (rate(martlet_http_requests_total[5m])) > 0)
+          sum by (job) (rate(martlet_http_requests_total{code=~"5..",route!="/readyz"}[5m]))
+          / (sum by (job) (rate(martlet_http_requests_total{route!="/readyz"}[5m])) > 0)
 
   - name: martlet.alerts
     rules:
@@ -67,7 +68,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a store of {{ $labels.job }} has {{ $value }} of at most 16384 regions"
-          runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). Regions cannot be merged."
+          runbook: "Raise --region-size on all nodes, or use more stores than copies (docs/scaling.md). martlet region merge joins small regions."
 
       # A restart or a repair takes some minutes. With the default replace_after_seconds, a repair
       # begins after ten.
@@ -142,10 +143,11 @@ groups:
           summary: "{{ $value | humanizePercentage }} of requests return 5xx"
           runbook: "Compare martlet_errors_total by code: disk_full and overloaded mean missing capacity, internal means a bug or a failing disk."
 
+      # Without the routes that wait on purpose: for a change, a transfer or a move.
       - alert: MartletSlowRequests
         expr: >-
           histogram_quantile(0.99, sum by (job, le)
-          (rate(martlet_http_request_duration_seconds_bucket[5m]))) > 0.25
+          (rate(martlet_http_request_duration_seconds_bucket{route!~"/v1/(watch|changes|backup|restore|stores.*|regions/.*)"}[5m]))) > 0.25
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -252,6 +254,14 @@ groups:
         annotations:
           summary: "the last backup is {{ $value | humanizeDuration }} old"
           runbook: "Run martlet backup, and look for the cause with journalctl -u martlet-backup."
+
+      - alert: MartletBackupMissing
+        expr: max by (job) (max_over_time(martlet_backup_last_success_timestamp_seconds[14d])) == 0
+        for: 26h
+        labels: {severity: warning}
+        annotations:
+          summary: "no backup of {{ $labels.job }} is known"
+          runbook: "Enable martlet-backup.timer on one machine. If it runs, look for the cause with journalctl -u martlet-backup."
 
       - alert: MartletFileDescriptorsLow
         expr: process_open_fds{job="martlet"} / process_max_fds{job="martlet"} > 0.8

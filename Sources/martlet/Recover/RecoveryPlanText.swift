@@ -122,6 +122,7 @@ struct RecoveryPlanText {
             All entries of the best logs become committed, and a transaction across regions may
             be kept only in part. The history of /v1/kv ends: only the newest versions stay
             readable. The time of the cluster continues from the time above; check it.
+            \(RecoveryText.tokenWarning)
 
             The lost stores must never start again as they are: together they may go on with
             the old cluster. Move their directories away and let them join as new stores.

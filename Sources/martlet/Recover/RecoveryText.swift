@@ -47,6 +47,9 @@ struct RecoveryText {
         return table.text(aligned: true)
     }
 
+    static let tokenWarning =
+        "A token whose revocation is lost works again: check martlet token list afterwards."
+
     private var meaning: String {
         let store = identity.store
         var lines = [
@@ -57,6 +60,7 @@ struct RecoveryText {
             "have. Such a write is on most of the voters, and those may be the lost ones. How many",
             "there are is unknown to this store. The voters above are those that store \(store)",
             "heard of last. The history of /v1/kv ends: only the newest versions stay readable.",
+            Self.tokenWarning,
         ]
         if uncertain > 0 {
             lines += [

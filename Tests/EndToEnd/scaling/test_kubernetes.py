@@ -54,6 +54,7 @@ class Pod(Node):
             "ZONE": self.zone,
             "SERVICE": self.service.url,
             "CREATE_FILE": str(self.create_file),
+            "JOIN_TOKEN": str(self.folder.parent / "join-token"),
             "MARTLET_DATA_DIR": str(self.data),
             "MARTLET_LISTEN": f"127.0.0.1:{self.port}",
             "MARTLET_ADVERTISE": self.url,
@@ -79,6 +80,8 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     cluster.wait_until_settled()
     identity = first.get("/v1/stores")["cluster_id"]
     first.succeed("PUT", "/v1/raw/kv/a", b"1", {"Host": "martlet.default.svc:7171"})
+    cluster.use_token(first.succeed("PUT", "/v1/tokens/admin", {"role": "admin"})["secret"])
+    (tmp_path / "join-token").write_text(cluster.secret)
 
     # Pod 0 loses its volume while no other pod runs.
     for pod in cluster.nodes:
