@@ -1,19 +1,11 @@
 #!/usr/bin/env python3
 """Moves regions between two stores with the generated client: client_placement.py FOLDER URL"""
 
-import time
-
 from client_versioned import client, fails, same
+from harness import until
 from martlet_client import ClusterApi, models
 
 cluster = ClusterApi(client)
-
-
-def until(condition, what):
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline, what
-        time.sleep(0.05)
 
 
 def homes():

@@ -327,6 +327,17 @@ def before_call(context, case, kwargs):
             case.body = case.body | {"address": "http://127.0.0.1:9"}
 
 
+# The stores that have joined. None of them ever starts.
+joined = []
+AWAITING_MOVES = ("/v1/regions/merge", "/v1/regions/{region_id}/move")
+
+
+@schemathesis.hook
+def after_call(context, case, response):
+    if case.operation.label == "POST /v1/stores" and response.status_code == 200:
+        joined.append(case.body)
+
+
 def without_nulls(data):
     if isinstance(data, dict):
         return {name: without_nulls(value) for name, value in data.items() if value is not None}
@@ -364,6 +375,11 @@ def filter_failure(context, failure, case, response):
         return case.path not in ("/v1/version", "/v1/commit", "/v1/undo", "/v1/changes")
     if name == "RejectedPositiveData" and response.status_code in (400, 404, 413):
         return broken_rule(case) is None
+    if name == "ServerError" and response.status_code == 504 and case.path in AWAITING_MOVES:
+        # History: (1) a store joins and never starts, (2) a region begins to move to it, which is
+        # given up after about 30 seconds, (3) a merge or a move waits for that until its own 30
+        # seconds are over, and is `outcome_unknown`.
+        return not (joined and response.json()["code"] == "outcome_unknown")
     if name == "ServerError" and response.status_code == 504:
         # The request has asked for it, with a time that is too short.
         return not re.fullmatch(r"\d{1,3}", str((case.query or {}).get("timeout_ms")))
