@@ -3,7 +3,7 @@
 Whatever the request, no node ends, no election happens, /livez answers, and the response is a
 success or a problem that says what is wrong. After each case a transaction across regions commits,
 and in the end no lock is left. The seed chooses the order of the cases, their variants and the node
-of each request. Other load on the machine can cause elections, so this test runs alone.
+of each request. A machine that starves a node for a whole election timeout fails it too.
 """
 
 import argparse

@@ -1,13 +1,12 @@
 """Headless Chromium, driven through the WebDriver protocol of Debian's chromedriver."""
 
 import base64
-import json
 import os
 import shutil
 import signal
 import subprocess
 
-from nodes import call, free_port, until
+from harness import free_port, send, until
 
 FLAGS = [
     "--headless",
@@ -74,9 +73,9 @@ class Browser:
         self.process.wait()
 
     def send(self, path, body=None):
-        status, text = call(self.url, "GET" if body is None else "POST", self.session + path, body)
-        value = json.loads(text)["value"]
-        if status != 200:
+        response = send(self.url, "GET" if body is None else "POST", self.session + path, body)
+        value = response.json()["value"]
+        if response.status != 200:
             raise DriverError(value["error"], value["message"])
         return value
 

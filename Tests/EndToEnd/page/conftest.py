@@ -2,7 +2,6 @@
 
 import pytest
 from browser import Browser
-from nodes import Node
 
 
 @pytest.fixture(scope="session")
@@ -21,22 +20,7 @@ def page(chromium):
     assert errors == []
 
 
-@pytest.fixture(scope="session")
-def node(tmp_path_factory):
-    lone = Node(tmp_path_factory.mktemp("lone") / "node")
-    yield lone
-    lone.kill()
-
-
 @pytest.fixture
-def start(tmp_path):
-    """Starts nodes for one test."""
-    started = []
-
-    def start_node(*flags):
-        started.append(Node(tmp_path / f"node{len(started)}", *flags))
-        return started[-1]
-
-    yield start_node
-    for each in started:
-        each.kill()
+def node(shared_node):
+    """It keeps the keys of earlier tests."""
+    return shared_node

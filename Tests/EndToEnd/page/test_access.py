@@ -1,17 +1,10 @@
-"""Creating tokens. Tests/Access signs in with them and revokes one."""
+"""Creating tokens. The suite access signs in with them and revokes one."""
 
-import contextlib
-import http.client
-from urllib.parse import urlsplit
-
-from nodes import until
+from harness import send, until
 
 
 def status_of_put(node, key, secret):
-    with contextlib.closing(http.client.HTTPConnection(urlsplit(node.url).netloc)) as link:
-        fields = {"Authorization": f"Bearer {secret}"} if secret else {}
-        link.request("PUT", f"/v1/kv/{key}", b"1", fields)
-        return link.getresponse().status
+    return send(node.url, "PUT", f"/v1/kv/{key}", b"1", secret=secret).status
 
 
 def begin(page, name):

@@ -3,7 +3,7 @@
 import contextlib
 from concurrent.futures import ThreadPoolExecutor
 
-from nodes import call, split, until
+from harness import until
 
 VERDICT = "#verdict"
 ROWS = "#regions tbody tr"
@@ -24,21 +24,20 @@ MANY_REGIONS = """
 """
 
 
-def test_the_verdict_follows_failures(page, start):
-    first = start()
-    nodes = [first, start("--join", first.url), start("--join", first.url)]
+def test_the_verdict_follows_failures(page, cluster):
+    first = cluster[0]
     page.open(f"{first.url}/ui/")
     page.wait("#stores .state", ["Up"] * 3)
     # The machine's disk may really be slow or nearly full.
     page.wait(VERDICT, lambda texts: texts[0].startswith(("All 3 stores are healthy", "The disk")))
 
-    nodes[2].kill()
+    cluster[2].kill()
     page.wait(VERDICT, "Store 3 is unreachable.A majority remains, and no other store may fail")
     page.wait("#stores tbody tr:nth-child(3)", "Unreachable")
     page.wait("#events", "Store 3 became unreachable")
     assert page.run("return document.title").startswith("Store 3 is unreachable")
 
-    nodes[1].kill()
+    cluster[1].kill()
     page.wait(VERDICT, "No majority: this node cannot reach stores 2 and 3")
     page.send("/refresh", {})
     page.wait("#events", "Store 3 became unreachable")
@@ -55,14 +54,14 @@ def test_the_verdict_follows_failures(page, start):
     page.wait("#events", "This node restarted")
 
 
-def test_load_appears_in_the_charts_and_in_its_region(page, start):
-    node = start()
-    split([node], "<b>")
-    split([node], "m")
+def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
+    (node,) = cluster = new_cluster(1)
+    cluster.split("<b>", "kv")
+    cluster.split("m", "kv")
     page.open(f"{node.url}/ui/")
 
     def shows_load(texts):
-        assert call(node.url, "PUT", "/v1/entry", {"key": "hot", "value": ""})[0] == 200
+        assert node.send("PUT", "/v1/entry", {"key": "hot", "value": ""}).status == 200
         return texts and texts[0] not in ("–", "0", "0/s")
 
     page.wait("[data-line=writes] dd", shows_load)
@@ -98,28 +97,33 @@ def test_a_region_that_is_gone_was_merged(page, node):
     assert page.run(script, True) == []
 
 
-def test_a_move_is_listed_while_it_runs(page, start):
-    first = start("--replicas", "1", "--enable-failpoints")
-    assert call(first.url, "PUT", "/v1/entry", {"key": "a", "value": "v"})[0] == 200
-    assert call(first.url, "PATCH", "/v1/settings", {"balance": False})[0] == 200
-    start("--join", first.url)
-    until(lambda: first.get("/v1/stores").get("regions") == 2, "the system region")
-    region = first.get("/v1/regions")["regions"][0]["region_id"]
-    failpoint = "/v1/debug/failpoints/snapshot.read"
-    assert call(first.url, "PUT", failpoint, {"actions": "pause"})[0] == 200
+def test_a_move_is_listed_while_it_runs(page, new_cluster):
+    cluster = new_cluster(1, replicas=1)
+    cluster.succeed("PUT", "/v1/entry", {"key": "a", "value": "v"})
+    cluster.configure(balance=False)
+    # The second store activates placement, and may get a copy of the data while it does.
+    cluster.add(1)
+    cluster.until(lambda: len(cluster.regions()) == 2, "the system region")
+    cluster.wait_until_settled(copies=1)
+    (goal,) = cluster.add(1, "--enable-failpoints")
+    found = cluster.region_of("a", "kv")
+    region, source = found["region_id"], found["leader_store_id"]
+    failpoint = "/v1/debug/failpoints/snapshot.arrived"
+    goal.succeed("PUT", failpoint, {"actions": "pause"})
     with ThreadPoolExecutor() as pool:
-        stores = {"from_store_id": "1", "to_store_id": "2"}
-        move = pool.submit(call, first.url, "POST", f"/v1/regions/{region}/move", stores)
         try:
-            page.open(f"{first.url}/ui/#/regions")
-            page.wait("#moves td", lambda texts: texts[:3] == [region, "1", "2"] and texts[5])
-            page.wait(f"{ROWS}:first-child .member", ["1", "2 joining"])
+            page.open(f"{cluster[0].url}/ui/#/regions")
+            page.wait("#moves", "No replica is moving")
+            stores = {"from_store_id": source, "to_store_id": "3"}
+            move = pool.submit(cluster[0].send, "POST", f"/v1/regions/{region}/move", stores)
+            page.wait("#moves td", lambda texts: texts[:3] == [region, source, "3"] and texts[5])
+            page.wait(f"{ROWS}:first-child .member", [source, "3 joining"])
         finally:
-            call(first.url, "DELETE", failpoint)
+            goal.send("DELETE", failpoint)
         move.result()
     page.wait("#moves", "No replica is moving")
     page.click("nav a", "Overview")
-    page.wait("#events", f"Region {region} is now on store 2")
+    page.wait("#events", f"Region {region} is now on store 3")
 
 
 def test_ten_thousand_regions_are_paged(page, node):
@@ -139,15 +143,15 @@ def stopped_commit(node):
     puts = [{"op": "put", "key": f"<k{number}>", "value": "v" * 400_000} for number in range(6)]
     failpoint = "/v1/debug/failpoints/read.begin"
     hits = node.get(failpoint)["hits"]
-    assert call(node.url, "PUT", failpoint, {"actions": "2*off->1*pause"})[0] == 200
+    assert node.send("PUT", failpoint, {"actions": "2*off->1*pause"}).status == 200
     with ThreadPoolExecutor() as pool:
-        commit = pool.submit(call, node.url, "POST", "/v1/txn?timeout_ms=300000", {"then": puts})
+        commit = pool.submit(node.send, "POST", "/v1/txn?timeout_ms=300000", {"then": puts})
         try:
             until(lambda: node.get(failpoint)["hits"] > hits, "a read pauses")
             yield
         finally:
-            call(node.url, "DELETE", failpoint)
-        assert commit.result()[0] == 200
+            node.send("DELETE", failpoint)
+        assert commit.result().status == 200
 
 
 def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
@@ -170,7 +174,7 @@ def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
 
 def test_every_view_fits_a_phone_in_the_dark(page, node):
     key = "wide" * 100
-    assert call(node.url, "PUT", "/v1/entry", {"key": key, "value": key})[0] == 200
+    assert node.send("PUT", "/v1/entry", {"key": key, "value": key}).status == 200
     views = {
         "": "#stores",
         f"keys?key={key}": "#key pre",
@@ -213,7 +217,7 @@ def test_a_node_without_replicas_shows_the_whole_cluster(page, start):
     first = start("--replicas", "1")
     second = start("--join", first.url)
     until(lambda: first.get("/v1/stores").get("regions") == 2, "the system region")
-    call(first.url, "PATCH", "/v1/stores/2", {"empty": True})
+    first.send("PATCH", "/v1/stores/2", {"empty": True})
     page.open(f"{second.url}/ui/")
     page.wait("#stores .state", ["Up", "Empty"])
     page.click("nav a", "Regions")
@@ -222,7 +226,7 @@ def test_a_node_without_replicas_shows_the_whole_cluster(page, start):
     page.wait("#moves", "No replica is moving")
 
     def shows_the_key(texts):
-        assert call(first.url, "PUT", "/v1/entry", {"key": "<i>/a", "value": "v" * 5000})[0] == 200
+        assert first.send("PUT", "/v1/entry", {"key": "<i>/a", "value": "v" * 5000}).status == 200
         return texts == ["<i>/a"]
 
     page.wait("#busy code", shows_the_key)

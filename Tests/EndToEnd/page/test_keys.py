@@ -1,10 +1,9 @@
 """The key browser: folders, values, conditional writes, history and undo."""
 
 import base64
-import json
 from urllib.parse import quote
 
-from nodes import call, split, until
+from harness import until
 
 LIST = ".listing li code"
 VALUE = "#key .value"
@@ -14,20 +13,18 @@ def put(node, key, value, space="", **fields):
     pair = [text if isinstance(text, bytes) else text.encode() for text in (key, value)]
     key, value = (base64.b64encode(text).decode() for text in pair)
     body = {"key_base64": key, "value_base64": value, **fields}
-    status, text = call(node.url, "PUT", f"/v1/{space}entry", body)
-    assert status == 200, text
-    return json.loads(text)["version"]
+    return node.succeed("PUT", f"/v1/{space}entry", body)["version"]
 
 
 def value_of(node, key, space=""):
-    status, text = call(node.url, "GET", f"/v1/{space}entry?encoding=base64&key={quote(key)}")
-    assert status in (200, 404), text
-    return base64.b64decode(json.loads(text)["value_base64"]) if status == 200 else None
+    response = node.send("GET", f"/v1/{space}entry?encoding=base64&key={quote(key)}")
+    assert response.status in (200, 404), response
+    return base64.b64decode(response.json()["value_base64"]) if response.status == 200 else None
 
 
 def test_folders_are_paged_filtered_and_followed(page, node):
     puts = [{"op": "put", "key": f"paged/{number:03}", "value": ""} for number in range(130)]
-    assert call(node.url, "POST", "/v1/txn", {"then": puts})[0] == 200
+    assert node.send("POST", "/v1/txn", {"then": puts}).status == 200
     put(node, "paged/!sub/deep", "below")
     page.open(f"{node.url}/ui/#/keys")
     page.click(LIST, "paged/")
@@ -165,9 +162,9 @@ def test_history_shows_differences_and_restores_a_version(page, node):
     page.wait(VALUE, ["a\nb\nc"])
 
 
-def test_the_undo_of_a_folder_spans_regions_and_keeps_later_changes(page, start):
-    node = start()
-    split([node], "undo/m")
+def test_the_undo_of_a_folder_spans_regions_and_keeps_later_changes(page, new_cluster):
+    (node,) = cluster = new_cluster(1)
+    cluster.split("undo/m", "kv")
     for key in ["undo/a", "undo/b", "undo/z", "outside"]:
         put(node, key, "new")
     page.open(f"{node.url}/ui/#/keys?prefix=undo/")
