@@ -1,9 +1,11 @@
 # What many regions cost: three nodes with 50 regions beside three with one, and beside etcd.
 #
 #   make bench PARTS=across
-#   ONLY=across,latency python3 Tests/Bench/across.py    some of: across, within, put, raw, latency
+#   ONLY=across,latency python3 across.py    some of: across, within, put, raw, latency
 #
-# MARTLET_BINARY selects the program and BENCH_PORT the first of 200 ports. The 64 connections are
+# Run it in this folder, with PYTHONPATH=.. for the harness.
+#
+# MARTLET_PROGRAM selects the program and BENCH_PORT the first of 200 ports. The 64 connections are
 # spread over the nodes, and so are the leaders. The last table counts the work of all nodes per
 # request, which depends less on other programs than a rate does.
 import contextlib

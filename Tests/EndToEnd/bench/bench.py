@@ -1,7 +1,9 @@
 # One node beside its alternatives, in alternating rounds and at the same durability.
 #
 #   make bench PARTS=node
-#   ROUNDS=1 ONLY=get-h1,scan python3 Tests/Bench/bench.py    selected rows, latency or memory
+#   ROUNDS=1 ONLY=get-h1,scan python3 bench.py    selected rows, latency or memory
+#
+# Run it in this folder, with PYTHONPATH=.. for the harness.
 #
 # A server that is not installed is left out and named. Absolute figures vary with the machine's
 # load: compare only those of one run.

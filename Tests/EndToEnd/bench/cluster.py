@@ -40,9 +40,7 @@ class MartletCluster(peers.Martlet):
         self.follower = View(self, follower)
 
     def serve(self, node, *options):
-        self.spawn(
-            self.programs[0], "serve", "--data-dir", os.path.join(self.folder, f"n{node}"),
-            "--listen", f"127.0.0.1:{self.ports[node]}", "--log-level", "warning", *options)
+        self.launch(f"n{node}", self.ports[node], *options)
 
     def stores(self):
         return json.loads(self.call("GET", "/v1/stores"))["stores"]

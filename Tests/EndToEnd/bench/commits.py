@@ -1,7 +1,9 @@
 # The cost of commits: one and two phases, contention, the largest transactions, a lost coordinator.
 #
 #   make bench-commits                    `make bench` includes only the contention
-#   python3 Tests/Bench/commits.py large  some of: phases, small, contention, large, crash
+#   python3 commits.py large  some of: phases, small, contention, large, crash
+#
+# Run it in this folder, with PYTHONPATH=.. for the harness.
 #
 # Each measurement starts new nodes and prints a Markdown table. Requests go to the leader.
 import base64

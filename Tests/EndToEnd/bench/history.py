@@ -1,8 +1,10 @@
 # Long snapshots and the space of old versions, with real processes and real pauses.
 #
-#   python3 Tests/Bench/history.py                        about 50 minutes, of which 45 idle
-#   KEYS=100000 PAUSE=60 python3 Tests/Bench/history.py scan        only one of the two
-#   HISTORY=60 SETTLE=300 python3 Tests/Bench/history.py space
+#   python3 history.py                        about 50 minutes, of which 45 idle
+#   KEYS=100000 PAUSE=60 python3 history.py scan        only one of the two
+#   HISTORY=60 SETTLE=300 python3 history.py space
+#
+# Run it in this folder, with PYTHONPATH=.. for the harness.
 #
 # 1. One node: a scan of all keys pauses after its first page while every key is overwritten twice.
 #    It must continue with exactly the state at its first page.
@@ -119,7 +121,7 @@ def check_space(work):
         server.start()
         client = Client(server.port)
         client.call("PATCH", "/v1/settings", {"history_seconds": HISTORY})
-        folders = [os.path.join(server.folder, f"n{node}") for node in cluster.NODES]
+        folders = [os.path.join(server.folder, f"n{node}/data") for node in cluster.NODES]
         one = OVERWRITTEN_KEYS * (len(value(0, 0)) + len(peers.key(0)))
         for generation in range(OVERWRITES + 1):
             write(client, OVERWRITTEN_KEYS, generation)

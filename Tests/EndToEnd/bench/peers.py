@@ -13,11 +13,11 @@ import subprocess
 import time
 import urllib.request
 
+from harness import PROGRAM, ROOT, Node
+
 KEYS = 20_000
 VALUE = b"v" * 100
 SCAN_LIMIT = 1000
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-PROGRAM = os.path.abspath(os.environ.get("MARTLET_BINARY", f"{ROOT}/.build/release/martlet"))
 JSON = {"Content-Type": "application/json"}
 
 
@@ -92,13 +92,13 @@ class Server:
         while time.monotonic() < deadline:
             for process in self.processes:
                 if process.poll() is not None:
-                    raise RuntimeError(f"{self.name} ended at once; see {self.folder}/log")
+                    raise RuntimeError(f"{self.name} ended at once; see the log in {self.folder}")
             try:
                 socket.create_connection(("127.0.0.1", port), timeout=1).close()
                 return
             except OSError:
                 time.sleep(0.05)
-        raise RuntimeError(f"{self.name} does not listen on {port}; see {self.folder}/log")
+        raise RuntimeError(f"{self.name} does not listen on {port}; see the log in {self.folder}")
 
     def call(self, method, target, body=None, headers=None):
         request = urllib.request.Request(
@@ -140,10 +140,13 @@ class Martlet(Server):
     programs = (PROGRAM,)
     port_offset = 0
 
+    def launch(self, name, port, *options):
+        node = Node(os.path.join(self.folder, name), "--log-level", "warning", *options, port=port)
+        node.launch()
+        self.processes.append(node.process)
+
     def start(self):
-        self.spawn(
-            self.programs[0], "serve", "--data-dir", os.path.join(self.folder, "data"),
-            "--listen", f"127.0.0.1:{self.port}", "--log-level", "warning")
+        self.launch("node", self.port)
         self.wait_for(self.port)
         self.ask()
 

@@ -1,7 +1,9 @@
 # Measures what regions and splits cost, on one node and on three.
 #
 #   make bench-regions
-#   ONLY=count REGIONS=1,100 NODES=3 CORES=1 ROUNDS=5 SECONDS=10 python3 Tests/Bench/regions.py
+#   ONLY=count REGIONS=1,100 NODES=3 CORES=1 ROUNDS=5 SECONDS=10 python3 regions.py
+#
+# Run it in this folder, with PYTHONPATH=.. for the harness.
 #
 # ONLY selects parts:
 #   count    The same keys in more and more regions: throughput, idle memory and CPU, restart.

@@ -78,9 +78,9 @@ def start(work):
     port = bench.PORT + 80
 
     def martlet(name, port, scheme, *options):
-        return Tied(name, work, port, [
-            peers.Martlet.programs[0], "serve", "--data-dir", os.path.join(work, name), "--listen",
-            f"127.0.0.1:{port}", "--cores", "1", "--log-level", "warning", *options], scheme)
+        node = peers.Node(
+            os.path.join(work, name), "--cores", "1", "--log-level", "warning", *options, port=port)
+        return Tied(name, work, port, node.command(), scheme)
 
     public = os.path.join(work, "public")
     os.makedirs(public + URL)

@@ -1,6 +1,6 @@
 """Runs pgbench on Martlet, on local tables and through postgres_fdw, and prints the ratios.
 
-It runs inside .ci/sql. The attempts alternate, so a change of the machine's load affects all alike.
+It runs in the sandbox. The attempts alternate, so a change of the machine's load affects all alike.
 postgres_fdw reaches its second server through a Unix socket, and the extension its node by TCP.
 """
 

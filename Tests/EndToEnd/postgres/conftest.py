@@ -1,4 +1,4 @@
-"""Fixtures for tests that run inside .ci/sql, which supplies a node and a PostgreSQL server."""
+"""Fixtures for tests in Sources/Postgres/sandbox, which supplies a node and a server."""
 
 import itertools
 import os
@@ -6,12 +6,16 @@ import threading
 from http.server import ThreadingHTTPServer
 
 import pytest
-from nodes import Node
 from relay import Relay
 from servers import Server
-from sessions import Session, wait_until
+from sessions import Session
 
 NUMBERS = itertools.count()
+
+
+def pytest_ignore_collect(collection_path, config):
+    """The long tests of engines/ import packages that only their own environment has."""
+    return (collection_path.name == "engines" and "not long" in config.option.markexpr) or None
 
 
 @pytest.fixture(scope="session")
@@ -53,30 +57,3 @@ def proxy(sql, schema):
         sql.run("INSERT INTO counter VALUES (1, 0)")
         yield server
         server.shutdown()
-
-
-@pytest.fixture
-def start_node(tmp_path):
-    """Starts a node with the given flags."""
-    started = []
-
-    def start(*flags):
-        started.append(Node(tmp_path / f"node{len(started)}", *flags))
-        return started[-1]
-
-    yield start
-    for node in started:
-        node.kill()
-
-
-@pytest.fixture
-def cluster(start_node):
-    """Three voters."""
-    first = start_node()
-    nodes = [first, start_node("--join", first.url), start_node("--join", first.url)]
-
-    def voters():
-        return sum(store["role"] != "learner" for store in first.get("/v1/stores")["stores"])
-
-    wait_until(lambda: voters() == 3)
-    return nodes

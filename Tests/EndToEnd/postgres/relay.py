@@ -18,7 +18,7 @@ class Relay(BaseHTTPRequestHandler):
         try:
             fault = self.server.faults.pop(0)
         except IndexError:
-            self.answer(*request(*self.call))
+            self.pass_on()
         else:
             self.close_connection = True
             self.server.disturbed.append(self.call)
@@ -30,11 +30,15 @@ class Relay(BaseHTTPRequestHandler):
         head = f"HTTP/1.1 {status} Relayed\r\nContent-Length: {len(body)}\r\n\r\n"
         self.wfile.write(head.encode() + body)
 
+    def pass_on(self):
+        response = request(*self.call)
+        self.answer(response.status, response.body)
+
     def lose_request(self):
         pass
 
     def lose_response(self):
-        assert request(*self.call)[0] == 200
+        assert request(*self.call).status == 200
 
     def cut_response(self):
         self.lose_response()
@@ -60,7 +64,7 @@ class Relay(BaseHTTPRequestHandler):
 
     def forward(self):
         self.close_connection = False
-        self.answer(*request(*self.call))
+        self.pass_on()
 
     def stay_silent(self):
         self.connection.settimeout(PATIENCE)

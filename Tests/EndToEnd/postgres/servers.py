@@ -1,4 +1,4 @@
-"""Further PostgreSQL servers beside that of .ci/sql, with its settings and its extension."""
+"""Further PostgreSQL servers beside that of the sandbox, with its settings and its extension."""
 
 import os
 import shutil
@@ -7,14 +7,15 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from sessions import PATIENCE, Session, wait_until
+from harness import until
+from sessions import PATIENCE, Session
 
 # PostgreSQL refuses to run as root.
 OWNER = {"user": "postgres", "group": "postgres"} if os.getuid() == 0 else {}
 
 
 def private_folder():
-    """A folder that a server can read, and that .ci/sql deletes."""
+    """A folder that a server can read, and that the sandbox deletes."""
     folder = Path(tempfile.mkdtemp(dir=os.environ["PGHOST"]))
     if OWNER:
         shutil.chown(folder, **OWNER)
@@ -52,7 +53,7 @@ class Server:
         with (self.host / "log").open("a") as log:
             command = ["postgres", "-D", self.data, "-k", self.host, *self.options]
             self.process = subprocess.Popen(command, cwd=self.host, stderr=log, **OWNER)
-        wait_until(is_ready)
+        until(is_ready)
 
     def crash(self):
         """Every process of the server exits where it is, and the next start recovers."""

@@ -1,14 +1,13 @@
 """SQL sessions through libpq, which comes with the server, and requests to a node."""
 
 import ctypes
-import http.client
 import os
 import select
-import time
-from urllib.parse import urlsplit
+
+from harness import patience, send
 
 # Seconds after which a wait counts as a hang. No passing test waits for them.
-PATIENCE = 600
+PATIENCE = patience(600)
 
 libpq = ctypes.CDLL("libpq.so.5")
 POINTER, TEXT, NUMBER = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int
@@ -139,21 +138,6 @@ def identifier(name):
     return '"' + name.replace('"', '""') + '"'
 
 
-def request(method, path, body=None, headers=None, node=None):
-    """The status and the body of a node's response."""
-    address = urlsplit(node or os.environ["MARTLET_URL"]).netloc
-    connection = http.client.HTTPConnection(address, timeout=PATIENCE)
-    try:
-        connection.request(method, path, body, headers or {})
-        response = connection.getresponse()
-        return response.status, response.read()
-    finally:
-        connection.close()
-
-
-def wait_until(condition, pause=0.05):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "the condition has not become true"
-        time.sleep(pause)
-    return result
+def request(method, path, body=None, headers=None):
+    """Sends a request to the node of the sandbox."""
+    return send(os.environ["MARTLET_URL"], method, path, body, headers)

@@ -1,12 +1,12 @@
 """TLS and tokens between PostgreSQL and the nodes, and the privileges of roles."""
 
-import json
 import os
 import subprocess
 
 import pytest
+from harness import Client
 from servers import private_folder
-from sessions import Session, request
+from sessions import Session
 
 KEY = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
 
@@ -27,10 +27,8 @@ def certificates():
 
 
 @pytest.fixture
-def tls_node(start_node, certificates):
-    return start_node(
-        "--tls-cert", certificates / "node.crt", "--tls-key", certificates / "node.key"
-    )
+def tls_node(start, certificates):
+    return start("--tls-cert", certificates / "node.crt", "--tls-key", certificates / "node.key")
 
 
 def test_tls(tls_node, certificates, schema):
@@ -76,19 +74,16 @@ def test_file_without_a_token(sql, schema, text):
     assert not text or text not in str(error)
 
 
-def test_tokens(start_node, schema):
+def test_tokens(start, schema):
     def put(name, body, admin=None):
-        headers = {"Content-Type": "application/json"}
-        headers |= {"Authorization": f"Bearer {admin}"} if admin else {}
-        status, text = request("PUT", f"/v1/tokens/{name}", json.dumps(body), headers, node.url)
-        assert status in (200, 201), text
-        return json.loads(text).get("secret")
+        with Client(node.url, admin) as client:
+            return client.succeed("PUT", f"/v1/tokens/{name}", body).get("secret")
 
     def rights(may_write):
         right = {"space": "kv", "prefix": f"{schema}/", "read": True, "write": may_write}
         return {"rights": [right]}
 
-    node, path = start_node(), private_folder() / "token"
+    node, path = start(), private_folder() / "token"
     admin = put("admin", {"role": "admin"})
     path.write_text(put("sql", rights(True), admin) + "\n")
     with Session() as sql:

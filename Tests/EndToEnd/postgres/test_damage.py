@@ -60,7 +60,7 @@ def table(sql):
 
 def test_damaged_rows(sql, schema, table):
     chance, path, failures = random.Random(1), f"/v1/kv/{schema}/t/{1:019}", 0
-    original = request("GET", path)[1]
+    original = request("GET", path).body
     for _ in range(150 * ROUNDS):
         request("PUT", path, damage(original, chance))
         failures += sum(survives(sql, each) for each in chance.sample(STATEMENTS, 2))
@@ -69,7 +69,7 @@ def test_damaged_rows(sql, schema, table):
 
 def test_damaged_descriptions(sql, schema, table):
     chance, path, failures = random.Random(2), f"/v1/kv/{schema}/.tables/t", 0
-    original = request("GET", path)[1]
+    original = request("GET", path).body
     for _ in range(100 * ROUNDS):
         request("PUT", path, damage(original, chance))
         statement = chance.choice(STATEMENTS)
@@ -81,7 +81,8 @@ def test_damaged_descriptions(sql, schema, table):
 
 def test_damaged_responses(sql, proxy, table):
     def distort(relay):
-        status, body = request(*relay.call)
+        response = request(*relay.call)
+        status, body = response.status, response.body
         relay.close_connection = False
         relay.answer(status, damage(body, chance) if chance.random() < 0.5 else body)
 

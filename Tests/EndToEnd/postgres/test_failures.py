@@ -5,8 +5,9 @@ import socket
 import threading
 
 import pytest
+from harness import until
 from relay import Relay
-from sessions import PATIENCE, Session, SQLError, request, wait_until
+from sessions import PATIENCE, Session, SQLError, request
 
 # They commit through different routes.
 LEVELS = ["READ COMMITTED", "SERIALIZABLE"]
@@ -52,7 +53,7 @@ def test_late_copy_of_a_commit_has_no_effect(sql, proxy, level):
     proxy.faults.append(Relay.lose_request)
     sql.run("COMMIT")
     sql.run("DELETE FROM counter WHERE id = 2")
-    assert request(*proxy.disturbed[0])[0] == 200
+    assert request(*proxy.disturbed[0]).status == 200
     assert sql.run("SELECT id FROM counter") == [("1",)]
 
 
@@ -76,10 +77,10 @@ def test_commit_without_any_response_has_an_unknown_outcome(sql, proxy):
             proxy.faults.clear()
         return state != "08006" and state
 
-    assert wait_until(commit) == "08007"
-    wait_until(lambda: proxy.disturbed)
+    assert until(commit) == "08007"
+    until(lambda: proxy.disturbed)
     assert sql.value("SELECT n FROM counter") == "0"
-    assert request(*proxy.disturbed[0])[0] == 200
+    assert request(*proxy.disturbed[0]).status == 200
     assert sql.value("SELECT n FROM counter") == "1"
 
 
@@ -96,7 +97,7 @@ def test_waiting_statement_can_be_cancelled(sql, proxy, before, statement, state
     sql.run(before)
     proxy.faults.append(Relay.stay_silent)
     sql.send(statement)
-    wait_until(lambda: proxy.disturbed)
+    until(lambda: proxy.disturbed)
     signal(sql)
     assert sql.error().state == state
     assert sql.value("SELECT n FROM counter") == "0"
@@ -110,7 +111,7 @@ def test_waiting_session_can_be_terminated(sql, proxy, before, statement, state)
     sql.run(before)
     proxy.faults.append(Relay.stay_silent)
     sql.send(statement)
-    wait_until(lambda: proxy.disturbed)
+    until(lambda: proxy.disturbed)
     signal(sql, "pg_terminate_backend")
     assert sql.error().state == state
 
@@ -133,7 +134,7 @@ def after(change):
         response = request(*relay.call)
         change()
         relay.close_connection = False
-        relay.answer(*response)
+        relay.answer(response.status, response.body)
 
     return forward
 
@@ -221,7 +222,7 @@ def after_reload(sql, statement):
             return error.state != "40001" and error.state
         return "00000"
 
-    return wait_until(attempt)
+    return until(attempt)
 
 
 @pytest.fixture

@@ -7,7 +7,8 @@ import os
 from collections import namedtuple
 
 import pytest
-from sessions import Session, wait_until
+from harness import until
+from sessions import Session
 
 LEVELS = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"]
 # The values that the queries have returned, the transactions without an error, and the last state.
@@ -176,7 +177,7 @@ def play(steps, level, observer, sessions):
         sessions[number].send(statement)
         running.add(number)
         for each in sorted(running, key=lambda each: each != number):
-            wait_until(lambda each=each: has_settled(each), pause=0)
+            until(lambda each=each: has_settled(each), pause=0)
     return Seen(reads, used - failed, [int(value) for (value,) in observer.run(read())])
 
 

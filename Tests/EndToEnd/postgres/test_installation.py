@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from nodes import ROOT
+from harness import ROOT
 from servers import Server, private_folder
 from sessions import Session
 

@@ -5,10 +5,10 @@ import signal
 import subprocess
 
 import pytest
-from nodes import leader, split
+from harness import until
 from pgbench import CLIENTS, check_balances, create_tables, environment, history, processed, start
 from servers import Server
-from sessions import Session, wait_until
+from sessions import Session
 
 
 @pytest.mark.parametrize("level", ["read committed", "repeatable read", "serializable"])
@@ -37,7 +37,7 @@ def test_two_servers(sql, other, schema, tmp_path):
 @pytest.mark.long
 @pytest.mark.parametrize("level", ["read committed", "serializable"])
 def test_nodes_and_servers_are_killed(cluster, schema, tmp_path, level):
-    """The server of .ci/sql runs throughout. A second one crashes, recovers, and is then lost."""
+    """The sandbox's server runs throughout. A second one crashes, recovers, and is then lost."""
     urls = ",".join(node.url for node in cluster)
 
     def run_on(host):
@@ -47,12 +47,12 @@ def test_nodes_and_servers_are_killed(cluster, schema, tmp_path, level):
 
     def wait_for_commits(*runs):
         goal = history(sql) + 30
-        wait_until(lambda: history(sql) >= goal or any(run.poll() is not None for run in runs))
+        until(lambda: history(sql) >= goal or any(run.poll() is not None for run in runs))
 
     def wait_for_clients():
         busy = "SELECT count(*) FROM pg_stat_activity WHERE query = 'END;'"
         with Session(second.host) as session:
-            wait_until(lambda: session.value(busy) != "0")
+            until(lambda: session.value(busy) != "0")
 
     with contextlib.ExitStack() as stack:
         sql = stack.enter_context(Session())
@@ -65,9 +65,9 @@ def test_nodes_and_servers_are_killed(cluster, schema, tmp_path, level):
         for border in (f"pgbench_accounts/{50:019}", "pgbench_history/"):
             doomed = run_on(second.host)
             wait_for_clients()
-            split(cluster, f"{schema}/{border}")
+            cluster.split(f"{schema}/{border}", "kv")
             wait_for_commits(steady, doomed)
-            victim = leader(cluster)
+            victim = cluster.leader()
             victim.kill()
             wait_for_commits(steady, doomed)
             second.crash()

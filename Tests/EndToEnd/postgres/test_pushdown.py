@@ -72,7 +72,7 @@ def test_update_keeps_members_that_are_no_columns(sql, schema, orders):
     path = f"/v1/kv/{schema}/t/{1:019}"
     request("PUT", path, '{"id":1,"size":99,"more":[1]}')
     sql.run("UPDATE t SET size = 98 WHERE size = 99")
-    assert json.loads(request("GET", path)[1]) == {"id": 1, "size": 98, "more": [1]}
+    assert json.loads(request("GET", path).body) == {"id": 1, "size": 98, "more": [1]}
 
 
 def test_values_that_the_nodes_cannot_judge(sql, schema, orders):

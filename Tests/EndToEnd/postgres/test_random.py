@@ -3,7 +3,6 @@
 import random
 
 import pytest
-from nodes import split
 from sessions import Session
 
 TABLE = """CREATE TABLE t (
@@ -172,12 +171,12 @@ def test_one_region(sql, schema, seed):
     compare(sql, schema, seed, 300)
 
 
-def test_several_regions(start_node, schema):
+def test_several_regions(new_cluster, schema):
     def split_table():
         for border in (".tables/", "t.tag_key/t2", "t/", f"t/{0:019}/{2:019}", f"t/{2:019}"):
-            split([node], f"{schema}/{border}")
+            cluster.split(f"{schema}/{border}", "kv")
 
-    node = start_node()
+    (node,) = cluster = new_cluster(1)
     with Session() as sql:
         sql.attach(schema, node.url)
         compare(sql, schema, 100, 300, split_table)

@@ -7,9 +7,9 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from nodes import split
+from harness import until
 from servers import Server
-from sessions import Session, request, wait_until
+from sessions import Session, request
 
 
 def test_crash_and_loss_of_a_server_lose_no_row(sql, schema):
@@ -36,8 +36,8 @@ def test_commit_with_an_old_description_fails(sql, other, schema, level, change,
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int)")
     if not has_guards:
         body = json.dumps({"prefix": f"{schema}/.guards/"})
-        status, _ = request("POST", "/v1/delete-range", body, {"Content-Type": "application/json"})
-        assert status == 200
+        response = request("POST", "/v1/delete-range", body, {"Content-Type": "application/json"})
+        assert response.status == 200
     other.run("CALL martlet.refresh(current_schema)")
     sql.run(f"BEGIN ISOLATION LEVEL {level}; INSERT INTO t VALUES (1, 1); COMMIT")
     sql.run(f"BEGIN ISOLATION LEVEL {level}; INSERT INTO t VALUES (2, 2)")
@@ -45,7 +45,7 @@ def test_commit_with_an_old_description_fails(sql, other, schema, level, change,
     error = sql.error("COMMIT")
     assert error.state == "40001"
     assert "definition" in str(error)
-    assert request("GET", f"/v1/kv/{schema}/t/{2:019}")[0] == 404
+    assert request("GET", f"/v1/kv/{schema}/t/{2:019}").status == 404
 
 
 def test_constraints_follow_the_changes_of_another_server(sql, other):
@@ -81,7 +81,7 @@ def test_duplicates_between_servers(sql, other):
 @pytest.mark.long
 @pytest.mark.parametrize("kind", ["INDEX", "UNIQUE INDEX"])
 def test_writes_continue_while_another_server_builds_an_index(
-    start_node, second_server, schema, kind
+    new_cluster, second_server, schema, kind
 ):
     def write():
         chance = random.Random(1)
@@ -101,14 +101,15 @@ def test_writes_continue_while_another_server_builds_an_index(
 
     def wait_for_writes():
         goal = len(written) + 20
-        wait_until(lambda: len(written) >= goal or writer.done())
+        until(lambda: len(written) >= goal or writer.done())
 
-    node, has_ended, written = start_node(), threading.Event(), []
+    (node,) = cluster = new_cluster(1)
+    has_ended, written = threading.Event(), []
     with Session() as sql, ThreadPoolExecutor() as pool:
         sql.attach(schema, node.url)
         sql.run("CREATE TABLE t (id int PRIMARY KEY, v bigint)")
         sql.run("INSERT INTO t SELECT i, i FROM generate_series(1, 6000) i")
-        split([node], f"{schema}/t/{3000:019}")
+        cluster.split(f"{schema}/t/{3000:019}", "kv")
         with second_server.attached(schema, node.url) as other:
             writer = pool.submit(write)
             try:

@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+from harness import ROOT
 from sessions import PATIENCE, Session, identifier, literal
 
 FOLDER = Path(__file__).parent
@@ -49,7 +50,7 @@ def test_same_output_as_local_tables(sql, other, schema, path):
 
 
 def test_example_of_the_manual():
-    manual = (FOLDER / "../../docs/sql.md").read_text("utf-8")
+    manual = (ROOT / "docs/sql.md").read_text("utf-8")
     output = psql(re.search("```sql\n(.*?)```", manual, re.S)[1], "shop", "-v", "ON_ERROR_STOP=1")
     assert "Martlet: index lookup using users_email_key" in output
     assert '"email":"ada@example.org","balance":' in output

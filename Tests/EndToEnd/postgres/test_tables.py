@@ -4,7 +4,8 @@ import json
 import os
 
 import pytest
-from sessions import Session, request, wait_until
+from harness import until
+from sessions import Session, request
 
 # More than a transaction can write, index or delete.
 LARGE = 12_000
@@ -14,7 +15,7 @@ ROW = "0000000000000000001"
 def stored_keys(schema):
     """Rows, index entries and descriptions."""
     every, guards = (
-        int(json.loads(request("GET", f"/v1/count?prefix={schema}/{folder}")[1])["count"])
+        int(json.loads(request("GET", f"/v1/count?prefix={schema}/{folder}").body)["count"])
         for folder in ("", ".guards/")
     )
     assert every > guards or guards == 0
@@ -49,7 +50,7 @@ def test_large_table_is_indexed_in_batches(sql, schema):
     assert sql.error("CREATE UNIQUE INDEX ON t (v)").state == "23505"
     assert stored_keys(schema) == LARGE + 1
     sql.run("CREATE INDEX ON t (v)")
-    assert request("DELETE", f"/v1/kv/{schema}/t/{ROW}")[0] in (200, 204)
+    assert request("DELETE", f"/v1/kv/{schema}/t/{ROW}").status in (200, 204)
     request("PUT", f"/v1/kv/{schema}/t/{2:019}", '{"id":2,"v":-2}')
     sql.run("REINDEX TABLE t")
     assert stored_keys(schema) == 2 * (LARGE - 1) + 1
@@ -120,7 +121,7 @@ def test_changed_table_is_loaded_again(sql, other):
     other.run("CALL martlet.refresh(current_schema)")
     sql.run("ALTER TABLE t RENAME v TO w; ALTER TABLE t ADD UNIQUE (w)")
     assert other.error("INSERT INTO t VALUES (2, 1)").state == "40001"
-    wait_until(lambda: other.error("INSERT INTO t VALUES (2, 1)").state == "23505")
+    until(lambda: other.error("INSERT INTO t VALUES (2, 1)").state == "23505")
     assert other.value("SELECT w FROM t") == "1"
 
 
@@ -130,7 +131,7 @@ def test_sessions_of_one_server_wait_for_a_locked_row(sql, schema, clause):
     sql.run(f"BEGIN; SELECT * FROM t {clause}")
     with Session() as waiting:
         waiting.send(f"UPDATE {schema}.t SET v = v * 10 RETURNING v")
-        wait_until(lambda: sql.value(f"SELECT pg_blocking_pids({waiting.pid})") != "{}")
+        until(lambda: sql.value(f"SELECT pg_blocking_pids({waiting.pid})") != "{}")
         sql.run("COMMIT" if clause == "FOR SHARE" else "UPDATE t SET v = 2; COMMIT")
         assert waiting.receive() == [("10" if clause == "FOR SHARE" else "20",)]
 

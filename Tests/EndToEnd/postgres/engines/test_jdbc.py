@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from nodes import free_port
+from harness import free_port
 from servers import Server, private_folder
 from sessions import PATIENCE
 

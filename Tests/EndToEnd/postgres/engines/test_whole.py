@@ -6,8 +6,8 @@ import signal
 import duckdb
 import martlet
 import pytest
+from harness import until
 from pgbench import TABLES, check_balances, create_tables, history, processed, start
-from sessions import wait_until
 
 pytestmark = pytest.mark.long
 
@@ -27,7 +27,7 @@ def test_duckdb_sees_matching_totals_during_pgbench(sql, schema, tmp_path):
 
     def wait_for_commits():
         known = history(sql)
-        wait_until(lambda: pgbench.poll() is not None or history(sql) > known)
+        until(lambda: pgbench.poll() is not None or history(sql) > known)
 
     create_tables(sql, schema)
     pgbench = start(schema, tmp_path, "-T", "3600")
