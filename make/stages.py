@@ -81,10 +81,11 @@ def main() -> int:
     if stages[0].status:
         return 1
     print(f"== The output of each stage is written to {LOGS}/", flush=True)
+    make = [*options.make, "--old-file", options.first]
     for group in options.groups:
         pool = ThreadPoolExecutor(LANES)
         try:
-            stages += pool.map(lambda name: run(options.make, name), group)
+            stages += pool.map(lambda name: run(make, name), group)
         finally:
             # After Ctrl-C no further stage begins.
             pool.shutdown(cancel_futures=True)

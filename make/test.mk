@@ -8,7 +8,7 @@ SERVICE_STAGES := test-cluster test-program test-durability test-sockets test-co
     test-endurance test-watch test-access test-backup test-placement test-released
 TOOL_STAGES := test-python test-postgres test-clients test-page
 STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
-    $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build build-tests)'
+    $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
 
 .PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges \
     $(SERVICE_STAGES) $(TOOL_STAGES) lint tidy fix openapi

@@ -103,6 +103,7 @@ enum FamiliarWords {
         }
         if host == "localhost", option == "--listen" { host = "127.0.0.1" }
         if host.contains(":"), !host.hasPrefix("[") { host = "[\(host)]" }
-        return pastedCommand(words + [option, "\(option == "--url" ? "http://" : "")\(host):\(port)"])
+        return pastedCommand(
+            words + [option, "\(option == "--url" ? "http://" : "")\(host):\(port)"])
     }
 }

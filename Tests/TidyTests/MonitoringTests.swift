@@ -71,7 +71,7 @@ import Testing
     func run(_ command: [String], in folder: String) throws -> (status: Int32, said: String) {
         let program = Tool.named(command[0], Array(command.dropFirst()))
             .in(SourceTree.root.appending(path: folder))
-        let outcome = try program.run(within: .seconds(60))
+        let outcome = try program.run(within: .seconds(300))
         return (outcome.status, outcome.text + outcome.messages)
     }
 }

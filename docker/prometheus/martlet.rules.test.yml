@@ -337,12 +337,22 @@ tests:
               runbook: "Coordinators fail or stall. Look for nodes that restart, lack CPU or lose their connections."
       - {eval_time: 2h, alertname: MartletLocksAbandoned, exp_alerts: []}
 
-  # One node sends a backup after an hour and restarts later. The other one never sends any.
+  # One node sends a backup after an hour and restarts later. The other one never sends any,
+  # and neither does another cluster.
   - interval: 1h
     input_series:
       - {series: 'martlet_backup_last_success_timestamp_seconds{job="martlet",instance="a"}', values: "0 3600x5 0x30"}
       - {series: 'martlet_backup_last_success_timestamp_seconds{job="martlet",instance="b"}', values: "0x37"}
+      - {series: 'martlet_backup_last_success_timestamp_seconds{job="other",instance="c"}', values: "0x37"}
     alert_rule_test:
+      - {eval_time: 25h, alertname: MartletBackupMissing, exp_alerts: []}
+      - eval_time: 27h
+        alertname: MartletBackupMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: other}
+            exp_annotations:
+              summary: "no backup of other is known"
+              runbook: "Enable martlet-backup.timer on one machine. If it runs, look for the cause with journalctl -u martlet-backup."
       - {eval_time: 26h, alertname: MartletBackupOld, exp_alerts: []}
       - eval_time: 28h
         alertname: MartletBackupOld
@@ -352,10 +362,9 @@ tests:
               summary: "the last backup is 1d 3h 0m 0s old"
               runbook: "Run martlet backup, and look for the cause with journalctl -u martlet-backup."
 
-  # No backup has ever succeeded. Long polls wait, and the probes of a drained node fail.
+  # Long polls wait, and the probes of a drained node fail.
   - interval: 1m
     input_series:
-      - {series: 'martlet_backup_last_success_timestamp_seconds{job="martlet",instance="a"}', values: "0x1700"}
       - {series: 'martlet_http_request_duration_seconds_bucket{job="martlet",route="/v1/changes",le="0.25"}', values: "0x40"}
       - {series: 'martlet_http_request_duration_seconds_bucket{job="martlet",route="/v1/changes",le="10"}', values: "0+5x40"}
       - {series: 'martlet_http_request_duration_seconds_bucket{job="martlet",route="/v1/changes",le="+Inf"}', values: "0+5x40"}
@@ -364,14 +373,6 @@ tests:
     alert_rule_test:
       - {eval_time: 30m, alertname: MartletSlowRequests, exp_alerts: []}
       - {eval_time: 30m, alertname: MartletHighErrorRatio, exp_alerts: []}
-      - {eval_time: 25h, alertname: MartletBackupMissing, exp_alerts: []}
-      - eval_time: 27h
-        alertname: MartletBackupMissing
-        exp_alerts:
-          - exp_labels: {severity: warning, job: martlet}
-            exp_annotations:
-              summary: "no backup of martlet is known"
-              runbook: "Enable martlet-backup.timer on one machine. If it runs, look for the cause with journalctl -u martlet-backup."
 
   # A single expired snapshot at first, and later one every minute.
   - interval: 1m
