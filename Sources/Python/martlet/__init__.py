@@ -3,11 +3,12 @@
     db = martlet.Client("http://127.0.0.1:7171")
     db.put("greeting", "hello")
 
-The client needs only the standard library. `snapshot` reads tables for Spark, DuckDB and Polars.
+`AsyncClient` has the same methods for asyncio. Both need only the standard library. `snapshot`
+reads tables for Spark, DuckDB and Polars.
 """
 
 from ._analytics.snapshot import Snapshot, snapshot
-from ._client import Client
+from ._client import AsyncClient, Client
 from ._errors import (
     AccessDenied,
     Conflict,
@@ -29,8 +30,9 @@ from ._errors import (
     TypeMismatch,
     Unavailable,
     UntrustedCertificate,
+    WatchClosed,
 )
-from ._lock import Lock
+from ._lock import AsyncLock, Lock
 from ._operations import (
     Compare,
     Count,
@@ -44,12 +46,19 @@ from ._operations import (
     Touch,
     TxnResult,
 )
-from ._transaction import Transaction
-from ._values import Entry
-from ._watch import Change, Commit, Watch
+from ._transaction import AsyncTransaction, Transaction
+from ._values import KEEP, Entry, Page
+from ._watch import AsyncWatch, Change, Commit, Watch
+
+__version__ = "0.2.0"
 
 __all__ = [
+    "KEEP",
     "AccessDenied",
+    "AsyncClient",
+    "AsyncLock",
+    "AsyncTransaction",
+    "AsyncWatch",
     "Change",
     "Client",
     "Commit",
@@ -74,6 +83,7 @@ __all__ = [
     "Operation",
     "OutcomeUnknown",
     "Overloaded",
+    "Page",
     "PreconditionFailed",
     "Put",
     "Scan",
@@ -88,5 +98,6 @@ __all__ = [
     "Unavailable",
     "UntrustedCertificate",
     "Watch",
+    "WatchClosed",
     "snapshot",
 ]

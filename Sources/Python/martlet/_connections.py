@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import contextlib
-import http.client
 import os
 import selectors
+import socket
 import ssl
 import time
 import weakref
@@ -13,25 +13,26 @@ from collections import deque
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
+from . import _sockets
+from ._runtime import Runtime, is_ready
+
 #: A node closes a connection after 60 idle seconds. The client drops it well before.
 IDLE_SECONDS_MAX: Final = 30
 #: Further connections to a node are closed after their request.
-IDLE_CONNECTIONS_MAX: Final = 32
+IDLE_CONNECTIONS_MAX: Final = 64
 #: A machine that is down refuses nothing, so only this limit leads to the next address.
 CONNECT_SECONDS_MAX: Final = 3
 
-_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)
-
 
 class _Idle(NamedTuple):
-    connection: http.client.HTTPConnection
+    connection: socket.socket
     since: float
     process: int
 
 
 class Connections:
-    """A pool for any number of threads. It has no lock, which a fork could copy while it is held:
-    `append` and `pop` of a deque are atomic."""
+    """A pool for any number of threads and tasks. It has no lock, which a fork could copy while
+    it is held: `append` and `pop` of a deque are atomic."""
 
     def __init__(self, url: str, tls_ca: str | None) -> None:
         parts = urlsplit(url)
@@ -41,36 +42,26 @@ class Connections:
         if parts.scheme not in ("http", "https") or not parts.hostname or has_rest:
             raise ValueError(f"{url!r} is no address of a node. Write it as http://host:7171.")
         self.url = f"{parts.scheme}://{parts.netloc}"
+        #: The value of the header field `Host`.
+        self.authority = parts.netloc.encode("idna").decode()
         self._host = parts.hostname
         self._tls = ssl.create_default_context(cafile=tls_ca) if parts.scheme == "https" else None
         self._port = parts.port or (443 if self._tls else 80)
         self._idle: deque[_Idle] = deque()
         weakref.finalize(self, _close_all, self._idle)
 
-    def take(self, timeout: float) -> http.client.HTTPConnection:
+    async def take(self, runtime: Runtime, timeout: float) -> socket.socket:
         """Returns an open connection. If this raises, no request has been sent."""
         while idle := _pop(self._idle):
             if _is_usable(idle):
-                idle.connection.sock.settimeout(timeout)
                 return idle.connection
             idle.connection.close()
         limit = min(timeout, CONNECT_SECONDS_MAX)
-        connection = (
-            http.client.HTTPSConnection(self._host, self._port, timeout=limit, context=self._tls)
-            if self._tls
-            else http.client.HTTPConnection(self._host, self._port, timeout=limit)
-        )
-        try:
-            connection.connect()
-        except BaseException:
-            connection.close()
-            raise
-        connection.sock.settimeout(timeout)
-        return connection
+        return await _sockets.connect(runtime, self._host, self._port, self._tls, limit)
 
-    def give_back(self, connection: http.client.HTTPConnection) -> None:
+    def give_back(self, connection: socket.socket) -> None:
         """Keeps a connection whose response has been read completely."""
-        if connection.sock is None or len(self._idle) >= IDLE_CONNECTIONS_MAX:
+        if len(self._idle) >= IDLE_CONNECTIONS_MAX:
             connection.close()
         else:
             self._idle.append(_Idle(connection, time.monotonic(), os.getpid()))
@@ -96,6 +87,4 @@ def _is_usable(idle: _Idle) -> bool:
     if idle.process != os.getpid() or time.monotonic() - idle.since > IDLE_SECONDS_MAX:
         return False
     # An idle connection is readable only if the node has closed it.
-    with _Selector() as selector:
-        selector.register(idle.connection.sock, selectors.EVENT_READ)
-        return not selector.select(0)
+    return not is_ready(idle.connection, selectors.EVENT_READ, 0)

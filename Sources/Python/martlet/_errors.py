@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from ._transport import Request
+from ._request import Request
 
 
 class MartletError(Exception):
@@ -58,6 +57,10 @@ class HistoryLost(SnapshotExpired):
     """A watch is further behind than the history that the cluster keeps."""
 
 
+class WatchClosed(MartletError):
+    """The watch or its client was closed."""
+
+
 class NotANumber(MartletError):
     """An operation needs an integer, and the key has another value."""
 
@@ -90,6 +93,8 @@ class OutcomeUnknown(MartletError):
 
     #: The request with its `Idempotency-Key`.
     request: Request
+    #: The SHA-256 of the `Authorization` with which the request was sent.
+    _sender: str | None = None
 
 
 class TypeMismatch(MartletError):

@@ -15,12 +15,15 @@ from ._values import (
     Entry,
     Json,
     KeyRange,
+    Seconds,
     Unset,
+    Value,
     encode,
     entry_of,
     expiry,
     to_flag,
     to_integer,
+    to_value,
 )
 
 
@@ -127,8 +130,9 @@ class Count(Operation):
 class Put(Operation):
     """Writes a value, which expires after `ttl` seconds if that is given."""
 
-    def __init__(self, key: Data, value: Data, *, ttl: int | None = None) -> None:
-        self.fields = {"op": "put", **encode("key", key), **encode("value", value), **expiry(ttl)}
+    def __init__(self, key: Data, value: Value, *, ttl: Seconds | None = None) -> None:
+        data = encode("value", to_value(value))
+        self.fields = {"op": "put", **encode("key", key), **data, **expiry(ttl)}
 
 
 class Delete(Operation):
@@ -157,7 +161,7 @@ class DeleteRange(Operation):
 class Increment(Operation):
     """Adds to an integer. A missing key counts as 0, and gets `ttl`. The result is the sum."""
 
-    def __init__(self, key: Data, delta: int = 1, *, ttl: int | None = None) -> None:
+    def __init__(self, key: Data, delta: int = 1, *, ttl: Seconds | None = None) -> None:
         delta = to_integer(delta, "delta")
         self.fields = {"op": "increment", **encode("key", key), "delta": delta, **expiry(ttl)}
 
@@ -168,7 +172,7 @@ class Increment(Operation):
 class Touch(Operation):
     """Lets a value expire in `ttl` seconds, or never with None. The result is whether it exists."""
 
-    def __init__(self, key: Data, *, ttl: int | None) -> None:
+    def __init__(self, key: Data, *, ttl: Seconds | None) -> None:
         self.fields = {"op": "touch", **encode("key", key), **(expiry(ttl) or {"persist": True})}
 
     def result(self, document: Json) -> bool:

@@ -1,50 +1,226 @@
 """An optimistic transaction: it reads one version, keeps its writes, and sends them at the end.
 
-The commit lists everything that was read, which makes the transaction serializable.
+The commit lists everything that its function has seen, which makes it serializable.
 """
 
 from __future__ import annotations
 
-import heapq
-import inspect
-import itertools
-from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, TypeVar
+import math
+import weakref
+from collections import deque
+from collections.abc import AsyncIterator, Iterable, Iterator
+from dataclasses import dataclass
+from typing import Final
 
 from ._operations import Delete, DeleteRange, Operation, Put
-from ._values import Data, Entry, Json, KeyRange, encode, to_bytes
+from ._reads import Reads, checked_limit, keys_of
+from ._runtime import iterate, run
+from ._values import (
+    KEEP,
+    Data,
+    Entry,
+    Json,
+    Keep,
+    KeyRange,
+    Seconds,
+    Value,
+    encode,
+    time_of,
+    to_bytes,
+    to_seconds,
+    to_value,
+)
 
-if TYPE_CHECKING:
-    from ._client import Client
+#: A kept expiry stays within one interval of so many seconds. A node takes only whole seconds from
+#: the commit, and rounding them anew in each write would let a busy key live for ever. The write
+#: aims at the first second of the interval, and the second one is left for the commit.
+KEEP_INTERVAL_SECONDS: Final = 2
 
-_T = TypeVar("_T")
+
+@dataclass(frozen=True)
+class _Write:
+    #: None for a deletion.
+    entry: Entry | None
+    ttl: int | Keep | None = None
 
 
-class Transaction:
-    """The argument of a function in `Client.transact`. Its reads see its own writes."""
+@dataclass
+class _Progress:
+    """How much of its range a scan has shown to the function."""
 
-    def __init__(self, client: Client, version: int) -> None:
+    keys: KeyRange
+    #: None before the first entry. It is the whole range once the scan has reported its end.
+    seen: KeyRange | None = None
+    #: The number of entries that the limit still allows.
+    allowed: float = math.inf
+
+
+class _Scan(AsyncIterator[Entry]):
+    """Merges the stored entries with the writes that precede the scan. An entry that was only
+    fetched has no influence on the function, so it does not count as read."""
+
+    def __init__(
+        self,
+        stored: AsyncIterator[Entry],
+        written: dict[bytes, Entry | None],
+        deleted: list[KeyRange],
+        progress: _Progress,
+        reverse: bool,
+    ) -> None:
+        self._stored = stored
+        self._written = written
+        self._deleted = deleted
+        self._progress = progress
+        self._reverse = reverse
+        own = filter(None, written.values())
+        self._own = deque(sorted(own, key=lambda entry: entry.key, reverse=reverse))
+        self._ahead: Entry | None = None
+
+    async def __anext__(self) -> Entry:
+        progress = self._progress
+        if progress.allowed == 0:
+            raise StopAsyncIteration
+        while self._ahead is None and (stored := await anext(self._stored, None)):
+            key = stored.key
+            if key not in self._written and not any(key in gone for gone in self._deleted):
+                self._ahead = stored
+        entry = self._ahead
+        if self._own and (entry is None or (self._own[0].key < entry.key) != self._reverse):
+            entry = self._own.popleft()
+        elif entry is None:
+            progress.seen = progress.keys
+            raise StopAsyncIteration
+        else:
+            self._ahead = None
+        progress.seen = progress.keys.through(entry.key, self._reverse)
+        progress.allowed -= 1
+        return entry
+
+
+class BaseTransaction:
+    """The rules of `Transaction` and `AsyncTransaction`."""
+
+    def __init__(self, reads: Reads, version: int) -> None:
         #: The version of all reads.
         self.version = version
-        self._client = client
+        self._reads = reads
         self._is_open = True
         self._read: dict[bytes, Entry | None] = {}
-        self._scanned: list[KeyRange] = []
+        self._scans: list[tuple[_Progress, weakref.ref[_Scan]]] = []
         #: The last write of each key. All of them are later than the deletions of their ranges.
-        self._written: dict[bytes, tuple[Operation, Entry | None]] = {}
+        self._written: dict[bytes, _Write] = {}
         self._deleted: list[DeleteRange] = []
+
+    def put(self, key: Data, value: Value, *, ttl: Seconds | Keep | None = None) -> None:
+        """Writes a value, which expires `ttl` seconds after the commit, or as before with KEEP."""
+        self._check_open()
+        entry = Entry(to_bytes(key, "key"), to_value(value), 0)
+        if ttl is not KEEP:
+            ttl = None if ttl is None else to_seconds(ttl, "ttl")
+        elif entry.key in self._written:
+            ttl = self._written[entry.key].ttl
+        elif self._is_deleted(entry.key):
+            ttl = None
+        self._written[entry.key] = _Write(entry, ttl)
+
+    def delete(self, key: Data) -> None:
+        """Deletes a key, if it has a value."""
+        self._check_open()
+        self._written[to_bytes(key, "key")] = _Write(None)
+
+    def delete_range(
+        self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None
+    ) -> None:
+        """Deletes the keys of a range."""
+        self._check_open()
+        deletion = DeleteRange(prefix, start=start, end=end)
+        self._deleted.append(deletion)
+        for key in [key for key in self._written if key in deletion.range]:
+            del self._written[key]
+
+    async def _get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
+        self._check_open()
+        wanted = keys_of(keys)
+        own = {key: None for key in wanted if self._is_deleted(key)} | {
+            key: self._written[key].entry for key in wanted if key in self._written
+        }
+        await self._fetch(key for key in wanted if key not in own)
+        return [own[key] if key in own else self._read[key] for key in wanted]
+
+    async def _fetch(self, keys: Iterable[bytes]) -> None:
+        missing = [key for key in dict.fromkeys(keys) if key not in self._read]
+        found = await self._reads.get_many(missing, at=self.version)
+        self._read.update(zip(missing, found, strict=True))
+
+    def _scan(self, keys: KeyRange, limit: int | None, reverse: bool) -> AsyncIterator[Entry]:
+        self._check_open()
+        limit = checked_limit(limit)
+        written = {key: write.entry for key, write in self._written.items() if key in keys}
+        deleted = [deletion.range for deletion in self._deleted]
+        stored = self._reads.scan(
+            start=keys.start,
+            end=keys.end,
+            limit=None if limit is None or deleted else limit + len(written),
+            reverse=reverse,
+            at=self.version,
+        )
+        progress = _Progress(keys, allowed=math.inf if limit is None else limit)
+        scan = _Scan(stored, written, deleted, progress, reverse)
+        self._scans.append((progress, weakref.ref(scan)))
+        return scan
+
+    async def _commit_body(self) -> Json | None:
+        """Returns None if the function has not written."""
+        if not self._written and not self._deleted:
+            return None
+        # An unfinished scan that outlives the function may still show any part of its range.
+        ranges = (
+            progress.keys if progress.allowed and scan() else progress.seen
+            for progress, scan in self._scans
+        )
+        read_ranges = [keys.fields for keys in dict.fromkeys(ranges) if keys is not None]
+        kept = [key for key, write in self._written.items() if write.ttl is KEEP]
+        await self._fetch(kept)
+        has_expiry = any((entry := self._read[key]) and entry.expires_at for key in kept)
+        now = time_of(await self._reads.version() if has_expiry else self.version)
+        writes = [self._operation(key, write, now) for key, write in self._written.items()]
+        return {
+            "read_version": str(self.version),
+            "ops": [operation.fields for operation in (*self._deleted, *writes)],
+            "read_keys": [encode("key", key) for key in self._read],
+            "read_ranges": read_ranges,
+        }
+
+    def _operation(self, key: bytes, write: _Write, now: float) -> Operation:
+        if write.entry is None:
+            return Delete(key)
+        if write.ttl is not KEEP:
+            return Put(key, write.entry.value, ttl=write.ttl)
+        before = self._read[key]
+        if before is None or before.expires_at is None:
+            return Put(key, write.entry.value)
+        interval = before.expires_at.timestamp() // KEEP_INTERVAL_SECONDS * KEEP_INTERVAL_SECONDS
+        ttl = math.ceil(interval - now)
+        return Put(key, write.entry.value, ttl=ttl) if ttl > 0 else Delete(key)
+
+    def _is_deleted(self, key: bytes) -> bool:
+        return any(key in deletion.range for deletion in self._deleted)
+
+    def _check_open(self) -> None:
+        if not self._is_open:
+            raise RuntimeError("The transaction has ended. Use it only inside its function.")
+
+
+class Transaction(BaseTransaction):
+    """The argument of a function in `Client.transact`. Its reads see its own writes."""
 
     def get(self, key: Data) -> Entry | None:
         """Returns the entry of a key, or None if it has no value."""
-        self._check_open()
-        key = to_bytes(key, "key")
-        if key in self._written:
-            return self._written[key][1]
-        if any(key in deletion.range for deletion in self._deleted):
-            return None
-        if key not in self._read:
-            self._read[key] = self._client.get(key, at=self.version)
-        return self._read[key]
+        return self.get_many([key])[0]
+
+    def get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
+        """Returns the entry of each key or None, in the order of the keys."""
+        return run(self._get_many(keys))
 
     def scan(
         self,
@@ -57,75 +233,31 @@ class Transaction:
     ) -> Iterator[Entry]:
         """Yields the entries of a range, without writes that follow this call.
 
-        A change anywhere in the range is a conflict, even beyond `limit`.
+        A change is a conflict up to the last entry that was taken, or anywhere in the range once
+        the scan has found its end.
         """
-        self._check_open()
-        keys = KeyRange.of(prefix, start, end)
-        if keys not in self._scanned:
-            self._scanned.append(keys)
-        written = {key: entry for key, (_, entry) in self._written.items() if key in keys}
-        deleted = [deletion.range for deletion in self._deleted]
-        stored = self._client.scan(
-            start=keys.start,
-            end=keys.end,
-            limit=None if limit is None or deleted else limit + len(written),
-            reverse=reverse,
-            at=self.version,
-        )
-        unchanged = (
-            entry
-            for entry in stored
-            if entry.key not in written and not any(entry.key in gone for gone in deleted)
-        )
-        own = sorted(filter(None, written.values()), key=_key, reverse=reverse)
-        return itertools.islice(heapq.merge(unchanged, own, key=_key, reverse=reverse), limit)
-
-    def put(self, key: Data, value: Data, *, ttl: int | None = None) -> None:
-        """Writes a value, which expires `ttl` seconds after the commit."""
-        self._check_open()
-        entry = Entry(to_bytes(key, "key"), to_bytes(value, "value"), 0)
-        self._written[entry.key] = (Put(entry.key, entry.value, ttl=ttl), entry)
-
-    def delete(self, key: Data) -> None:
-        """Deletes a key, if it has a value."""
-        self._check_open()
-        self._written[to_bytes(key, "key")] = (Delete(key), None)
-
-    def delete_range(
-        self, prefix: Data | None = None, *, start: Data | None = None, end: Data | None = None
-    ) -> None:
-        """Deletes the keys of a range."""
-        self._check_open()
-        deletion = DeleteRange(prefix, start=start, end=end)
-        self._deleted.append(deletion)
-        for key in [key for key in self._written if key in deletion.range]:
-            del self._written[key]
-
-    def _run(self, function: Callable[[Transaction], _T]) -> tuple[_T, Json | None]:
-        """Returns the result of the function, and the body of the commit if it has written."""
-        try:
-            result = function(self)
-        finally:
-            self._is_open = False
-        if inspect.iscoroutine(result) or inspect.isgeneratorfunction(function):
-            raise TypeError(
-                "transact needs a plain function: the body of a coroutine or a generator would "
-                "run after the commit. In asynchronous code, call it with asyncio.to_thread."
-            )
-        writes = [*self._deleted, *(operation for operation, _ in self._written.values())]
-        if not writes:
-            return result, None
-        return result, {
-            "read_version": str(self.version),
-            "ops": [operation.fields for operation in writes],
-            "read_keys": [encode("key", key) for key in self._read],
-            "read_ranges": [keys.fields for keys in self._scanned],
-        }
-
-    def _check_open(self) -> None:
-        if not self._is_open:
-            raise RuntimeError("The transaction has ended. Use it only inside its function.")
+        return iterate(self._scan(KeyRange.of(prefix, start, end), limit, reverse))
 
 
-def _key(entry: Entry) -> bytes:
-    return entry.key
+class AsyncTransaction(BaseTransaction):
+    """The argument of a function in `AsyncClient.transact`. Only its reads are awaited."""
+
+    async def get(self, key: Data) -> Entry | None:
+        """Returns the entry of a key, or None if it has no value."""
+        return (await self._get_many([key]))[0]
+
+    async def get_many(self, keys: Iterable[Data]) -> list[Entry | None]:
+        """Returns the entry of each key or None, in the order of the keys."""
+        return await self._get_many(keys)
+
+    def scan(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        limit: int | None = None,
+        reverse: bool = False,
+    ) -> AsyncIterator[Entry]:
+        """Yields the entries of a range, as `Transaction.scan` does."""
+        return self._scan(KeyRange.of(prefix, start, end), limit, reverse)

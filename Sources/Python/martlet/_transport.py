@@ -9,28 +9,34 @@ and runs the transaction again.
 
 from __future__ import annotations
 
-import http.client
 import json
 import random
+import re
 import ssl
 import time
 import uuid
+import weakref
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
-from typing import Final, NamedTuple
-from urllib.parse import urlencode
+from typing import Final, NamedTuple, Protocol
 
+from . import _sockets
 from ._connections import Connections
+from ._credentials import Credentials, digest_of
 from ._errors import (
     AccessDenied,
     MartletError,
     OutcomeUnknown,
+    Overloaded,
     ServerError,
     TooLarge,
     Unavailable,
     UntrustedCertificate,
     error_of,
 )
+from ._http import Response
+from ._request import Request, target_of
+from ._runtime import Runtime, Stopped
+from ._stream import Stream
 from ._values import Json
 
 #: The largest body that a node accepts. It would close the connection during a larger one.
@@ -47,7 +53,7 @@ ATTEMPT_SECONDS_MIN: Final = 0.05
 #: The first and the longest pause between attempts, in seconds.
 PAUSE_SECONDS: Final = (0.01, 1.0)
 
-#: The media type of a page of rows in Arrow.
+#: The media type of a page of rows in Arrow. Its response has `arrow` and `next_cursor`.
 ARROW: Final = "application/vnd.apache.arrow.stream"
 
 #: The refusals that the cluster records under an `Idempotency-Key`, as it records a success.
@@ -61,6 +67,11 @@ _RECORDED_CODES: Final = frozenset(
         "number_overflow",
     )
 )
+_OTHER_SECRET: Final = (
+    "The write may or may not have taken effect, and its secret has been replaced or is no longer "
+    "valid. Outcomes belong to their token: if it was only rotated, pass this exception to "
+    "repeat() of a new client. Otherwise read the keys of the write."
+)
 # The caller may seed the global generator, and forked processes would then pause in step.
 jitter: Final = random.SystemRandom()
 
@@ -73,32 +84,18 @@ def pauses() -> Iterator[float]:
         limit = min(limit * 2, PAUSE_SECONDS[1])
 
 
-@dataclass(frozen=True)
-class Request:
-    method: str
-    target: str
-    body: bytes | None = field(default=None, repr=False)
-    #: With `ARROW` the response has the members `arrow` and `next_cursor`.
-    accept: str | None = field(default=None, kw_only=True)
-    #: None for a request that changes nothing.
-    idempotency_key: str | None = None
-    #: When the request was made, in seconds since 1970.
-    created: float = field(default_factory=time.time)
-    #: The seconds for which the node may wait for an event. They are added to the timeout.
-    wait: int = 0
-
-    @staticmethod
-    def get(path: str, query: Json | None = None) -> Request:
-        return Request("GET", _target(path, query))
-
-    @staticmethod
-    def long_poll(path: str, query: Json, wait: int) -> Request:
-        return Request("GET", _target(path, {**query, "wait_seconds": wait}), wait=wait)
-
-    @staticmethod
-    def write(method: str, path: str, body: Json | None, query: Json | None = None) -> Request:
-        encoded = None if body is None else encode_body(body)
-        return Request(method, _target(path, query), encoded, str(uuid.uuid4()))
+def write_request(
+    method: str, path: str, body: Json | None, key: str | None, query: Json | None = None
+) -> Request:
+    """Returns a write with the caller's `Idempotency-Key`, or with a new one."""
+    if key is None:
+        key = str(uuid.uuid4())
+    elif not (isinstance(key, str) and re.fullmatch("[!#-~][!-~]{0,254}", key)):
+        raise ValueError(
+            "idempotency_key must be a str of 1 to 255 letters, digits and signs of ASCII that "
+            "does not begin with a quote. Use a UUID, or a hash of a longer name."
+        )
+    return Request(method, target_of(path, query), None if body is None else encode_body(body), key)
 
 
 def encode_body(body: Json) -> bytes:
@@ -111,8 +108,9 @@ def encode_body(body: Json) -> bytes:
     return encoded
 
 
-def _target(path: str, query: Json | None) -> str:
-    return f"{path}?{urlencode(query)}" if query else path
+class Closable(Protocol):
+    def close(self) -> None:
+        """Ends it."""
 
 
 class _Failure(NamedTuple):
@@ -123,26 +121,85 @@ class _Failure(NamedTuple):
     is_temporary: bool = False
     #: Whether another node may succeed.
     is_local: bool = False
+    #: Whether the status is 401.
+    is_unauthorized: bool = False
 
 
 class Transport:
-    def __init__(self, urls: Sequence[str], tls_ca: str | None, authorization: str | None) -> None:
+    def __init__(self, urls: Sequence[str], tls_ca: str | None, credentials: Credentials) -> None:
         if not urls:
             raise ValueError("Give at least one address, such as http://127.0.0.1:7171.")
         self.nodes = [Connections(url, tls_ca) for url in urls]
-        self._headers = {"User-Agent": "martlet-python"}
-        if authorization is not None:
-            # The message of http.client would contain the secret.
-            if not (authorization.isascii() and authorization.isprintable()):
-                raise ValueError("authorization must be printable ASCII. Remove any line end.")
-            self._headers["Authorization"] = authorization
+        self.credentials = credentials
+        #: The watches that `close` ends, by their `id`.
+        self.watches: weakref.WeakValueDictionary[int, Closable] = weakref.WeakValueDictionary()
         #: The index of the node that gets the next request.
         self._current = 0
 
-    def send(self, request: Request, timeout: float, *, is_uncertain: bool = False) -> Json:
+    async def send(
+        self, runtime: Runtime, request: Request, timeout: float, *, is_uncertain: bool = False
+    ) -> Json:
         """Returns the response. `is_uncertain` says that the request has been sent before."""
-        deadline = time.monotonic() + timeout
-        limit = timeout * ATTEMPT_SHARE if len(self.nodes) > 1 else timeout
+        deadline, header = time.monotonic() + timeout, self.credentials.header
+        end_turn = await runtime.take_turn(timeout * (1 - ATTEMPT_SHARE))
+        if end_turn is None:
+            raise Overloaded(
+                "The request was not sent, because the earlier ones of this client have not "
+                "ended. Check the nodes, and start fewer requests at a time."
+            )
+        try:
+            limit = self._limit(timeout)
+            return await self._send(runtime, request, header, limit, deadline, is_uncertain)
+        finally:
+            end_turn()
+
+    async def repeat(self, runtime: Runtime, error: OutcomeUnknown, timeout: float) -> Json:
+        header = self.credentials.header
+        if self.credentials.has_changed and error._sender != digest_of(header):
+            raise _unknown_outcome(error.request, error._sender, _OTHER_SECRET) from error
+        try:
+            return await self.send(runtime, error.request, timeout, is_uncertain=True)
+        except Overloaded as cause:
+            raise _unknown_outcome(error.request, error._sender, _advice(cause)) from cause
+
+    async def open_stream(self, runtime: Runtime, request: Request, timeout: float) -> Stream:
+        """Makes one attempt at the current node. Raises `OSError` if that fails."""
+        index, seconds = self._current, self._limit(timeout)
+        node, connection = self.nodes[index], None
+        try:
+            connection = await node.take(runtime, seconds)
+            message = _message(node, request, self.credentials.header, seconds)
+            await _sockets.send(runtime, connection, message, seconds)
+        except BaseException:
+            self.leave(index)
+            if connection is not None:
+                connection.close()
+            raise
+        return Stream(connection, index, seconds)
+
+    def leave(self, index: int) -> None:
+        """Lets the next request begin at the node after one that has failed."""
+        self._current = (index + 1) % len(self.nodes)
+
+    def close(self) -> None:
+        for reference in self.watches.valuerefs():
+            if watch := reference():
+                watch.close()
+        for node in self.nodes:
+            node.close()
+
+    def _limit(self, timeout: float) -> float:
+        return timeout * ATTEMPT_SHARE if len(self.nodes) > 1 else timeout
+
+    async def _send(
+        self,
+        runtime: Runtime,
+        request: Request,
+        header: str | None,
+        limit: float,
+        deadline: float,
+        is_uncertain: bool,
+    ) -> Json:
         first = self._current
         order = [(first + step) % len(self.nodes) for step in range(len(self.nodes))]
         error: MartletError | None = None
@@ -153,7 +210,7 @@ class Transport:
                 if error and remaining < ATTEMPT_SECONDS_MIN:
                     break
                 seconds = max(min(limit, remaining), ATTEMPT_SECONDS_MIN)
-                outcome = self._attempt(self.nodes[index], request, seconds)
+                outcome = await self._attempt(runtime, index, request, header, seconds)
                 # The time that a long poll has waited leaves the timeout to the other attempts.
                 deadline = min(time.monotonic() + remaining, latest)
                 if not isinstance(outcome, _Failure):
@@ -163,59 +220,85 @@ class Transport:
                 if error.code in _RECORDED_CODES:
                     self._current = index
                     raise error
-                is_uncertain |= outcome.is_uncertain
+                is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
+                # The secret of an uncertain write never changes. History otherwise: (1) a write
+                # succeeds, and its response is lost; (2) the file gets another token; (3) the
+                # repetition finds no outcome of that token, and takes effect again.
+                if outcome.is_unauthorized and self.credentials.path and not is_uncertain:
+                    outcome = self._read_token(header, outcome)
+                    error, header = outcome.error, self.credentials.header
                 if not outcome.is_local:
                     order.clear()
                     break
-                self._current = (index + 1) % len(self.nodes)
+                self.leave(index)
                 if not outcome.is_temporary:
                     order.remove(index)
             wait = pause + (error.problem.get("retry_after", 0) if error else 0)
             if not order or time.monotonic() + wait + ATTEMPT_SECONDS_MIN > deadline:
                 break
-            time.sleep(wait)
+            await runtime.sleep(wait)
         assert error is not None
-        if is_uncertain and request.idempotency_key is not None:
-            raise _unknown_outcome(request, error) from error
+        if is_uncertain:
+            advice = _OTHER_SECRET if error.code == "unauthenticated" else _advice(error)
+            raise _unknown_outcome(request, digest_of(header), advice) from error
         raise error
 
-    def _attempt(self, node: Connections, request: Request, seconds: float) -> Json | _Failure:
-        headers = {**self._headers, "Request-Timeout": f"{seconds * NODE_SHARE:.3f}"}
-        if request.accept is not None:
-            headers["Accept"] = request.accept
-        if request.body is not None:
-            headers["Content-Type"] = "application/json"
-        if request.idempotency_key is not None:
-            headers["Idempotency-Key"] = request.idempotency_key
+    def _read_token(self, refused: str | None, failure: _Failure) -> _Failure:
         try:
-            connection = node.take(seconds + request.wait)
-        except ssl.SSLCertVerificationError as cause:
-            message = (
-                f"The certificate of {node.url} is not trusted: {cause.verify_message}. Check the "
-                "host name, and name the file of its authority in tls_ca= or MARTLET_TLS_CA."
-            )
-            return _Failure(UntrustedCertificate(message), is_local=True)
+            self.credentials.read_again()
+        except (OSError, ValueError) as cause:
+            message = f"{failure.error} Also correct the token file, which has no secret: {cause}"
+            failure = failure._replace(error=AccessDenied(message, failure.error.problem))
+        is_new = self.credentials.header != refused
+        return failure._replace(is_temporary=is_new or self.credentials.note_refused(refused))
+
+    async def _attempt(
+        self, runtime: Runtime, index: int, request: Request, header: str | None, seconds: float
+    ) -> Json | _Failure:
+        node, connection, response = self.nodes[index], None, Response()
+        limit = seconds + request.wait
+        try:
+            connection = await node.take(runtime, limit)
+            message = _message(node, request, header, seconds)
+            await _sockets.send(runtime, connection, message, limit)
+            while not response.is_complete:
+                response.feed(await _sockets.receive(runtime, connection, limit))
         except OSError as cause:
-            return _Failure(_unreachable(node, cause), is_temporary=True, is_local=True)
-        try:
-            connection.request(request.method, request.target, request.body, headers)
-            response = connection.getresponse()
-            body = response.read()
-        except (OSError, http.client.HTTPException) as cause:
-            connection.close()
-            error = _unreachable(node, cause)
-            return _Failure(error, is_uncertain=True, is_temporary=True, is_local=True)
-        except BaseException:
-            connection.close()
+            return _broken(node, cause, was_sent=connection is not None)
+        except BaseException as cause:
+            # History otherwise: (1) a node hangs; (2) the caller's own timeout cancels each request
+            # before its first attempt is over; (3) no request ever reaches another node.
+            if not request.wait and not isinstance(cause, Stopped):
+                self.leave(index)
             raise
-        node.give_back(connection)
-        if response.status == 200 and response.getheader("Content-Type") == ARROW:
-            return {"arrow": body, "next_cursor": response.getheader("Martlet-Next-Cursor")}
+        finally:
+            if connection is not None and not response.is_reusable:
+                connection.close()
+        if response.is_reusable:
+            node.give_back(connection)
+        if response.status < 500 and response.status != 401:
+            self.credentials.note_accepted(header)
+        body = bytes(response.body)
+        if response.status == 200 and response.headers.get("content-type") == ARROW:
+            return {"arrow": body, "next_cursor": response.headers.get("martlet-next-cursor")}
         return _interpret(node.url, response.status, body)
 
-    def close(self) -> None:
-        for node in self.nodes:
-            node.close()
+
+def _message(node: Connections, request: Request, header: str | None, seconds: float) -> bytes:
+    fields = {
+        "Host": node.authority,
+        "User-Agent": "martlet-python",
+        "Accept": request.accept,
+        "Accept-Encoding": "identity",
+        "Authorization": header,
+        "Request-Timeout": f"{seconds * NODE_SHARE:.3f}",
+        "Idempotency-Key": request.idempotency_key,
+    }
+    if request.body is not None:
+        fields |= {"Content-Type": "application/json", "Content-Length": str(len(request.body))}
+    head = "".join(f"{name}: {value}\r\n" for name, value in fields.items() if value is not None)
+    start = f"{request.method} {request.target} HTTP/1.1\r\n"
+    return f"{start}{head}\r\n".encode() + (request.body or b"")
 
 
 def _interpret(url: str, status: int, body: bytes) -> Json | _Failure:
@@ -237,23 +320,33 @@ def _interpret(url: str, status: int, body: bytes) -> Json | _Failure:
         or (status >= 500 and not is_problem),
         is_temporary=isinstance(error, Unavailable) and not is_removed,
         is_local=isinstance(error, (Unavailable, ServerError, AccessDenied)),
+        is_unauthorized=status == 401,
     )
 
 
-def _unreachable(node: Connections, cause: Exception) -> Unavailable:
+def _broken(node: Connections, cause: OSError, was_sent: bool) -> _Failure:
+    if isinstance(cause, ssl.SSLCertVerificationError) and not was_sent:
+        message = (
+            f"The certificate of {node.url} is not trusted: {cause.verify_message}. Check the "
+            "host name, and name the file of its authority in tls_ca= or MARTLET_TLS_CA."
+        )
+        return _Failure(UntrustedCertificate(message), is_local=True)
     error = Unavailable(
         f"No response from {node.url}: {str(cause) or type(cause).__name__}. "
         "Check that the node runs, and its address and scheme."
     )
     error.__cause__ = cause
-    return error
+    return _Failure(error, is_uncertain=was_sent, is_temporary=True, is_local=True)
 
 
-def _unknown_outcome(request: Request, last: MartletError) -> OutcomeUnknown:
-    error = OutcomeUnknown(
+def _advice(last: MartletError) -> str:
+    return (
         "The write may or may not have taken effect. Do not send a new one: pass this exception "
-        f"to Client.repeat(), and it takes effect once. The last attempt ended with: {last}",
-        {"code": "outcome_unknown"},
+        f"to Client.repeat(), and it takes effect once. The last attempt ended with: {last}"
     )
-    error.request = request
+
+
+def _unknown_outcome(request: Request, sender: str | None, message: str) -> OutcomeUnknown:
+    error = OutcomeUnknown(message, {"code": "outcome_unknown"})
+    error.request, error._sender = request, sender
     return error

@@ -4,16 +4,24 @@ from __future__ import annotations
 
 import base64
 import enum
+import json
+import math
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 #: A key or a value. Text is stored as UTF-8.
 Data = str | bytes | bytearray | memoryview
+#: A value. A dictionary or a list is stored as JSON.
+Value = Data | dict[str, Any] | list[Any]
+#: A period in whole seconds. A `timedelta` is rounded up.
+Seconds = int | timedelta
 Json = dict[str, Any]
 
 #: The largest key, in bytes.
 KEY_BYTES_MAX: Final = 4096
+#: A version is the cluster's time in milliseconds, followed by a counter of so many bits.
+COUNTER_BITS: Final = 18
 
 
 class Unset(enum.Enum):
@@ -23,7 +31,14 @@ class Unset(enum.Enum):
     UNSET = enum.auto()
 
 
+class Keep(enum.Enum):
+    """The `ttl` of a write that keeps the expiry of the key."""
+
+    KEEP = enum.auto()
+
+
 UNSET: Final = Unset.UNSET
+KEEP: Final = Keep.KEEP
 
 
 def to_bytes(data: Data, name: str) -> bytes:
@@ -35,6 +50,35 @@ def to_bytes(data: Data, name: str) -> bytes:
         f"{name} must be str or bytes, not {type(data).__name__}. "
         "Convert it first, for example with str() or json.dumps()."
     )
+
+
+def to_value(value: Value) -> bytes:
+    if not isinstance(value, (dict, list)):
+        return to_bytes(value, "value")
+    try:
+        text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+    except (TypeError, ValueError) as error:
+        raise type(error)(f"The value is no JSON: {error}. Convert this part first.") from None
+    return text.encode()
+
+
+def to_seconds(period: object, name: str) -> int:
+    if isinstance(period, timedelta):
+        return math.ceil(period.total_seconds())
+    if period is KEEP:
+        raise TypeError("Only the method put of a client or of a transaction takes KEEP. Use that.")
+    if not isinstance(period, int) or isinstance(period, bool):
+        raise TypeError(f"{name} must be an int or a timedelta, not {type(period).__name__}.")
+    return period
+
+
+def to_fraction(period: float | timedelta) -> float:
+    return period.total_seconds() if isinstance(period, timedelta) else period
+
+
+def time_of(version: int) -> float:
+    """Returns the cluster's time at a version, in seconds since 1970."""
+    return (version >> COUNTER_BITS) / 1000
 
 
 def to_integer(number: object, name: str) -> int:
@@ -62,8 +106,8 @@ def decode(document: Json, name: str) -> bytes:
     return text.encode()
 
 
-def expiry(ttl: int | None) -> Json:
-    return {} if ttl is None else {"ttl_seconds": to_integer(ttl, "ttl")}
+def expiry(ttl: Seconds | None) -> Json:
+    return {} if ttl is None else {"ttl_seconds": to_seconds(ttl, "ttl")}
 
 
 def show(key: bytes) -> str:
@@ -71,16 +115,11 @@ def show(key: bytes) -> str:
     return repr(key.decode(errors="backslashreplace"))
 
 
-@dataclass(frozen=True)
-class Entry:
-    """A key with its value. After a scan with `keys_only` the value is empty."""
+class Decoding:
+    """The forms of a key and its value other than bytes."""
 
     key: bytes
     value: bytes
-    #: The version of the write. It is 0 for a write of the running transaction.
-    version: int
-    #: None if the value never expires, and for a write of the running transaction.
-    expires_at: datetime | None = None
 
     @property
     def text(self) -> str:
@@ -91,6 +130,37 @@ class Entry:
     def key_text(self) -> str:
         """The key as text. Raises `UnicodeDecodeError` if it is not UTF-8."""
         return self.key.decode()
+
+    def json(self, **options: Any) -> Any:
+        """Parses the value with the options of `json.loads`, or raises `ValueError`."""
+        try:
+            return json.loads(self.text, **options)
+        except ValueError as error:
+            raise ValueError(
+                f"The value of {show(self.key)} is no JSON: {error}. Read it as text or value."
+            ) from error
+
+
+@dataclass(frozen=True)
+class Entry(Decoding):
+    """A key with its value. After a scan with `keys_only` the value is empty."""
+
+    key: bytes
+    value: bytes
+    #: The version of the write. It is 0 for a write of the running transaction.
+    version: int
+    #: None if the value never expires, and for a write of the running transaction.
+    expires_at: datetime | None = None
+
+
+@dataclass(frozen=True)
+class Page:
+    """A part of a listing. All its pages show one version."""
+
+    entries: list[Entry]
+    #: Continues the listing, also in another process. It is None on the last page.
+    cursor: str | None
+    version: int
 
 
 def entry_of(document: Json) -> Entry:
@@ -120,6 +190,14 @@ class KeyRange:
         first = to_bytes(prefix, "prefix")
         stem = first.rstrip(b"\xff")
         return KeyRange(first, stem[:-1] + bytes([stem[-1] + 1]) if stem else b"")
+
+    def through(self, key: bytes, reverse: bool) -> KeyRange:
+        """Returns the part that a scan has passed when it reaches one of the keys."""
+        if reverse:
+            return KeyRange(key, self.end)
+        # A bound is no longer than a key, and no key begins with one of the greatest length.
+        following = key + b"\0" if len(key) < KEY_BYTES_MAX else KeyRange.of(key).end
+        return KeyRange(self.start, following)
 
     def __contains__(self, key: bytes) -> bool:
         return self.start <= key and (not self.end or key < self.end)

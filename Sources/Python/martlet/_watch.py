@@ -1,28 +1,44 @@
 """Follows the transactions that change a range of keys.
 
-It uses the long poll `/v1/changes`, not a stream. Each request then fails over like any other, a
-node that hangs is noticed, and an iterator that is dropped holds no connection.
+An iteration reads the stream `/v1/watch`. When that fails, it uses the long poll `/v1/changes`
+for a while, which fails over and reports errors like any other request, and passes proxies that
+hold a stream back. `poll` always uses the long poll, because only its response proves that there
+is no further commit. Both continue after the last version that has arrived.
 """
 
 from __future__ import annotations
 
+import asyncio
+import contextlib
+import logging
+import math
+import threading
+import time
 from collections import deque
-from dataclasses import dataclass
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import TYPE_CHECKING, Final, Literal
+from typing import Final, Literal
 
-from ._transport import Request
-from ._values import Entry, Json, entry_of, to_integer
-
-if TYPE_CHECKING:
-    from ._client import Client
+from ._errors import WatchClosed
+from ._reads import Reads
+from ._request import Request, target_of
+from ._runtime import Stop, Stopped, run
+from ._stream import NDJSON, Stream
+from ._values import Decoding, Entry, Json, Seconds, entry_of, to_seconds
 
 #: The longest wait of one request, in seconds. It is below the 60 after which proxies give up.
 WAIT_SECONDS_MAX: Final = 10
+#: How long an iteration uses long polls after a stream has ended, in seconds.
+ENDED_SECONDS: Final = 1
+#: How long it does so after a stream that has sent no event, in seconds.
+REFUSED_SECONDS: Final = 60
+
+_log = logging.getLogger("martlet")
 
 
 @dataclass(frozen=True)
-class Change:
+class Change(Decoding):
     """What a transaction has done with one key."""
 
     kind: Literal["put", "delete", "expire"]
@@ -33,16 +49,6 @@ class Change:
     #: With `previous=True`, the entry that the key had before, if it had one.
     previous: Entry | None = None
 
-    @property
-    def text(self) -> str:
-        """The value as text. Raises `UnicodeDecodeError` if it is not UTF-8."""
-        return self.value.decode()
-
-    @property
-    def key_text(self) -> str:
-        """The key as text. Raises `UnicodeDecodeError` if it is not UTF-8."""
-        return self.key.decode()
-
 
 @dataclass(frozen=True)
 class Commit:
@@ -52,49 +58,183 @@ class Commit:
     changes: tuple[Change, ...]
 
 
-class Watch:
-    """The result of `Client.watch`: an endless iterator of commits, for one thread.
+class Follower:
+    """The state of a watch. It has one consumer, but any thread may close it."""
+
+    def __init__(self, reads: Reads, query: Json, since: int, ends_with_client: bool) -> None:
+        self.version = since
+        self._stop = Stop()
+        self._reads = replace(reads, runtime=reads.runtime.until(self._stop))
+        self._query = query
+        self._ends_with_client = ends_with_client
+        self._fetched_until = since
+        #: The commits of at most one response, or of one piece of the stream.
+        self._fetched: deque[Commit] = deque()
+        self._stream: Stream | None = None
+        self._polls_until = -math.inf
+        #: Held while the stream is in use. It is never waited for.
+        self._in_use = threading.Lock()
+
+    async def next(self) -> Commit | None:
+        """Returns None once the watch is closed."""
+        with contextlib.suppress(Stopped), self._reading():
+            while not self._fetched:
+                if (remaining := self._polls_until - time.monotonic()) > 0:
+                    await self._fetch(min(math.ceil(remaining), WAIT_SECONDS_MAX))
+                else:
+                    await self._read_stream()
+            return self._pop()
+        return None
+
+    async def poll(self, wait: Seconds) -> Commit | None:
+        if (remaining := to_seconds(wait, "wait")) < 0:
+            raise ValueError("wait must not be negative.")
+        try:
+            with self._reading():
+                while not self._fetched:
+                    seconds = min(remaining, WAIT_SECONDS_MAX)
+                    await self._fetch(seconds)
+                    if (remaining := remaining - seconds) == 0:
+                        break
+                return self._pop() if self._fetched else None
+        except Stopped:
+            raise WatchClosed(
+                f"The watch is closed. Continue with a new one that has since={self.version}."
+            ) from None
+
+    def close(self) -> None:
+        self._stop.set()
+        # A consumer that is reading closes the stream itself.
+        if self._in_use.acquire(blocking=False):
+            self._drop_stream()
+            self._in_use.release()
+
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        if not self._in_use.acquire(blocking=False):
+            self._stop.check()
+            raise RuntimeError("The watch is already being read. Give each consumer its own.")
+        try:
+            self._stop.check()
+            if self._ends_with_client:
+                self._reads.transport.watches[id(self)] = self
+                self._ends_with_client = False
+            yield
+        finally:
+            self._in_use.release()
+            if self._stop.is_set:
+                self.close()
+
+    def _pop(self) -> Commit:
+        commit = self._fetched.popleft()
+        self.version = commit.version if self._fetched else self._fetched_until
+        return commit
+
+    def _add(self, commits: list[Json], version: str) -> None:
+        self._fetched.extend([_commit_of(commit) for commit in commits])
+        self._fetched_until = int(version)
+        if not self._fetched:
+            self.version = self._fetched_until
+
+    async def _fetch(self, wait: int) -> None:
+        self._drop_stream()
+        query = {**self._query, "since": self._fetched_until}
+        response = await self._reads.send(Request.long_poll("/v1/changes", query, wait))
+        self._add(response["commits"], response["version"])
+
+    async def _read_stream(self) -> None:
+        transport, runtime = self._reads.transport, self._reads.runtime
+        try:
+            if self._stream is None or self._stream.is_inherited:
+                target = target_of("/v1/watch", {**self._query, "since": self._fetched_until})
+                request = Request("GET", target, accept=NDJSON)
+                self._stream = await transport.open_stream(runtime, request, self._reads.timeout)
+            for event in await self._stream.read(runtime):
+                if event["event"] == "problem":
+                    raise ConnectionError(event["problem"]["code"])
+                if event["event"] in ("commit", "progress"):
+                    self._add([event] if event["event"] == "commit" else [], event["version"])
+        except OSError as error:
+            _log.info("A watch continues with long polls, because its stream failed: %s", error)
+            has_begun = self._stream is not None and self._stream.has_begun
+            self._polls_until = time.monotonic() + (ENDED_SECONDS if has_begun else REFUSED_SECONDS)
+            if self._stream is not None:
+                transport.leave(self._stream.node)
+            self._drop_stream()
+        except asyncio.CancelledError:
+            # The stream stays open. History otherwise: (1) the caller cancels each read after a
+            # second; (2) no stream lasts until its progress; (3) the watch leaves the history.
+            raise
+        except BaseException:
+            # A KeyboardInterrupt may have lost a piece of the stream.
+            self._drop_stream()
+            raise
+
+    def _drop_stream(self) -> None:
+        stream, self._stream = self._stream, None
+        if stream is not None:
+            stream.close()
+
+
+class BaseWatch:
+    def __init__(self, follower: Follower) -> None:
+        self._follower = follower
+
+    @property
+    def version(self) -> int:
+        """All commits up to this version have been returned. It is the `since` of a later watch."""
+        return self._follower.version
+
+    def close(self) -> None:
+        """Ends the iteration, also in another thread or task, and closes the connection."""
+        self._follower.close()
+
+
+class Watch(BaseWatch):
+    """The result of `Client.watch`: an iterator of commits, which only `close` ends.
 
     After an exception such as `Unavailable` it continues where it was.
     """
 
-    def __init__(self, client: Client, query: Json, since: int) -> None:
-        #: All commits up to this version have been returned. It is the `since` of a later watch.
-        self.version = since
-        self._client = client
-        self._query = query
-        self._fetched_until = since
-        self._fetched: deque[Commit] = deque()
+    def __enter__(self) -> Watch:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
     def __iter__(self) -> Watch:
         return self
 
     def __next__(self) -> Commit:
-        while (commit := self.poll(WAIT_SECONDS_MAX)) is None:
-            pass
+        if (commit := run(self._follower.next())) is None:
+            raise StopIteration
         return commit
 
-    def poll(self, wait: int = 0) -> Commit | None:
+    def poll(self, wait: Seconds = 0) -> Commit | None:
         """Returns the next commit, or None if there is none within `wait` whole seconds."""
-        if to_integer(wait, "wait") < 0:
-            raise ValueError("wait must not be negative.")
-        while not self._fetched:
-            seconds = min(wait, WAIT_SECONDS_MAX)
-            self._fetch(seconds)
-            wait -= seconds
-            if wait == 0:
-                break
-        commit = self._fetched.popleft() if self._fetched else None
-        self.version = commit.version if commit and self._fetched else self._fetched_until
+        return run(self._follower.poll(wait))
+
+
+class AsyncWatch(BaseWatch):
+    """The result of `AsyncClient.watch`, like `Watch`. A cancelled read loses no commit."""
+
+    async def __aenter__(self) -> AsyncWatch:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def __aiter__(self) -> AsyncWatch:
+        return self
+
+    async def __anext__(self) -> Commit:
+        if (commit := await self._follower.next()) is None:
+            raise StopAsyncIteration
         return commit
 
-    def _fetch(self, wait: int) -> None:
-        query = {**self._query, "since": self._fetched_until}
-        response = self._client._send(Request.long_poll("/v1/changes", query, wait))
-        self._fetched.extend([_commit_of(commit) for commit in response["commits"]])
-        self._fetched_until = int(response["version"])
-        if not self._fetched:
-            self.version = self._fetched_until
+    async def poll(self, wait: Seconds = 0) -> Commit | None:
+        """Returns the next commit, or None if there is none within `wait` whole seconds."""
+        return await self._follower.poll(wait)
 
 
 def _commit_of(document: Json) -> Commit:

@@ -27,12 +27,12 @@ from pyspark.sql.datasource import (
 from pyspark.sql.pandas.types import from_arrow_schema, to_arrow_schema
 from pyspark.sql.types import StructType
 
+from ._analytics import JOB_TIMEOUT_SECONDS
 from ._analytics.changes import CHANGE, as_puts, changes, newest_change
 from ._analytics.node_source import NodeSource
 from ._analytics.plans import Plan, plan
 from ._analytics.query import KEY, VERSION, Query
 from ._analytics.row_writer import RowWriter
-from ._analytics.snapshot import JOB_TIMEOUT_SECONDS
 from ._client import Client
 from ._transport import jitter
 from ._values import Json

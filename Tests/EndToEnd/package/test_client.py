@@ -1,7 +1,9 @@
 """Reads, writes and one-request transactions on a real node."""
 
 import pickle
-from datetime import datetime, timezone
+import uuid
+from datetime import datetime, timedelta, timezone
+from decimal import Decimal
 
 import martlet
 import pytest
@@ -42,6 +44,77 @@ def test_an_expiry_is_set_kept_and_removed(db):
     assert (db.increment("n"), db.get("n").expires_at) == (6, expiry)
     assert db.touch("n", ttl=None) and db.get("n").expires_at is None
     assert not db.touch("missing", ttl=5)
+
+
+def test_dictionaries_and_lists_are_json(db):
+    value = {"é": [2**70, 0.1, None, True]}
+    db.put("a", value)
+    db.txn(then=[Put("b", [value])])
+    assert db.get("a").text == '{"é":[1180591620717411303424,0.1,null,true]}'
+    assert [entry.json() for entry in db.scan()] == [value, [value]]
+    assert db.get("a").json(parse_float=Decimal)["é"][1] == Decimal("0.1")
+    db.put("c", b"\xff")
+    with pytest.raises(ValueError, match="'c' is no JSON"):
+        db.get("c").json()
+
+
+def test_a_period_may_be_a_timedelta(db):
+    brief = db.with_timeout(timedelta(minutes=2))
+    version = brief.put("a", "1", ttl=timedelta(days=1, milliseconds=1))
+    assert round(db.get("a").expires_at.timestamp() - (version >> 18) / 1000) == 86401
+    with db.lock("lock", ttl=timedelta(minutes=1), wait=timedelta(0)):
+        assert db.watch("idle").poll(timedelta(0)) is None
+
+
+def test_many_keys_are_read_in_order_at_one_version(db):
+    keys = [b"\xff%d" % number for number in range(2100)]
+    version = db.txn(then=[Put(key, key) for key in keys[::2]]).version
+    db.delete(keys[0])
+    expected = [None if n % 2 else martlet.Entry(key, key, version) for n, key in enumerate(keys)]
+    assert db.get_many(iter(keys), at=version) == expected
+    assert db.get_many([keys[2], keys[0], keys[2]]) == [expected[2], None, expected[2]]
+    assert db.get_many([]) == []
+    with pytest.raises(martlet.SnapshotExpired):
+        db.get_many(keys, at=1 << 58)
+
+
+def test_many_keys_may_exceed_one_response(db):
+    db.put("large", bytes(4 << 20))
+    found = db.get_many(["large"] * 6 + ["missing"])
+    assert [entry and len(entry.value) for entry in found] == [4 << 20] * 6 + [None]
+
+
+@pytest.mark.parametrize("reverse", [False, True])
+def test_another_client_continues_a_listing(db, reverse):
+    db.txn(then=[Put(f"{folder}/{number}", "old") for folder in "ab" for number in range(5)])
+    expected = list(db.scan("a/", reverse=reverse))
+    first = db.page("a/", limit=3, reverse=reverse)
+    db.delete_range("a/")
+    second = martlet.Client(db.url).page("a/", limit=3, reverse=reverse, cursor=first.cursor)
+    assert (first.entries + second.entries, second.cursor) == (expected, None)
+    with pytest.raises(martlet.InvalidRequest, match="cursor_mismatch"):
+        db.page("b/", reverse=reverse, cursor=first.cursor)
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda db, **key: db.put("n", {"a": 1}, **key),
+        lambda db, **key: db.delete("n", **key),
+        lambda db, **key: db.delete_range("n", **key),
+        lambda db, **key: db.increment("n", **key),
+        lambda db, **key: db.touch("n", ttl=1000, **key),
+        lambda db, **key: db.txn(then=[Increment("n")], **key),
+    ],
+)
+def test_a_call_with_the_callers_key_takes_effect_once(db, write):
+    db.put("n", "1")
+    first = write(db, idempotency_key=(key := str(uuid.uuid4())))
+    version = db.put("n", "5")
+    assert write(martlet.Client(db.url), idempotency_key=key) == first
+    with pytest.raises(martlet.InvalidRequest, match="idempotency_key_reused"):
+        db.put("n", "other", idempotency_key=key)
+    assert db.get("n") == martlet.Entry(b"n", b"5", version)
 
 
 def test_a_scan_shows_one_version_on_all_pages(db):
@@ -107,6 +180,14 @@ MISTAKES = [
     lambda db: db.delete_range("a", end="b"),
     lambda db: db.increment("a", True),
     lambda db: db.scan("a", limit=-1),
+    lambda db: db.get_many("a"),
+    lambda db: db.put("a", [float("nan")]),
+    lambda db: db.put("a", {"a": {1}}),
+    lambda db: db.put("a", "2", ttl=1.5),
+    lambda db: db.put("a", "2", idempotency_key=""),
+    lambda db: db.put("a", "2", idempotency_key="a\r\nIf-Match: 1"),
+    lambda db: db.put("a", "2", ttl=martlet.KEEP, idempotency_key="a"),
+    lambda db: db.txn(then=[Put("a", "2", ttl=martlet.KEEP)]),
 ]
 
 

@@ -1,5 +1,6 @@
 """Connections, TLS, failover, and writes whose outcome is uncertain."""
 
+import asyncio
 import dataclasses
 import pickle
 import random
@@ -144,6 +145,13 @@ def test_tls_verifies_the_authority_and_the_name(start, tmp_path, monkeypatch):
     with pytest.raises(martlet.UntrustedCertificate):
         martlet.Client(url.replace("127.0.0.1", "localhost")).put("a", "2")
     assert martlet.Client(url).get("a").text == "1"
+
+    async def large():
+        async with martlet.AsyncClient(url) as db, await db.watch() as watch:
+            await db.put("a", value := random.randbytes(3 << 20))
+            assert (await anext(watch)).changes[0].value == (await db.get("a")).value == value
+
+    asyncio.run(large())
 
 
 def test_each_transfer_takes_effect_once_while_nodes_are_killed(cluster):

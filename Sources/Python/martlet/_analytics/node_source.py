@@ -15,7 +15,8 @@ import pyarrow as pa
 
 from .._client import Client
 from .._errors import InvalidRequest, TypeMismatch
-from .._transport import ARROW, Request, encode_body
+from .._request import Request
+from .._transport import ARROW, encode_body
 from .._values import Json, KeyRange, decode
 from .conditions import Condition
 from .query import Query

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, Literal
 from .._client import Client
 from .._errors import MartletError, SnapshotExpired
 from .._values import decode
+from . import JOB_TIMEOUT_SECONDS
 from .conditions import Where
 
 if TYPE_CHECKING:
@@ -19,8 +20,6 @@ if TYPE_CHECKING:
 #: The pause between two renewals. Each read holds its version for 20 minutes, so several renewals
 #: in a row may fail.
 RENEWAL_SECONDS: Final = 120
-#: The timeout of a job's requests, in seconds. It covers elections and slow disks.
-JOB_TIMEOUT_SECONDS: Final = 120
 
 _log = logging.getLogger("martlet")
 _pinned: set[Snapshot] = set()
@@ -61,7 +60,7 @@ class Snapshot:
         columns: Sequence[str] | None = None,
         where: Where = (),
         invalid: Literal["error", "null"] = "error",
-    ) -> Table:
+    ) -> Table[Snapshot]:
         """Returns the JSON objects below the prefix `name/` as a table.
 
         `schema` maps the names of members to types. A SQL table needs it only to change a type.

@@ -11,13 +11,14 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, Generic, NoReturn, Protocol, TypeVar
 
 import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.dataset as ds
 import pyarrow.fs
 
+from .._client import Client
 from .conditions import Where
 from .plans import Plan
 from .query import Query, Source
@@ -27,17 +28,27 @@ if TYPE_CHECKING:
     import polars as pl
     from pyspark.sql import DataFrame, SparkSession
 
-    from .snapshot import Snapshot
-
 #: Some functions of pyarrow bypass `scanner` and read the dataset's files. They must not find an
 #: empty table, so it has one file that does not exist, and their error shows this name.
 _MISSING_FILE: Final = "/a Martlet table has no files: call its to_table() first"
 
 
-class Table(ds.FileSystemDataset):
+class Hold(Protocol):
+    """What a table needs of its snapshot."""
+
+    client: Client
+
+    def _pin(self) -> None:
+        """Keeps the version readable until the snapshot is closed."""
+
+
+_Snapshot = TypeVar("_Snapshot", bound=Hold)
+
+
+class Table(ds.FileSystemDataset, Generic[_Snapshot]):
     """The result of `Snapshot.table`. Rows are read only when an engine asks for them."""
 
-    def __init__(self, snapshot: Snapshot, source: Source, plan: Plan) -> None:
+    def __init__(self, snapshot: _Snapshot, source: Source, plan: Plan) -> None:
         kind, files = ds.IpcFileFormat(), pyarrow.fs.LocalFileSystem()
         super().__init__([kind.make_fragment(_MISSING_FILE, files)], plan.query.schema, kind, files)
         self.snapshot = snapshot
@@ -98,7 +109,7 @@ class Table(ds.FileSystemDataset):
 class Scanner:
     """A scan that reads at most one page ahead of its consumer."""
 
-    table: Table
+    table: Table[Any]
     query: Query
     columns: list[str]
     filter: pc.Expression | None = None

@@ -1,0 +1,226 @@
+"""The writes, transactions and watches of both clients."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, Final, TypeVar
+
+from ._errors import Conflict, OutcomeUnknown, PreconditionFailed, SnapshotExpired
+from ._operations import Compare, DeleteRange, Increment, Operation, Touch, TxnResult
+from ._reads import Reads, flags
+from ._request import Request
+from ._transaction import AsyncTransaction, BaseTransaction
+from ._transport import encode_body, pauses, write_request
+from ._values import (
+    KEEP,
+    UNSET,
+    Data,
+    Json,
+    Keep,
+    KeyRange,
+    Seconds,
+    Unset,
+    Value,
+    encode,
+    expiry,
+    show,
+    to_bytes,
+    to_flag,
+    to_integer,
+    to_value,
+)
+from ._watch import Follower
+
+#: The cluster keeps an outcome for 24 hours. One hour is left for clocks that differ.
+REPEAT_SECONDS_MAX: Final = 23 * 3600
+
+_T = TypeVar("_T")
+_Transaction = TypeVar("_Transaction", bound=BaseTransaction)
+
+
+class Commands(Reads):
+    async def watch(
+        self,
+        prefix: Data | None = None,
+        *,
+        key: Data | None = None,
+        start: Data | None = None,
+        end: Data | None = None,
+        since: int | None = None,
+        previous: bool = False,
+        keys_only: bool = False,
+    ) -> Follower:
+        """Returns the transactions that change a key or a range after the version `since`, or
+        after this call: in order, each once and whole."""
+        if key is None:
+            query = KeyRange.of(prefix, start, end).fields
+        elif prefix is None and start is None and end is None:
+            query = encode("key", key)
+        else:
+            raise ValueError("Give a key or a range, but not both.")
+        query |= flags(previous=previous, keys_only=keys_only)
+        since = await self.version() if since is None else to_integer(since, "since")
+        return Follower(self, query, since, ends_with_client=True)
+
+    async def put(
+        self,
+        key: Data,
+        value: Value,
+        *,
+        ttl: Seconds | Keep | None = None,
+        if_version: int | Unset = UNSET,
+        if_absent: bool = False,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Writes a value, and returns its version. It expires after `ttl`, or as before with KEEP.
+
+        A dictionary or a list is stored as JSON.
+        """
+        data, conditions = to_value(value), _if(if_version)
+        if to_flag(if_absent, "if_absent"):
+            conditions["if_absent"] = True
+        if ttl is KEEP:
+            if idempotency_key is not None:
+                raise ValueError(
+                    "KEEP needs a read, so its request differs each time and cannot have an "
+                    "idempotency_key. Give if_version instead."
+                )
+            return await self._replace(to_bytes(key, "key"), data, if_version, if_absent)
+        body = {**encode("key", key), **encode("value", data), **expiry(ttl), **conditions}
+        response = await self.send(write_request("PUT", "/v1/entry", body, idempotency_key))
+        return int(response["version"])
+
+    async def delete(
+        self, key: Data, *, if_version: int | Unset = UNSET, idempotency_key: str | None = None
+    ) -> int:
+        """Deletes a key if it has a value, and returns the version."""
+        query = {**encode("key", key), **_if(if_version)}
+        request = write_request("DELETE", "/v1/entry", None, idempotency_key, query)
+        return int((await self.send(request))["version"])
+
+    async def delete_range(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Deletes the keys of a range atomically, and returns their number."""
+        return int(await self._alone(DeleteRange(prefix, start=start, end=end), idempotency_key))
+
+    async def increment(
+        self,
+        key: Data,
+        delta: int = 1,
+        *,
+        ttl: Seconds | None = None,
+        idempotency_key: str | None = None,
+    ) -> int:
+        """Adds to an integer, and returns the sum. A missing key counts as 0, and gets `ttl`."""
+        return int(await self._alone(Increment(key, delta, ttl=ttl), idempotency_key))
+
+    async def touch(
+        self, key: Data, *, ttl: Seconds | None, idempotency_key: str | None = None
+    ) -> bool:
+        """Lets a value expire in `ttl` seconds, or never with None. Returns whether it exists."""
+        return bool(await self._alone(Touch(key, ttl=ttl), idempotency_key))
+
+    async def txn(
+        self,
+        compare: Iterable[Compare] = (),
+        then: Iterable[Operation] = (),
+        otherwise: Iterable[Operation] = (),
+        *,
+        idempotency_key: str | None = None,
+    ) -> TxnResult:
+        """Runs `then` if all conditions are true, or else `otherwise`, in one atomic request."""
+        conditions = _all(compare, Compare, "compare", "Compare(key, exists=False)")
+        first = _all(then, Operation, "then", "Put(key, value)")
+        second = _all(otherwise, Operation, "otherwise", "Get(key)")
+        body = {
+            "compare": [condition.fields for condition in conditions],
+            "then": [operation.fields for operation in first],
+            "otherwise": [operation.fields for operation in second],
+        }
+        if any(operation.writes for operation in first + second):
+            response = await self.send(write_request("POST", "/v1/txn", body, idempotency_key))
+        else:
+            response = await self.send(Request("POST", "/v1/txn", encode_body(body)))
+        ran = first if response["succeeded"] else second
+        return TxnResult(
+            response["succeeded"],
+            [each.result(result) for each, result in zip(ran, response["results"], strict=True)],
+            int(response["version"]),
+            response.get("failed_compare"),
+        )
+
+    async def transact(
+        self, kind: type[_Transaction], function: Callable[[_Transaction], Awaitable[_T]]
+    ) -> tuple[_T, int]:
+        """Returns the result of the function, and the version of its writes or else its reads."""
+        deadline = time.monotonic() + self.timeout
+        waits = pauses()
+        while True:
+            transaction = kind(self, await self.version())
+            try:
+                result = await function(transaction)
+            finally:
+                transaction._is_open = False
+            try:
+                if (body := await transaction._commit_body()) is None:
+                    return result, transaction.version
+                response = await self.send(write_request("POST", "/v1/commit", body, None))
+                return result, int(response["version"])
+            except (Conflict, SnapshotExpired):
+                pause = next(waits)
+                if time.monotonic() + pause > deadline:
+                    raise
+            await self.runtime.sleep(pause)
+
+    async def repeat(self, error: OutcomeUnknown) -> dict[str, Any]:
+        """Sends the write of an `OutcomeUnknown` again, and returns the node's JSON response.
+
+        The write has taken effect once if this returns. It raises what the write would have
+        raised, such as `Conflict`, or `OutcomeUnknown` again.
+        """
+        if time.time() - error.request.created > REPEAT_SECONDS_MAX:
+            raise ValueError(
+                "The write is too old to be repeated, because the cluster keeps outcomes for one "
+                "day. Read its keys to find out whether it took effect."
+            )
+        return await self.transport.repeat(self.runtime, error, self.timeout)
+
+    async def _alone(self, operation: Operation, idempotency_key: str | None) -> Any:
+        return (await self.txn(then=[operation], idempotency_key=idempotency_key)).results[0]
+
+    async def _replace(
+        self, key: bytes, value: bytes, if_version: int | Unset, if_absent: bool
+    ) -> int:
+        """Writes a value with the expiry that its key has."""
+
+        async def replace(transaction: AsyncTransaction) -> None:
+            entry = await transaction.get(key)
+            version = entry.version if entry else 0
+            if (entry and if_absent) or if_version not in (UNSET, version):
+                state = f"the version {version}" if entry else "no value"
+                raise PreconditionFailed(
+                    f"precondition_failed: {show(key)} has {state}. Read the key again.",
+                    {"code": "precondition_failed"},
+                )
+            transaction.put(key, value, ttl=KEEP)
+
+        return (await self.transact(AsyncTransaction, replace))[1]
+
+
+def _if(version: int | Unset) -> Json:
+    return {} if version is UNSET else {"if_version": str(to_integer(version, "if_version"))}
+
+
+def _all(items: Iterable[_T], kind: type[_T], name: str, example: str) -> list[_T]:
+    listed = list(items)
+    for item in listed:
+        if not isinstance(item, kind):
+            raise TypeError(f"{name} takes objects such as {example}, not {type(item).__name__}.")
+    return listed

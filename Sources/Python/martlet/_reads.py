@@ -1,0 +1,179 @@
+"""The reads of both clients."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import AsyncIterator, Iterable
+from dataclasses import dataclass
+from typing import Final
+
+from ._errors import KeyNotFound
+from ._operations import Get
+from ._request import Request, target_of
+from ._runtime import Runtime
+from ._transport import Transport, encode_body
+from ._values import (
+    Data,
+    Entry,
+    Json,
+    KeyRange,
+    Page,
+    encode,
+    entry_of,
+    to_bytes,
+    to_flag,
+    to_integer,
+)
+
+#: The entries that a scan or `get_many` requests at a time.
+PAGE_ENTRIES: Final = 1000
+
+
+@dataclass(frozen=True)
+class Reads:
+    transport: Transport
+    runtime: Runtime
+    timeout: float
+
+    async def version(self) -> int:
+        """Returns the current version. All reads with it as `at` see the same state."""
+        return int((await self.send(Request.get("/v1/version")))["version"])
+
+    async def get(self, key: Data, *, at: int | None = None) -> Entry | None:
+        """Returns the entry of a key, or None if it has no value."""
+        request = Request.get("/v1/entry", {**encode("key", key), **_at(at)})
+        try:
+            return entry_of(await self.send(request))
+        except KeyNotFound:
+            return None
+
+    async def get_many(self, keys: Iterable[Data], *, at: int | None = None) -> list[Entry | None]:
+        """Returns the entry of each key or None, in the order of the keys and from one version."""
+        wanted = keys_of(keys)
+        if len(wanted) < 2:
+            return [await self.get(key, at=at) for key in wanted]
+        version = await self.version() if at is None else at
+        target = target_of("/v1/batch", _at(version))
+        found: list[Entry | None] = []
+        while gets := [Get(key) for key in wanted[len(found) : len(found) + PAGE_ENTRIES]]:
+            body = encode_body({"ops": [get.fields for get in gets]})
+            response = await self.send(Request("POST", target, body))
+            for get, result in zip(gets, response["results"], strict=True):
+                if not result["ok"]:
+                    # The response is full, or a region has failed. A single read is retried and
+                    # reports its error like any other request.
+                    found.append(await self.get(wanted[len(found)], at=version))
+                    break
+                found.append(get.result(result))
+        return found
+
+    def scan(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        limit: int | None = None,
+        reverse: bool = False,
+        keys_only: bool = False,
+        at: int | None = None,
+    ) -> AsyncIterator[Entry]:
+        """Yields the entries of a range in order, page by page, all from one version."""
+        query = _listing(KeyRange.of(prefix, start, end), reverse, keys_only, at)
+        return _Entries(self, query, checked_limit(limit))
+
+    async def page(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        limit: int = 100,
+        reverse: bool = False,
+        keys_only: bool = False,
+        at: int | None = None,
+        cursor: str | None = None,
+    ) -> Page:
+        """Returns up to `limit` entries of a range. The same call with its cursor continues.
+
+        A cursor of another range is refused, so it may come from a user.
+        """
+        query = _listing(KeyRange.of(prefix, start, end), reverse, keys_only, at)
+        return await self.read_page(query, to_integer(limit, "limit"), cursor)
+
+    async def count(
+        self,
+        prefix: Data | None = None,
+        *,
+        start: Data | None = None,
+        end: Data | None = None,
+        at: int | None = None,
+    ) -> int:
+        """Returns the number of keys in a range."""
+        query = {**KeyRange.of(prefix, start, end).fields, **_at(at)}
+        return int((await self.send(Request.get("/v1/count", query)))["count"])
+
+    async def read_page(self, query: Json, limit: int, cursor: str | None) -> Page:
+        query = {**query, "limit": limit, **({} if cursor is None else {"cursor": cursor})}
+        page = await self.send(Request.get("/v1/scan", query))
+        entries = [entry_of(entry) for entry in page["entries"]]
+        return Page(entries, page.get("next_cursor"), int(page["version"]))
+
+    async def send(self, request: Request) -> Json:
+        return await self.transport.send(self.runtime, request, self.timeout)
+
+
+class _Entries(AsyncIterator[Entry]):
+    """Unlike a generator, it continues after a cancellation instead of ending early."""
+
+    def __init__(self, reads: Reads, query: Json, limit: int | None) -> None:
+        self._reads = reads
+        self._query = query
+        self._missing = limit
+        self._cursor: str | None = None
+        self._fetched: deque[Entry] = deque()
+        self._is_fetching = False
+
+    async def __anext__(self) -> Entry:
+        while not self._fetched:
+            if self._missing == 0:
+                raise StopAsyncIteration
+            if self._is_fetching:
+                raise RuntimeError("The scan is already being read. Give each task its own.")
+            self._is_fetching = True
+            try:
+                size = min(PAGE_ENTRIES, self._missing or PAGE_ENTRIES)
+                page = await self._reads.read_page(self._query, size, self._cursor)
+            finally:
+                self._is_fetching = False
+            self._fetched.extend(page.entries)
+            self._query, self._cursor = {}, page.cursor
+            if page.cursor is None:
+                self._missing = 0
+            elif self._missing is not None:
+                self._missing -= len(page.entries)
+        return self._fetched.popleft()
+
+
+def keys_of(keys: Iterable[Data]) -> list[bytes]:
+    if isinstance(keys, (str, bytes, bytearray, memoryview)):
+        raise TypeError("keys must be a list of keys. Use get for one key.")
+    return [to_bytes(key, "key") for key in keys]
+
+
+def checked_limit(limit: int | None) -> int | None:
+    if limit is not None and to_integer(limit, "limit") < 0:
+        raise ValueError("limit must not be negative. Use None for all entries.")
+    return limit
+
+
+def flags(**values: bool) -> Json:
+    return {name: str(to_flag(value, name)).lower() for name, value in values.items()}
+
+
+def _listing(keys: KeyRange, reverse: bool, keys_only: bool, at: int | None) -> Json:
+    return {**keys.fields, **flags(reverse=reverse, keys_only=keys_only), **_at(at)}
+
+
+def _at(version: int | None) -> Json:
+    return {} if version is None else {"at": to_integer(version, "at")}
