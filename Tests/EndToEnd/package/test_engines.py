@@ -1,5 +1,6 @@
 """DuckDB and Polars on tables in Martlet, compared with the same rows in memory."""
 
+import base64
 import operator
 import random
 
@@ -57,6 +58,40 @@ def test_duckdb_pushes_columns_and_conditions(duck, queries):
         ["n", "lt", "-1"],
         ["name", "ge", "é"],
     ]
+
+
+@pytest.mark.parametrize(
+    "where, numbers, read",
+    [
+        ("_key in ('z/290', 'z/007', 'z/007', 'z/none', 'other')", [7, 290], 2),
+        ("_key = 'z/001' or _key in ('z/299', 'z/002')", [1, 2, 299], 3),
+        ("_key in ('z/001', 'z/299') and v > 1", [299], 2),
+        ("_key in ('z/001', 'z/299') and _key < 'z/1'", [1], 1),
+        ("_key in ('a', 'zz')", [], 0),
+        (f"_key in {tuple(f'z/{n:03}' for n in range(0, 300, 2))}", [*range(0, 300, 2)], 225),
+        ("_key >= 'z/05' and _key < 'z/06'", [*range(50, 60)], 10),
+        ("_key = 'z/001' or v = 5", [1, 5], 300),
+        ("_key not in ('z/000', 'z/001') and v < 3", [2], 300),
+    ],
+    ids=range(9),
+)
+def test_duckdb_reads_only_the_listed_keys(db, monkeypatch, where, numbers, read):
+    store(db, ((f"z/{number:03}", f'{{"v":{number}}}') for number in range(300)))
+    counts, page = [], node_source.NodeSource._page
+
+    def counted(source, body):
+        counts.append(db.count(start=decode(body, "start"), end=decode(body, "end")))
+        return page(source, body)
+
+    def decode(body, name):
+        return base64.urlsafe_b64decode(body[f"{name}_base64"] + "==")
+
+    monkeypatch.setattr(node_source.NodeSource, "_page", counted)
+    table = martlet.snapshot(db).table("z", {"v": "int64", "_key": "text"})
+    with duckdb.connect() as connection:
+        connection.register("z", table)
+        rows = connection.sql(f"select v from z where {where}").fetchall()
+    assert ([v for (v,) in rows], sum(counts)) == (numbers, read)
 
 
 @pytest.mark.parametrize("rounds", ROUNDS)

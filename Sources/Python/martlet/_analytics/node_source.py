@@ -37,7 +37,10 @@ class NodeSource:
         return [KeyRange(decode(part, "start"), decode(part, "end")) for part in parts]
 
     def batches(self, query: Query) -> Iterator[pa.RecordBatch]:
-        body = _body(query)
+        for part in query.parts():
+            yield from self._read(_body(part))
+
+    def _read(self, body: Json) -> Iterator[pa.RecordBatch]:
         page = self._page(body)
         # The node reads the next page while the engine works on this one.
         ahead = ThreadPoolExecutor(1, "martlet page")

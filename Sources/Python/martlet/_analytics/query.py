@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final, Protocol
@@ -21,6 +22,8 @@ VERSION: Final = "_version"
 CONDITIONS_MAX: Final = 64
 CONSTANTS_MAX: Final = 10_000
 CONSTANT_BYTES_MAX: Final = 1 << 20
+#: The most queries into which a list of keys is divided.
+PARTS_MAX: Final = 100
 
 _ARROW_TYPES: Final = {
     "int64": pa.int64(),
@@ -68,8 +71,7 @@ class Query:
         for condition in conditions:
             if condition.column.name != KEY or len(condition.constants) != 1:
                 continue
-            (value,) = condition.values()
-            key, op = value.encode() if isinstance(value, str) else value, condition.op
+            (key,), op = _keys(condition), condition.op
             if len(key) >= KEY_BYTES_MAX:
                 continue
             if op in ("eq", "in", "gt", "ge", "prefix"):
@@ -81,6 +83,25 @@ class Query:
         keys = KeyRange(start, max(start, end))
         return dataclasses.replace(self, keys=keys, where=self.where + conditions)
 
+    def parts(self) -> list[Query]:
+        """Returns queries with the same rows in the same order. A node reads its whole range, so
+        each key of a list gets its own query, or each group of neighbours of a long list."""
+        lists = (each for each in self.where if (each.column.name, each.op) == (KEY, "in"))
+        if (listed := next(lists, None)) is None:
+            return [self]
+        texts = dict(zip(_keys(listed), listed.constants, strict=True))
+        keys = sorted(key for key in texts if key in self.keys and len(key) <= KEY_BYTES_MAX)
+        others = tuple(each for each in self.where if each is not listed)
+        size = max(1, math.ceil(len(keys) / PARTS_MAX))
+        return [
+            dataclasses.replace(
+                self,
+                keys=KeyRange(group[0]).through(group[-1], reverse=False),
+                where=(Condition(listed.column, "in", tuple(texts[key] for key in group)), *others),
+            )
+            for group in (keys[first : first + size] for first in range(0, len(keys), size))
+        ]
+
 
 class Source(Protocol):
     """Evaluates queries. It can be pickled, and used by several threads."""
@@ -90,6 +111,10 @@ class Source(Protocol):
 
     def batches(self, query: Query) -> Iterator[pa.RecordBatch]:
         """Yields the rows in the order of their keys, in batches of bounded size."""
+
+
+def _keys(condition: Condition) -> list[bytes]:
+    return [value.encode() if isinstance(value, str) else value for value in condition.values()]
 
 
 def arrow_type(column: Column) -> pa.DataType:

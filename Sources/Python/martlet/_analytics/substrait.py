@@ -37,7 +37,9 @@ _OPS: Final = {
 # The numbers of the fields in Substrait's messages.
 _EXTENSIONS, _REFERRED_EXPRESSION, _EXPRESSION = 2, 3, 1
 _FUNCTION_EXTENSION, _ANCHOR, _NAME = 3, 2, 3
-_LITERAL, _SELECTION, _CALL = 1, 2, 3
+_LITERAL, _SELECTION, _CALL, _IF_THEN, _ONE_OF = 1, 2, 3, 6, 8
+_CLAUSES, _ELSE, _THEN, _NULL = 1, 2, 2, 29
+_SUBJECT, _OPTIONS = 1, 2
 _FUNCTION, _ARGUMENTS, _VALUE = 1, 4, 3
 _DIRECT_REFERENCE, _STRUCT_FIELD, _FIELD, _CHILD = 1, 2, 1, 2
 _BOOLEAN, _I64, _STRING, _BINARY, _DATE, _DECIMAL = 1, 7, 12, 13, 16, 24
@@ -94,18 +96,55 @@ def conditions_of(expression: pc.Expression, query: Query) -> tuple[Condition, .
     conditions = []
     pending = [root.at(_REFERRED_EXPRESSION, _EXPRESSION)]
     while pending:
-        part = pending.pop()
-        if _CALL not in part.fields:
-            continue
-        name = names.get(part.at(_CALL).number(_FUNCTION))
-        arguments = [argument.at(_VALUE) for argument in part.at(_CALL).all(_ARGUMENTS)]
+        part = _unguarded(pending.pop())
+        name, arguments = _call(part, names)
         if name == "and":
             pending += reversed(arguments)
         elif name in _OPS and (column := _column(arguments[0], query)):
             constants = [_constant(argument.at(_LITERAL), column) for argument in arguments[1:]]
             if None not in constants:
                 conditions.append(Condition.of(column, _OPS[name], *constants))
+        elif listed := _list(part, names, query):
+            conditions.append(listed)
     return tuple(conditions)
+
+
+def _call(part: _Message, names: dict[int, str]) -> tuple[str | None, list[_Message]]:
+    if _CALL not in part.fields:
+        return None, []
+    call = part.at(_CALL)
+    return names.get(call.number(_FUNCTION)), [each.at(_VALUE) for each in call.all(_ARGUMENTS)]
+
+
+def _unguarded(part: _Message) -> _Message:
+    """DuckDB writes IN as "if a then b else NULL", which is true only where b is."""
+    choice = part.at(_IF_THEN)
+    clauses = choice.all(_CLAUSES)
+    is_guard = len(clauses) == 1 and _NULL in choice.at(_ELSE, _LITERAL).fields
+    return clauses[0].at(_THEN) if is_guard else part
+
+
+def _list(expression: _Message, names: dict[int, str], query: Query) -> Condition | None:
+    """Understands IN, and alternatives that all compare one column with constants."""
+    columns: set[Column | None] = set()
+    literals: list[_Message] = []
+    pending = [expression]
+    while pending:
+        part = _unguarded(pending.pop())
+        name, arguments = _call(part, names)
+        if name == "or":
+            pending += reversed(arguments)
+            continue
+        if _ONE_OF in part.fields:
+            arguments = [part.at(_ONE_OF, _SUBJECT), *part.at(_ONE_OF).all(_OPTIONS)]
+        elif name != "equal":
+            return None
+        columns.add(_column(arguments[0], query))
+        literals += [argument.at(_LITERAL) for argument in arguments[1:]]
+    if len(columns) != 1 or not literals or (column := columns.pop()) is None:
+        return None
+    constants = [_constant(literal, column) for literal in literals]
+    return None if None in constants else Condition.of(column, "in", constants)
 
 
 def _depth(expression: pc.Expression) -> int:
