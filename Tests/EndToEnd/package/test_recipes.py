@@ -5,10 +5,12 @@ import fcntl
 import re
 import signal
 import subprocess
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import martlet
 import pytest
-from harness import WAIT_SECONDS, environment, patience, refusing_address, until
+from harness import WAIT_SECONDS, environment, free_port, patience, refusing_address, send, until
 from harness.pages import blocks
 
 
@@ -18,7 +20,7 @@ class Recipes:
         self.url = url
         self.started = []
         programs = blocks("recipes.md", "python", "sh")
-        assert len(programs) == 5
+        assert len(programs) == 7
         for program in programs:
             (folder / program.split()[1]).write_text(program)
 
@@ -71,7 +73,7 @@ def state(db):
 def test_the_page_shows_what_happens(recipes):
     text = "".join(blocks("recipes.md", "console")).replace("http://127.0.0.1:7171", recipes.url)
     steps = re.findall(r"(?m)^\$ (.*)\n((?:[^$].*\n)*)", text)
-    assert len(steps) == 10
+    assert len(steps) == 11
     variables = ""
     for command, expected in steps:
         if re.fullmatch(r"\w+=\S*", command):
@@ -149,6 +151,81 @@ def test_a_failed_leader_is_replaced(recipes):
     assert first.text() == "leader\n"
     first.kill()
     until(lambda: second.text() == "follower\nleader\n", "the second one leads")
+
+
+def test_the_shell_scripts_use_the_next_address(db, recipes, proxy):
+    with refusing_address() as refusing:
+        recipes.url = f"{refusing}, {proxy.url},{db.url}"
+        proxy.steps = ["lose"]
+        assert recipes.run("sh", "allowed.sh", "ada") == (0, "")
+        assert state(db) == {"recent/ada": "1", "requests/ada": "1"}
+        recipes.change("leader.sh", "sleep 2", "sleep 0.2")
+        recipes.change("leader.sh", "--max-time 2", f"--max-time {WAIT_SECONDS}")
+        recipes.change("leader.sh", ":10}", ":1000}")
+        candidate = recipes.start("sh", "leader.sh")
+        until(lambda: candidate.text() == "follower\nleader\n", "it leads")
+    proxy.is_write, proxy.steps = lambda _: True, [(503, b"")]
+    until(lambda: not proxy.steps, "a renewal fails")
+    for _ in range(2):
+        before = db.get("leader")
+        until(lambda before=before: db.get("leader") != before, "another node renews the key")
+    assert candidate.text() == "follower\nleader\n"
+
+
+@pytest.mark.parametrize(
+    "command, failed", [("", 0), ("typo", 0), ("sh -c typo", 0), ("python3 typo.py", 2)]
+)
+def test_a_worker_with_a_wrong_command_stops(db, recipes, command, failed):
+    db.txn(then=[martlet.Put(f"job/{number}", "photo") for number in range(9)])
+    assert recipes.run("python3", "worker.py", *command.split())[0] == 1
+    assert (db.count("job/"), db.count("failed/"), db.count()) == (9 - failed, failed, 9)
+
+
+def test_the_queue_counts_each_job_once_while_a_node_is_killed(cluster, recipes):
+    recipes.url = ",".join(node.url for node in cluster)
+    recipes.change("pipeline.py", "AsyncClient()", f"AsyncClient(timeout={WAIT_SECONDS})")
+    cluster.split("r", "kv")
+    db = martlet.Client(recipes.url, timeout=WAIT_SECONDS)
+    with db.watch("square/") as results:
+        pipeline = recipes.start("python3", "pipeline.py")
+        assert results.poll(WAIT_SECONDS)
+    cluster[0].kill()
+    assert (pipeline.wait(WAIT_SECONDS), pipeline.text()) == (0, "100 22100\n")
+
+
+def test_the_web_service(db, node, recipes):
+    url = f"http://127.0.0.1:{(port := free_port())}"
+    words = ["uvicorn", "shop:app", "--timeout-graceful-shutdown", "5", "--port", str(port)]
+    recipes.start("python3", "-m", *words)
+
+    def call(method, path, **headers):
+        response = send(url, method, path, None, headers)
+        return response.status, response.json()
+
+    def serves():
+        try:
+            return call("GET", "/carts") == (200, {"carts": {}, "cursor": None})
+        except ConnectionError:
+            return False
+
+    until(serves, "the service listens")
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with direct.open(f"{url}/events", timeout=WAIT_SECONDS) as events:
+        assert call("PUT", "/carts/ada", **{"Idempotency-Key": f"first-{port}"}) == (200, [])
+        assert events.readline() == b'["ada"]\n'
+    until(lambda: node.metric("martlet_watches_open") == 0, "the watch ends with its caller")
+    with ThreadPoolExecutor(4) as pool:
+        added = pool.map(lambda item: call("POST", f"/carts/ada?item={item}")[0], "abcdefgh")
+        assert list(added) == [200] * 8
+    assert call("PUT", "/carts/ada", **{"Idempotency-Key": f"first-{port}"})[0] == 200
+    assert sorted(db.get("cart/ada").json()) == list("abcdefgh") and db.get("cart/ada").expires_at
+    assert call("POST", "/carts/bob?item=a")[0] == 404
+    db.txn(then=[martlet.Put(f"{kind}/{n}", []) for n in range(25) for kind in ("cart", "secret")])
+    first = call("GET", "/carts")[1]
+    second = call("GET", f"/carts?cursor={first['cursor']}")[1]
+    assert (len(first["carts"] | second["carts"]), second["cursor"]) == (26, None)
+    for cursor in ("wrong", db.page("secret/", limit=1).cursor):
+        assert call("GET", f"/carts?cursor={cursor}")[0] == 400
 
 
 def test_each_job_is_done_once_by_one_of_many_workers(db, recipes):
