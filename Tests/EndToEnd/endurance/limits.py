@@ -3,7 +3,7 @@
 Whatever the request, no node ends, no election happens, /livez answers, and the response is a
 success or a problem that says what is wrong. After each case a transaction across regions commits,
 and in the end no lock is left. The seed chooses the order of the cases, their variants and the node
-of each request. A machine that starves a node for a whole election timeout fails it too.
+of each request. Other load on the machine can cause elections, so a strict run needs it alone.
 """
 
 import argparse
@@ -24,7 +24,8 @@ LIVEZ_SECONDS = patience(5)
 class Trial:
     """Sends the requests of the cases, and checks what holds for every response."""
 
-    def __init__(self, nodes, seed):
+    def __init__(self, nodes, seed, is_strict):
+        self.is_strict = is_strict
         self.nodes = nodes
         self.seed = seed
         self.random = Random(seed)
@@ -53,8 +54,14 @@ class Trial:
         what = f"{method} {path[:100]} {str(body)[:300] if body else ''} to {node}"
         self.request_count += 1
         with node.connect() as client:
-            try:
+
+            def attempt():
                 response = client.send(method, path, body, headers)
+                may_repeat = response.status == 503 and response.json()["retry"] == "same_request"
+                return None if may_repeat and not self.is_strict else response
+
+            try:
+                response = until(attempt, what)
             except (OSError, http.client.HTTPException) as error:
                 raise Failure(f"{what} got no response: {error!r}") from error
         problems = []
@@ -124,10 +131,10 @@ class Elections:
         )
 
 
-def watch_liveness(node, stop):
+def watch_liveness(node, stop, seconds):
     while not stop.wait(0.1):
         # New connections reach all event loops.
-        with node.connect(timeout=LIVEZ_SECONDS) as client:
+        with node.connect(timeout=seconds) as client:
             try:
                 response = client.send("GET", "/livez")
             except (OSError, http.client.HTTPException) as error:
@@ -151,29 +158,33 @@ def run_cases(trial, cases, watchers):
         for watcher in watchers:
             if watcher.done():
                 watcher.result()
-        elections.require_none()
+        if trial.is_strict:
+            elections.require_none()
     until(lambda: not trial.expect(None, "GET", "/v1/locks").json()["locks"], "the last lock")
-    elections.require_none()
+    if trial.is_strict:
+        elections.require_none()
 
 
-def run(seed, names):
+def run(seed, names, is_strict=True):
+    """Unless it is strict, a run allows elections and waits for their end."""
     cases = [case for case in limit_cases.CASES if not names or case.__name__ in names]
     Random(seed).shuffle(cases)
     options = ["--cores", str(1 + seed % 2), "--cache-size", "256MiB"]
     with Cluster(3, options=options) as cluster:
         cluster.divide(limit_cases.SPLITS, limit_cases.SPLITS)
         nodes = cluster.nodes
-        trial, stop = Trial(nodes, seed), threading.Event()
+        trial, stop = Trial(nodes, seed, is_strict), threading.Event()
         limit_cases.load_fixture(nodes[0], trial.limits)
+        seconds = LIVEZ_SECONDS if is_strict else WAIT_SECONDS
         with ThreadPoolExecutor(len(nodes)) as pool:
-            watchers = [pool.submit(watch_liveness, node, stop) for node in nodes]
+            watchers = [pool.submit(watch_liveness, node, stop, seconds) for node in nodes]
             try:
                 run_cases(trial, cases, watchers)
             finally:
                 stop.set()
         for watcher in watchers:
             watcher.result()
-    print(f"  {trial.request_count} requests, no node ended, no election")
+    print(f"  {trial.request_count} requests, no node ended{', no election' * is_strict}")
 
 
 def main():
