@@ -10,7 +10,7 @@ TOOL_STAGES := test-python test-postgres test-clients test-page
 STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
 
-.PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges \
+.PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges test-stalls \
     $(SERVICE_STAGES) $(TOOL_STAGES) lint tidy fix openapi
 
 test: setup-test ## test the service, and list the failures at the end
@@ -21,7 +21,7 @@ test-all: setup-tools ## the same, and the generated clients, the page, Python, 
 
 ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
 	@$(STAGES) --first build-tests lint test-pure '$(TOOL_STAGES) $(SERVICE_STAGES)' \
-	    test-exchanges sim-fixed
+	    test-exchanges test-stalls sim-fixed
 
 # Set-up
 
@@ -96,6 +96,10 @@ test-contract test-endurance test-watch test-access test-backup test-released: t
     setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,$*,not long and not tools)
 
+# No request around a limit may cause an election. That needs a machine that does nothing else.
+test-stalls: setup-test $(BUILT_PROGRAM)
+	$(call pytest,.venv,endurance,long)
+
 test-placement: setup-test $(BUILT_PROGRAM)
 	$(call pytest,.venv,scaling,not long)
 
@@ -112,7 +116,7 @@ test-python: setup-tools $(BUILT_PROGRAM) ## test the Python package, the recipe
 	$(call pytest,$(PYTHON_VENV),package,not long)
 
 test-postgres: setup-tools $(BUILT_PROGRAM) postgres ## test the PostgreSQL extension
-	$(IN_SANDBOX) $(call pytest,.venv,postgres,not long) --ignore $(SUITES)/postgres/engines
+	$(IN_SANDBOX) $(call pytest,.venv,postgres,not long)
 
 # Style
 

@@ -6,8 +6,8 @@ import ProcessSupport
 import Testing
 
 @Suite(.serialized) struct PlaygroundTests {
-    /// Below the ports of `ThreeNodes`, which must stay free while one of its nodes is down.
-    private static let ports = 10_000..<19_000
+    /// Below the ports of all other tests, which must stay free while one of their nodes is down.
+    private static let ports = 8_200..<9_000
 
     /// A running playground and the addresses of its nodes.
     private struct Playground {

@@ -327,9 +327,7 @@ def before_call(context, case, kwargs):
             case.body = case.body | {"address": "http://127.0.0.1:9"}
 
 
-# The stores that have joined. None of them ever starts.
-joined = []
-AWAITING_MOVES = ("/v1/regions/merge", "/v1/regions/{region_id}/move")
+joined = []  # None of these stores ever starts.
 
 
 @schemathesis.hook
@@ -375,10 +373,8 @@ def filter_failure(context, failure, case, response):
         return case.path not in ("/v1/version", "/v1/commit", "/v1/undo", "/v1/changes")
     if name == "RejectedPositiveData" and response.status_code in (400, 404, 413):
         return broken_rule(case) is None
-    if name == "ServerError" and response.status_code == 504 and case.path in AWAITING_MOVES:
-        # History: (1) a store joins and never starts, (2) a region begins to move to it, which is
-        # given up after about 30 seconds, (3) a merge or a move waits for that until its own 30
-        # seconds are over, and is `outcome_unknown`.
+    if name == "ServerError" and response.status_code == 504 and re.search("merge|move", case.path):
+        # It has waited for a move to a store that never starts, which is given up after 30 seconds.
         return not (joined and response.json()["code"] == "outcome_unknown")
     if name == "ServerError" and response.status_code == 504:
         # The request has asked for it, with a time that is too short.

@@ -113,7 +113,7 @@ import Testing
     /// Hash seeds differ from process to process, so an order that comes from a `Dictionary` shows
     /// here.
     @Test(arguments: ["1", "3"]) func twoProcessesHaveOneTrace(nodes: String) throws {
-        let found = Program.binary.deletingLastPathComponent().appending(path: "martlet-sim")
+        let found = Program.builtFolder.appending(path: "martlet-sim")
         try #require(
             FileManager.default.isExecutableFile(atPath: found.path),
             "martlet-sim is built beside the tests")
