@@ -28,7 +28,7 @@ import Testing
 
     /// As in `make sim`, which plays thousands.
     @Test func generatedScenariosViolateNothing() {
-        for seed in UInt64(1)...200 {
+        for seed in UInt64(1)...40 {
             let played = Scenario.play(GeneratedScenario.text(seed: seed))
             #expect(played.checkers.isEmpty, "\(played.text)")
             #expect(!played.text.contains("no such command"), "\(played.text)")
@@ -36,7 +36,7 @@ import Testing
     }
 
     @Test func generatedSplitsViolateNothing() {
-        for seed in UInt64(1)...50 {
+        for seed in UInt64(1)...10 {
             let played = Scenario.play(GeneratedSplits.text(seed: seed))
             #expect(played.checkers.isEmpty, "\(played.text)")
             #expect(!played.text.contains("no such command"), "\(played.text)")

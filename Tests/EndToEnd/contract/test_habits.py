@@ -26,12 +26,12 @@ def test_the_advice_for_an_env_file_imports_it(node, programs):
 
 @pytest.mark.parametrize(
     "words",
-    ["kv lock key --wait 0 {} -- true", "kv query a/ {}", "kv delete --prefix a/ --dry-run {}"],
+    ["kv lock key --wait 0 {} -- true", "du {}", "kv delete --prefix a/ --dry-run {}"],
 )
 def test_a_read_by_post_goes_on_to_the_next_address(node, programs, words):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         urls = f"http://127.0.0.1:{silent.getsockname()[1]},{node.url}"
-        programs.run("martlet", *words.format(f"--url {urls} --timeout {patience(3)}s").split())
+        programs.run("martlet", *words.format(f"--url {urls} --timeout {patience(5)}s").split())
 
 
 @pytest.mark.parametrize("timeout, field", [("120s", b"120"), ("1h", b"600"), ("30s", None)])

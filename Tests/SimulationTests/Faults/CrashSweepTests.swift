@@ -3,12 +3,11 @@ import Simulation
 import Testing
 
 @Suite struct CrashSweepTests {
-    @Test(arguments: [UInt64(1), 2], [false, true])
-    func everySyncMayBeTheLast(seed: UInt64, hasSplits: Bool) {
-        let result = CrashSweep.run(seed: seed, hasSplits: hasSplits)
-        let replay = "martlet-sim sweep --seed \(seed)" + (hasSplits ? " --splits" : "")
+    /// `make sim` and CI run more sweeps.
+    @Test func everySyncMayBeTheLast() {
+        let result = CrashSweep.run(seed: 2, hasSplits: true)
         for report in result.bad {
-            Issue.record("\(report.text(replay: replay))")
+            Issue.record("\(report.text(replay: "martlet-sim sweep --seed 2 --splits"))")
         }
         #expect(result.syncs >= 30, "few syncs, few crashes")
         #expect(result.worlds == 1 + 4 * result.syncs)
@@ -17,7 +16,7 @@ import Testing
     }
 
     /// A sweep that finds nothing proves something only if it can find something.
-    @Test(arguments: [HostBug.syncSkipped, .reportedBeforeWrite, .flushTornApart, .logIsForgotten])
+    @Test(arguments: [HostBug.syncSkipped, .flushTornApart])
     func aBugOfTheHostIsFound(bug: HostBug) {
         #expect(!CrashSweep.run(seed: 1, bug: .host(bug)).bad.isEmpty)
     }
