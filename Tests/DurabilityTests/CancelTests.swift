@@ -18,7 +18,7 @@ import Testing
         defer { node.kill() }
         let origin = Origin(scheme: .https, host: "127.0.0.1", port: Int(node.port))
         try await body(node) { version in
-            HTTPClient(
+            HTTPClient.patient(
                 origin,
                 options: ClientOptions(
                     version: version, trust: .authorities(path: pair.certificate)))

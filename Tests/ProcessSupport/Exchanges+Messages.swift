@@ -22,10 +22,18 @@ extension Exchanges {
 }
 
 extension HTTPClient {
+    /// A client whose timeouts follow MARTLET_PATIENCE.
+    package static func patient(
+        _ origin: Origin, options: ClientOptions = ClientOptions()
+    ) -> HTTPClient {
+        var options = options
+        options.connectTimeout = Patience.scaled(options.connectTimeout)
+        options.responseTimeout = Patience.scaled(options.responseTimeout)
+        return HTTPClient(origin, options: options)
+    }
+
     /// Sends it, and notes what is answered.
     package func ask(_ request: ClientRequest) async throws(ClientError) -> ClientResponse {
-        var request = request
-        request.timeout = request.timeout ?? Patience.scaled(.seconds(30))
         let response = try await send(request)
         func sent(_ name: String) -> String {
             request.headers.filter { $0.name.lowercased() == name }.map(\.value)

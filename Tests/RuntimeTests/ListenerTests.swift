@@ -62,7 +62,9 @@ import Testing
         try await waitUntil("a process to listen at \(address)") {
             // An error means that the port is not open yet.
             let request = ClientRequest("GET", "/v1/stores")
-            guard let answer = try? await HTTPClient(origin).send(request) else { return false }
+            guard let answer = try? await HTTPClient.patient(origin).send(request) else {
+                return false
+            }
             #expect(answer.status == 200)
             return true
         }
@@ -75,7 +77,8 @@ import Testing
         let node = try await RunningNodeTests.start(path, cores: 1, host: host)
         let port = try #require(node.addresses[0].port)
         let origin = Origin(scheme: .http, host: "127.0.0.1", port: port)
-        let stores = try await HTTPClient(origin).send(ClientRequest("GET", "/v1/stores")).text
+        let stores = try await HTTPClient.patient(origin).send(ClientRequest("GET", "/v1/stores"))
+            .text
         let address = host == "127.0.0.1" ? "http://127.0.0.1:\(port)" : ""
         #expect(stores.contains(#""address":"\#(address)""#), "\(stores)")
         try await node.drain()

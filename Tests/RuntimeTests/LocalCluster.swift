@@ -93,7 +93,7 @@ final class LocalCluster {
         let port = try #require(node.addresses[0].port)
         members[number] = Member(
             node: node, failpoints: failpoints,
-            client: HTTPClient(Origin(scheme: .http, host: "127.0.0.1", port: port)),
+            client: HTTPClient.patient(Origin(scheme: .http, host: "127.0.0.1", port: port)),
             url: "http://127.0.0.1:\(port)")
     }
 

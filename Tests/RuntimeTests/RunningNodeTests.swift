@@ -49,8 +49,8 @@ import Testing
         let node = try await Self.start(path, cores: 1)
         let port = try #require(node.addresses[0].port)
         let origin = Origin(scheme: .http, host: "127.0.0.1", port: port)
-        let client = HTTPClient(origin)
-        let other = HTTPClient(origin)
+        let client = HTTPClient.patient(origin)
+        let other = HTTPClient.patient(origin)
         let puts = (0..<64).map { #"{"op":"put","key":"k\#($0)","value":"v"}"# }
         let scans = Array(repeating: #"{"op":"scan","prefix":"k","limit":64}"#, count: 4_000)
         func post(_ operations: [String]) -> ClientRequest {
@@ -87,7 +87,7 @@ import Testing
     static func useNode(_ path: String, cores: Int, isNew: Bool) async throws {
         let node = try await Self.start(path, cores: cores)
         let port = try #require(node.addresses[0].port)
-        let client = HTTPClient(Origin(scheme: .http, host: "127.0.0.1", port: port))
+        let client = HTTPClient.patient(Origin(scheme: .http, host: "127.0.0.1", port: port))
         for index in 0..<20 {
             let target = "/v1/raw/kv/key-\(index)"
             if isNew {

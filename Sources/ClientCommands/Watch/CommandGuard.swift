@@ -17,7 +17,8 @@ package struct CommandGuard {
 
     /// The guard and its process group. The number is not reused, because it is never reaped.
     let group: pid_t
-    let command: pid_t
+    /// nil if the guard was killed before it could tell, as by a command that kills its group.
+    let command: pid_t?
     /// Becomes readable when the state of the command has changed.
     let link: Int32
 
@@ -37,9 +38,8 @@ package struct CommandGuard {
             ).start()
         }
         // The first answer is the command's process, or the negative error of its start.
-        let answer = Self.receive(Int32.self, on: link) ?? -ECHILD
-        guard answer > 0 else { throw SystemError(number: -answer) }
-        command = answer
+        command = Self.receive(Int32.self, on: link)
+        if let command, command < 0 { throw SystemError(number: -command) }
     }
 
     /// If the message is lost, the guard keeps an earlier deadline, which is safe.
@@ -49,8 +49,8 @@ package struct CommandGuard {
     func nextState() -> ChildProcess.State {
         if let status = Self.receive(Int32.self, on: link) { return ChildProcess.State(status) }
         // The guard itself has been killed, so orphans are found only by their groups.
-        Descendants.kill(below: command)
-        for target in [-group, -command, command] { Glibc.kill(target, SIGKILL) }
+        if let command { Descendants.kill(below: command) }
+        for target in [-group] + (command.map { [-$0, $0] } ?? []) { Glibc.kill(target, SIGKILL) }
         return .killed(signal: SIGKILL)
     }
 

@@ -97,7 +97,7 @@ struct GuardedCommand {
 
     /// Signals the group, and the command if it has left the group, as `timeout` does.
     private func send(_ signal: Int32) {
-        let (group, command) = (commandGuard.group, commandGuard.command)
+        let (group, command) = (commandGuard.group, commandGuard.command ?? commandGuard.group)
         let own = getpgid(command)
         for target in [-group] + (own == group ? [] : [own == command ? -command : command]) {
             kill(target, signal)

@@ -173,7 +173,7 @@ import Testing
             address: "http://127.0.0.1:9", wall: WallTime(milliseconds: milliseconds),
             lane: .urgent, level: .current)
         hello.version = version
-        let client = HTTPClient(
+        let client = HTTPClient.patient(
             try Origin.parse(nodes.url(1)).origin, options: ClientOptions(version: .http2))
         // The exchange is not recorded, because openapi.yaml describes client requests only.
         return try await client.send(
@@ -204,7 +204,7 @@ import Testing
             #expect(try await nodes.send(admin, at: 1).status == 201)
             let file = nodes.folder.appending(path: "n1/PEER_SECRET")
             let secret = String(try String(contentsOf: file, encoding: .utf8).dropLast())
-            let client = HTTPClient(
+            let client = HTTPClient.patient(
                 try Origin.parse(nodes.url(1)).origin, options: ClientOptions(version: .http2))
             func greet(_ id: Substring, _ secret: String) async throws -> ClientResponse {
                 var hello = PeerHello(

@@ -23,7 +23,7 @@ import Testing
         }
 
         func send(_ request: ClientRequest, at node: Int) async throws -> ClientResponse {
-            try await HTTPClient(try Origin.parse(urls[node]).origin).ask(request)
+            try await HTTPClient.patient(try Origin.parse(urls[node]).origin).ask(request)
         }
 
         func stop() throws {

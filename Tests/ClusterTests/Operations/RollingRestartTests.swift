@@ -22,7 +22,7 @@ private final class PatientClient: Sendable {
     private static let triesMax = 400
 
     init(_ urls: [String]) throws {
-        nodes = try urls.map { HTTPClient(try Origin.parse($0).origin) }
+        nodes = try urls.map { HTTPClient.patient(try Origin.parse($0).origin) }
     }
 
     var done: Int { state.withLock { $0.done } }

@@ -30,7 +30,7 @@ final class RecordedClients: Sendable {
         var options = ClientOptions()
         options.connectTimeout = Self.timeout
         options.responseTimeout = Self.timeout
-        clients = try urls.map { HTTPClient(try Origin.parse($0).origin, options: options) }
+        clients = try urls.map { HTTPClient.patient(try Origin.parse($0).origin, options: options) }
     }
 
     /// Runs `count` clients until `body` returns.

@@ -91,9 +91,9 @@ final class ThreeNodes {
     func client(_ node: Int) -> HTTPClient {
         let port = ports[node] ?? 0
         guard let authority else {
-            return HTTPClient(Origin(scheme: .http, host: host(node), port: port))
+            return HTTPClient.patient(Origin(scheme: .http, host: host(node), port: port))
         }
-        return HTTPClient(
+        return HTTPClient.patient(
             Origin(scheme: .https, host: "127.0.0.1", port: port),
             options: ClientOptions(trust: .authorities(path: authority.path("trust.crt"))))
     }

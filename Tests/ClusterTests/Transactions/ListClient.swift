@@ -5,6 +5,7 @@
 import Base
 import Foundation
 import HTTP
+import ProcessSupport
 import Synchronization
 import Testing
 
@@ -55,7 +56,9 @@ struct ListClient {
         var options = ClientOptions()
         options.connectTimeout = Self.timeout
         options.responseTimeout = Self.timeout
-        connections = try urls.map { HTTPClient(try Origin.parse($0).origin, options: options) }
+        connections = try urls.map {
+            HTTPClient.patient(try Origin.parse($0).origin, options: options)
+        }
         generator = SeededGenerator(seed: .random(in: 0 ... .max))
         node = number % urls.count
         self.number = number

@@ -50,7 +50,7 @@ final class Tellers: Sendable {
         var options = ClientOptions()
         options.connectTimeout = Self.timeout
         options.responseTimeout = Self.timeout
-        clients = try urls.map { HTTPClient(try Origin.parse($0).origin, options: options) }
+        clients = try urls.map { HTTPClient.patient(try Origin.parse($0).origin, options: options) }
     }
 
     var mistakes: [String] { state.withLock { $0.mistakes } }

@@ -22,7 +22,7 @@ PASSWORD = "hunter2/x,y@z"
         "serve --listen 127.0.0.1:{port} --join http://{address} --token-file {secret}",
         "config show --token-file {secret} --join http://{address}",
         "config show --json --token-file {secret} --join http://{address}",
-        "doctor --data-dir d --join http://admin:{secret}@{address}",
+        "doctor --data-dir {secret}",
     ],
 )
 def test_no_message_repeats_a_secret(admin, programs, line):

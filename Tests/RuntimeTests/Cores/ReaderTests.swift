@@ -28,7 +28,8 @@ import Testing
         async let answers = withThrowingTaskGroup(of: Int.self) { group in
             for _ in 0..<count {
                 group.addTask {
-                    let client = HTTPClient(Origin(scheme: .http, host: "127.0.0.1", port: port))
+                    let client = HTTPClient.patient(
+                        Origin(scheme: .http, host: "127.0.0.1", port: port))
                     return try await client.send(ClientRequest("GET", "/v1/raw/scan")).status
                 }
             }

@@ -31,7 +31,7 @@ import Testing
         ) { _ in }
         let node = try await RunningNodeTests.start(path, cores: 1, failpoints: registry)
         let port = try #require(node.addresses[0].port)
-        let client = HTTPClient(Origin(scheme: .http, host: "127.0.0.1", port: port))
+        let client = HTTPClient.patient(Origin(scheme: .http, host: "127.0.0.1", port: port))
         async let first = client.send(transaction(writing: "a"))
         async let second = client.send(transaction(writing: "b"))
         async let invalid = client.send(transaction(writing: ""))

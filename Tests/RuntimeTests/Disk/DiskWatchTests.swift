@@ -31,7 +31,7 @@ import Testing
     ) async throws {
         let node = try await RunningNodeTests.start(path, cores: 1, failpoints: registry)
         let port = try #require(node.addresses[0].port)
-        let client = HTTPClient(Origin(scheme: .http, host: "127.0.0.1", port: port))
+        let client = HTTPClient.patient(Origin(scheme: .http, host: "127.0.0.1", port: port))
         let value = Bytes(repeating: 7, count: Limits.valueBytes)
         for _ in 0...Limits.logBytesUnflushed / value.count {
             let put = ClientRequest("PUT", "/v1/raw/kv/k", body: value)
