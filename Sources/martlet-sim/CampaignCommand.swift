@@ -42,21 +42,22 @@ struct CampaignCommand: ParsableCommand {
         var running: [pid_t: (turn: Campaign.Turn, child: ChildProcess)] = [:]
         let start = ContinuousClock.now
         try ChildProcess.limitProcessorTime(seconds: Self.processorSecondsMax)
-        repeat {
+        while true {
             flushStandardOutput()
             while running.count < jobs.count, let turn = campaign.next(after: .now - start) {
                 let child = try ChildProcess(turn.arguments.split(separator: " ").map(String.init))
                 running[child.pid] = (turn, child)
             }
             guard !running.isEmpty else { break }
+            let before = ProcessorTime.ofChildren
             let (pid, status) = try ChildProcess.waitForAny()
             guard let (turn, child) = running.removeValue(forKey: pid) else { continue }
-            campaign.finish(turn, after: .now - child.start, isGood: status == 0)
+            campaign.finish(turn, after: ProcessorTime.ofChildren - before, isGood: status == 0)
             guard status != 0 else { continue }
             let cause = status == nil ? " (a broken invariant, or no end)" : ""
             print("BAD martlet-sim \(turn.arguments)\(cause)")
             for line in child.output.split(separator: "\n").prefix(Self.reportLines) { print(line) }
-        } while true
+        }
         for line in campaign.summary { print(line) }
         if !campaign.bad.isEmpty { throw ExitCode(1) }
     }

@@ -9,7 +9,6 @@ final class ChildProcess {
         var description: String { "no child process: \(String(cString: strerror(code)))" }
     }
 
-    let start = ContinuousClock.now
     private(set) var pid: pid_t = 0
     private let file: UnsafeMutablePointer<FILE>
 
