@@ -35,7 +35,7 @@ import Testing
             host.asksByEnvelope = asksByEnvelope
             let answer = host.run(method, target, nil, fields)
             answers.append(try #require(answer))
-            let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
+            let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
             #expect(isIdle)
         }
         #expect(answers[0] == answers[1])
@@ -46,7 +46,7 @@ import Testing
     ) -> [Effect] {
         var effects: [Effect] = []
         let now = host.now
-        host.units.serve(
+        host.core.units.serve(
             Request(method: .get, target: Bytes(target.utf8)),
             ExchangeID(slot: 1, generation: 1, stream: 1), at: now, clock: { now.instant }
         ) { effects.append($0) }
@@ -61,7 +61,7 @@ import Testing
             return
         }
         #expect(response.status == 200 && response.text == "value of a")
-        let isIdle = host.units.gateway.isIdle
+        let isIdle = host.core.units.gateway.isIdle
         #expect(isIdle)
     }
 

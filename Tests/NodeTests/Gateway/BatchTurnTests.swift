@@ -32,7 +32,7 @@ import Testing
     }
 
     static func readsDone(_ host: borrowing NodeHost) -> Int {
-        Int(host.units.shard.counters[.get, .ok])
+        Int(host.core.units.shard.counters[.get, .ok])
     }
 
     @Test(arguments: [get, #"{"op":"scan","prefix":"k","limit":9}"#, #"{"op":"get","key":"no"}"#])
@@ -43,7 +43,7 @@ import Testing
         var turns = 0
         var before = 0
         while host.responses[exchange] == nil, turns < 2_000 {
-            let counters = host.units.shard.counters
+            let counters = host.core.units.shard.counters
             let done =
                 counters[.get, .ok] + counters[.get, .missing] + counters[.scan, .ok]
             #expect(Int(done) - before <= Limits.batchWeightPerTurn)
@@ -54,7 +54,7 @@ import Testing
         }
         #expect(host.responses[exchange]?.first?.status == 200)
         #expect(turns >= 2_000 / Limits.batchWeightPerTurn)
-        let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
+        let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
         #expect(isIdle)
     }
 
@@ -74,7 +74,7 @@ import Testing
             let other = host.send(.get, "/v1/raw/kv/k")
             #expect(host.responses[other]?.first?.status == 200)
             #expect(host.responses[batch] == nil)
-            let due = host.units.gateway.nextDeadline
+            let due = host.core.units.gateway.nextDeadline
             #expect(due.map { $0 <= host.now.instant } == true, "it wants its next turn at once")
             host.endTurn()
         }
@@ -113,8 +113,8 @@ import Testing
         host.settle()
         #expect(Self.readsDone(host) == done, "nothing is read for it any more")
         #expect(host.responses[batch]?.count == 1)
-        let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
-        #expect(isIdle && host.units.gateway.nextDeadline == nil)
+        let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
+        #expect(isIdle && host.core.units.gateway.nextDeadline == nil)
     }
 
     @Test func aClientThatLeavesEndsItsBatchBetweenRuns() {
@@ -127,8 +127,8 @@ import Testing
         host.settle()
         #expect(Self.readsDone(host) == done && host.responses[batch] == nil)
         #expect(host.released == [batch])
-        let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
-        #expect(isIdle && host.units.gateway.nextDeadline == nil)
+        let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
+        #expect(isIdle && host.core.units.gateway.nextDeadline == nil)
     }
 }
 

@@ -9,7 +9,7 @@ import Storage
 import Testing
 
 /// A gateway and a model of the regions, which answers the newest request first.
-private struct ModelRegions: ~Copyable {
+private struct ModelRegions {
     var host = LoneGateway()
     var truth = RegionMap()
     let engine = MemoryEngine()

@@ -29,7 +29,7 @@ import Testing
         #expect(try !answer(&host, .delete, path).text.contains("actions"))
         _ = try answer(&host, .put, path, #"{"actions":"panic"}"#)
         #expect(try !answer(&host, .delete, "/v1/debug/failpoints").text.contains("actions"))
-        let isIdle = host.units.gateway.isIdle
+        let isIdle = host.core.units.gateway.isIdle
         #expect(isIdle)
     }
 
@@ -61,7 +61,7 @@ import Testing
         let response = try #require(host.responses[exchange]?.first)
         #expect(response.status == 429 && response.requestID?.isEmpty == false)
         var scrape = Scrape()
-        host.units.gateway.measure(into: &scrape)
+        host.core.units.gateway.measure(into: &scrape)
         let text = String(decoding: scrape.exposition(.prometheus), as: UTF8.self)
         #expect(text.contains(#"martlet_errors_total{code="overloaded"} 1"#))
         let labels = #"{route="/v1/raw/kv/{key}",method="PUT",code="429"}"#

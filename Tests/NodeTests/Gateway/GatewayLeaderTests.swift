@@ -8,7 +8,7 @@ import Raw
 import Replication
 import Testing
 
-struct LoneGateway: ~Copyable {
+struct LoneGateway {
     private static let shard = UnitAddress(core: 0, unit: .shard)
 
     var gateway: Gateway

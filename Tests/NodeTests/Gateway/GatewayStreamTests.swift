@@ -7,7 +7,7 @@ import Testing
 import Transactions
 
 /// A gateway whose first request is a streamed scan.
-private struct Scanning: ~Copyable {
+private struct Scanning {
     static let client = ExchangeID(slot: 0, generation: 0, stream: 1)
     var host = LoneGateway()
 

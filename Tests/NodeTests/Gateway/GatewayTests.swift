@@ -78,7 +78,7 @@ import Testing
         host.handle(.shard, .turnEnded)
         let behind = host.send(
             .put, "/v1/raw/kv/k", "2", [.requestTimeout: "0.5", .ifMatch: "*"])
-        #expect(host.units.gateway.nextDeadline == host.now.instant + .milliseconds(500))
+        #expect(host.core.units.gateway.nextDeadline == host.now.instant + .milliseconds(500))
         host.now.instant = host.now.instant + .milliseconds(500)
         host.handle(.gateway, .deadlineReached)
         #expect(host.responses[atDisk]?.first?.problem == .outcomeUnknown)
@@ -119,7 +119,7 @@ import Testing
         host.settle()
         #expect(host.responses.isEmpty)
         #expect(host.released.count == 2 && Set(host.released) == [gone, goneToo])
-        let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
+        let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
         #expect(isIdle)
         #expect(host.run(.get, "/v1/raw/kv/k")?.status == 200, "what was at the disk stays")
     }
@@ -135,23 +135,23 @@ import Testing
         #expect(host.responses[first]?.first?.status == 200)
         #expect(host.responses.count == 1)
         #expect(Set(host.released) == Set(gone) && host.released.count == gone.count)
-        let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
+        let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
         #expect(isIdle)
         #expect(host.run(.get, "/v1/raw/kv/k")?.text == "0")
     }
 
     @Test func aScrapeWhoseClientLeavesIsReleased() {
-        var host = NodeHost()
+        let host = NodeHost()
         let exchange = ExchangeID(slot: 0, generation: 0, stream: 1)
         let request = Request(
             method: .get, target: Bytes("/metrics".utf8), headers: RequestHeaders(), body: nil)
         var released: [ExchangeID] = []
-        host.units.step(.request(exchange, request), of: .gateway, at: host.now) { _ in }
-        host.units.step(.cancelled(exchange), of: .gateway, at: host.now) {
+        host.core.units.step(.request(exchange, request), of: .gateway, at: host.now) { _ in }
+        host.core.units.step(.cancelled(exchange), of: .gateway, at: host.now) {
             if case .released(let exchange) = $0 { released.append(exchange) }
         }
         #expect(released == [exchange])
-        let isIdle = host.units.gateway.isIdle
+        let isIdle = host.core.units.gateway.isIdle
         #expect(isIdle)
     }
 

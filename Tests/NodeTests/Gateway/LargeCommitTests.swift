@@ -38,7 +38,7 @@ import Transactions
         let exchanges = ["a", "b", "c"].map { send($0, to: &host) }
         host.handle(.gateway, .cancelled(exchanges[leaving]))
         host.settle()
-        let (released, isIdle) = (host.released, host.units.gateway.isIdle)
+        let (released, isIdle) = (host.released, host.core.units.gateway.isIdle)
         #expect(released == [exchanges[leaving]] && isIdle)
         let statuses = ["a", "b", "c"].map { host.run(.get, "/v1/kv/\($0)3")?.status }
         #expect(statuses == (0..<3).map { $0 == leaving ? 404 : 200 })

@@ -13,12 +13,20 @@ import Telemetry
 import Transactions
 
 struct NodeHost: ~Copyable {
+    /// Keeps the units out of the host's own fields. The compiler would check the ownership of
+    /// each of their thousands of fields in every test, which takes minutes.
+    final class Core {
+        var units: Units
+
+        init(_ units: consuming Units) { self.units = units }
+    }
+
     static let gatewayAddress = UnitAddress(core: 0, unit: .gateway)
     static let shardAddress = UnitAddress(core: 0, unit: .shard)
 
     var store: TestStore
     var engine: MemoryEngine { store.engine }
-    var units: Units
+    let core: Core
     /// Whether a request comes as an event, as it does while a failpoint stands before the shard.
     var asksByEnvelope = false
     /// Whether a second passes while a reader thread works.
@@ -49,7 +57,7 @@ struct NodeHost: ~Copyable {
             let shard = Shard(
                 address: Self.shardAddress, engine: store.engine,
                 replica: try store.makeReplica(at: now.instant))
-            units = Units(gateway: gateway, shard: shard)
+            core = Core(Units(gateway: gateway, shard: shard))
         } catch {
             fatalError("a store in memory opens: \(error)")
         }
@@ -85,7 +93,9 @@ struct NodeHost: ~Copyable {
             handle(.gateway, .request(exchange, request))
         } else {
             var effects: [Effect] = []
-            units.serve(request, exchange, at: now, clock: { now.instant }) { effects.append($0) }
+            core.units.serve(request, exchange, at: now, clock: { now.instant }) {
+                effects.append($0)
+            }
             for effect in effects { execute(effect) }
             takeEvents()
         }
@@ -110,7 +120,7 @@ struct NodeHost: ~Copyable {
         while !events.isEmpty {
             let (unit, event) = events.removeFirst()
             var effects: [Effect] = []
-            units.step(event, of: unit, at: now) { effects.append($0) }
+            core.units.step(event, of: unit, at: now) { effects.append($0) }
             for effect in effects { execute(effect) }
         }
     }
@@ -119,7 +129,7 @@ struct NodeHost: ~Copyable {
     mutating func endTurn() {
         handle(.shard, .turnEnded)
         handle(.gateway, .turnEnded)
-        if let due = units.gateway.nextDeadline, due <= now.instant {
+        if let due = core.units.gateway.nextDeadline, due <= now.instant {
             handle(.gateway, .deadlineReached)
         }
     }
@@ -142,7 +152,9 @@ struct NodeHost: ~Copyable {
     mutating func settle() {
         for _ in 0..<1_000 {
             turn()
-            if units.gateway.isIdle, units.shard.isIdle, units.shard.takesRequests, store.isIdle {
+            if core.units.gateway.isIdle, core.units.shard.isIdle, core.units.shard.takesRequests,
+                store.isIdle
+            {
                 return
             }
         }
@@ -186,7 +198,7 @@ struct NodeHost: ~Copyable {
             events.append((.gateway, .failpoints(token, failpoints.perform(command))))
         case .scrape(let token):
             var scrape = Scrape()
-            units.measure(into: &scrape)
+            core.units.measure(into: &scrape)
             events.append((.gateway, .scraped(token, scrape)))
         }
     }

@@ -8,7 +8,7 @@ import Raw
 import Replication
 import Storage
 
-struct ShardHost: ~Copyable {
+struct ShardHost {
     static let requester = UnitAddress(core: 0, unit: .gateway)
     static let shardAddress = UnitAddress(core: 0, unit: .shard)
 

@@ -35,7 +35,7 @@ import Testing
             #expect(host.responses[exchange]?.count == 1)
             #expect(host.responses[exchange]?.first?.status == 200)
         }
-        let isIdle = host.units.gateway.isIdle && host.units.shard.isIdle
+        let isIdle = host.core.units.gateway.isIdle && host.core.units.shard.isIdle
         #expect(isIdle)
     }
 

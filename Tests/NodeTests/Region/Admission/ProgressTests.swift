@@ -183,7 +183,7 @@ extension Transaction.Operation {
         #expect(expired > 3 && text.contains(":\(900 - expired)}"), "\(expired) \(text)")
         host.ticksBeforeReads = false
         host.settle()
-        let (count, held) = (host.run(.get, "/v1/count"), host.units.shard.heldResource)
+        let (count, held) = (host.run(.get, "/v1/count"), host.core.units.shard.heldResource)
         #expect(count?.text.contains(#""count":0"#) == true && held == nil)
     }
 

@@ -68,7 +68,7 @@ import Transactions
             if texts[0]?.contains(#""succeeded":true"#) == true { successes += 1 }
         }
         #expect(successes > 30)
-        #expect(two.units.shard.heldResource == nil)
+        #expect(two.core.units.shard.heldResource == nil)
         let metrics = two.run(.get, "/metrics")?.text ?? ""
         #expect(metrics.contains(/martlet_txn_restarts_total [1-9]/))
     }
@@ -125,7 +125,7 @@ import Transactions
             host.handle(.gateway, .cancelled(exchange))
             host.settle()
             #expect(try Self.lockCount(host) == 0)
-            #expect(host.units.shard.heldResource == nil)
+            #expect(host.core.units.shard.heldResource == nil)
             #expect([["0"], ["1"]].contains(Self.values(&host)))
         }
     }
