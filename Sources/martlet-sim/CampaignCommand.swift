@@ -10,7 +10,7 @@ struct CampaignCommand: ParsableCommand {
         commandName: "campaign",
         abstract: "Run worlds of every kind in turns; exit 1 if one of them is bad.")
 
-    /// A world that computes for longer is stuck. The slowest, a sweep, needs about a minute.
+    /// A world that computes for longer is stuck. The slowest, a sweep, needs half a minute.
     private static let processorSecondsMax: rlim_t = 900
     /// The lines of a bad world's report that name its violations; the replay prints the rest.
     private static let reportLines = 8

@@ -21,6 +21,16 @@ import Testing
         }
     }
 
+    /// In this world a read insists on a follower, and all of them lack its version.
+    @Test func followersThatLagAreNotCalledMissing() {
+        var options = WorldOptions(seed: 1_798_331_402_003, duration: .seconds(3))
+        (options.nodes, options.hasPlacement, options.readsReplicas) = (5, true, true)
+        (options.splits, options.versionedSplits) = (4, 4)
+        let report = Report.run(options)
+        let again = "martlet-sim --seed \(options.seed) --seconds 3 --stores 5 --replica-reads"
+        #expect(report.isGood, "\(report.text(replay: again + " --splits 4 --versioned-splits 4"))")
+    }
+
     @Test func everyStepOfADestructionMayBeTheLast() {
         let result = CrashSweep.runDestruction(seed: 1)
         for report in result.bad {

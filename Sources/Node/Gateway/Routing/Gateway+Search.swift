@@ -57,7 +57,11 @@ extension Gateway {
             if case .replicaTooStale(let text) = refusal, exchange.staleness == nil {
                 requests[handle]?.staleness = text
             }
-            return triesReplica(rule, reply, handle, from: store, at: now, into: &effects)
+            if let next = nextReplica(after: refusal, rule, handle, from: store, at: now) {
+                redirect(handle, to: next, rule: rule, into: &effects)
+                return true
+            }
+            return endsRound(reply, handle, from: store, at: now, into: &effects)
         }
         guard reply.outcomes.allSatisfy(\.letsSendAgain) else { return false }
         noteRefusal(of: handle, by: store, at: now)
@@ -76,25 +80,40 @@ extension Gateway {
         routing.noteRefusal(of: command, sentBy: route, to: store, at: now.instant)
     }
 
-    /// Sends reads that need no leader to the next replica. After the last one their keys are
-    /// looked up again, unless a replica has found its data too old.
-    private mutating func triesReplica(
-        _ rule: ReadRule, _ reply: RegionReply, _ handle: CommandExchange.Handle,
-        from store: StoreID?, at now: Now, into effects: inout Effects
-    ) -> Bool {
-        let own = info.store
-        let hasTime = requests[handle]?.retries.leaveReplica(on: store ?? own, at: now.instant)
-        guard let exchange = requests[handle] else { return false }
-        let (command, refusers) = (exchange.run[0], exchange.retries.refusers)
-        if hasTime == true,
-            let next = routing.replica(
-                for: command, by: exchange.route, rule: rule, except: refusers)
-        {
-            redirect(handle, to: next, rule: rule, into: &effects)
-            return true
+    /// The next replica for reads that need no leader; nil if all have refused them.
+    private mutating func nextReplica(
+        after refusal: Refusal, _ rule: ReadRule, _ handle: CommandExchange.Handle,
+        from store: StoreID?, at now: Now
+    ) -> UnitAddress? {
+        guard let exchange = requests[handle] else { return nil }
+        let (refuser, earlier) = (store ?? info.store, exchange.retries.refusers)
+        if case .notFollower(let named?) = refusal {
+            // The leader knows its followers best, but not which of them have refused. History:
+            // (1) both lack the version, (2) the leader names them in turns, (3) the read ends as
+            // `no_follower`, with the advice to repeat it.
+            if !earlier.contains(named), requests[handle]?.retries.takeDetour() == true {
+                return routing.detour(
+                    after: refusal, from: store, in: exchange.route.region, rule: rule)
+            }
         }
+        guard requests[handle]?.retries.leaveReplica(on: refuser, at: now.instant) == true else {
+            return nil
+        }
+        return routing.replica(
+            for: exchange.run[0], by: exchange.route, rule: rule, except: earlier + [refuser])
+    }
+
+    /// After the last replica the keys of the reads are looked up again, and the reads wait for
+    /// that unless a replica has found its data too old.
+    private mutating func endsRound(
+        _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now,
+        into effects: inout Effects
+    ) -> Bool {
+        guard let exchange = requests[handle] else { return false }
         requests[handle]?.retries.endRound()
-        if store != nil, let key = command.storedExtent?.start { lookUp(key, into: &effects) }
+        if store != nil, let key = exchange.run[0].storedExtent?.start {
+            lookUp(key, into: &effects)
+        }
         guard let text = exchange.staleness else {
             return parks(reply, handle, from: store, at: now)
         }
@@ -156,7 +175,12 @@ extension CommandRequest {
 
 extension Refusal {
     /// Whether another store may serve the command, which has had no effect.
-    var isAboutPlace: Bool { if case .replicaTooStale = self { true } else { letsSendAgain } }
+    var isAboutPlace: Bool {
+        switch self {
+        case .replicaTooStale, .notFollower(elsewhere: _?): true
+        default: letsSendAgain
+        }
+    }
 }
 
 extension Outcome {
