@@ -19,7 +19,7 @@ from pathlib import Path
 
 LOGS = Path(".build/stages")
 # Stages that run side by side wait about half of their time.
-LANES = min(8, len(os.sched_getaffinity(0)) + 1)
+LANES = min(8, 2 * len(os.sched_getaffinity(0)))
 # The most lines of one stage in the list of failures; its log has the rest.
 EXCERPT_LINES = 60
 # The closing lines of Swift Testing, pytest and the simulator.

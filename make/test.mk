@@ -4,9 +4,10 @@
 
 # Stages with real processes wait more than they compute, so they run side by side, and the longest
 # begin first. They never run beside the pure tests or the simulator, which keep all cores busy.
-SERVICE_STAGES := test-cluster test-program test-durability test-sockets test-contract \
-    test-endurance test-watch test-access test-backup test-placement test-released
+SERVICE_STAGES := test-cluster test-regions test-sockets test-program test-durability \
+    test-contract test-access test-watch test-placement test-released test-backup test-endurance
 TOOL_STAGES := test-python test-postgres test-clients test-page
+ALL_STAGES := $(TOOL_STAGES) $(SERVICE_STAGES)
 STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
 
@@ -17,11 +18,10 @@ test: setup-test ## test the service, and list the failures at the end
 	@$(STAGES) --first build-tests test-pure '$(SERVICE_STAGES)' test-exchanges
 
 test-all: setup-tools ## the same, and the generated clients, the page, Python, Spark and SQL
-	@$(STAGES) --first build-tests test-pure '$(TOOL_STAGES) $(SERVICE_STAGES)' test-exchanges
+	@$(STAGES) --first build-tests test-pure '$(ALL_STAGES)' test-exchanges
 
 ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
-	@$(STAGES) --first build-tests lint test-pure '$(TOOL_STAGES) $(SERVICE_STAGES)' \
-	    test-exchanges test-stalls sim-fixed
+	@$(STAGES) --first build-tests lint test-pure '$(ALL_STAGES)' test-exchanges test-stalls sim-fixed
 
 # Set-up
 
@@ -63,12 +63,14 @@ build-tests: setup-test
 	rm -rf .build/exchanges
 
 SWIFT_TESTS := .build/release/martletPackageTests.xctest --testing-library swift-testing --quiet
-# The targets with real processes, sockets or threads, as regular expressions. All others are pure.
-test-program: TARGETS := Process
-test-cluster: TARGETS := Cluster
-test-durability: TARGETS := Durability
+# The tests with real processes, sockets or threads, as regular expressions. All others are pure.
 SOCKET_TARGETS := HTTP|Runtime|RocksStorage|Injection|LoadGenerator
-test-sockets: TARGETS := $(SOCKET_TARGETS)
+REGION_SUITES := ClusterTests\.\w*(Region|Split|Merge|Coordinator)
+test-program: SUITE := ProcessTests\.
+test-cluster: SUITE := (?!$(REGION_SUITES))ClusterTests\.
+test-regions: SUITE := $(REGION_SUITES)
+test-durability: SUITE := DurabilityTests\.
+test-sockets: SUITE := ($(SOCKET_TARGETS))Tests\.
 
 test-pure: build-tests ## the Swift tests that need no real time: units, scenarios, project rules
 	$(SWIFT_TESTS) --skip '^(Process|Cluster|Durability|$(SOCKET_TARGETS))Tests\.' \
@@ -76,8 +78,8 @@ test-pure: build-tests ## the Swift tests that need no real time: units, scenari
 
 # One test at a time: a test that waits for a process blocks a thread of Swift's small pool, and
 # the time of other tests would run out meanwhile.
-test-program test-cluster test-durability test-sockets: build-tests
-	$(SWIFT_TESTS) --no-parallel --filter '^($(TARGETS))Tests\..*$(CASE)'
+test-program test-cluster test-regions test-durability test-sockets: build-tests
+	$(SWIFT_TESTS) --no-parallel --filter '^$(SUITE).*$(CASE)'
 
 # Compares the responses that the Swift tests have recorded with openapi.yaml.
 test-exchanges: setup-test
