@@ -143,7 +143,8 @@ struct WatchReader {
         if code == "history_lost" {
             return .historyLost(oldest: try object.version("oldest_version"))
         }
-        guard refusals.contains(code) else {
+        // A failpoint may answer with any of its codes, also with one that no watch gets otherwise.
+        guard refusals.contains(code) || object.word("detail").hasPrefix("The failpoint") else {
             throw UnreadableResponse(reason: "problem \(code): \(object.word("detail"))")
         }
         return .refused(code)
