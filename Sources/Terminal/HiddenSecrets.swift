@@ -1,20 +1,27 @@
 /// Removes secrets from messages and log lines, which repeat what a user has typed.
 ///
-/// Every way to standard error passes through here, so no single message has to remember it.
+/// Every way to standard error passes through here, so no single message has to remember it. Event
+/// loops write log lines, so the time is linear in the length of the text.
 private import Base
 
 extension String {
     /// The text without the secrets of tokens, and without the user and password of URLs.
     package var hidingSecrets: String {
         var (rest, shown) = (Bytes(utf8)[...], Bytes())
-        while let byte = rest.first {
-            if let (kept, hidden) = Self.token(at: rest) ?? Self.credentials(at: rest) {
-                shown += rest.prefix(kept) + "***".utf8
-                rest = rest.dropFirst(kept + hidden)
-            } else {
-                shown.append(byte)
-                rest = rest.dropFirst()
+        shown.reserveCapacity(rest.count)
+        while !rest.isEmpty {
+            // A quote ends a word too, so that JSON stays valid.
+            var word = rest.prefix { $0 > 0x20 && $0 != UInt8(ascii: "\"") }
+            let separator = rest[word.endIndex...].prefix(1)
+            rest = rest[separator.endIndex...]
+            // A password may contain a slash or `@`.
+            if let end = word.lastIndex(of: UInt8(ascii: "@")),
+                let start = word[..<end].firstRange(of: "://".utf8)?.upperBound
+            {
+                word = word[..<start] + "***".utf8 + word[end...]
             }
+            Self.append(word, to: &shown)
+            shown += separator
         }
         return String(decoding: shown, as: UTF8.self)
     }
@@ -22,16 +29,17 @@ extension String {
     /// A secret has 64 digits. A part of one is hidden too.
     private static let secretDigitsMin = 16
 
-    private static func token(at text: ArraySlice<UInt8>) -> (kept: Int, hidden: Int)? {
-        guard text.starts(with: "mlt_".utf8) || text.starts(with: "mlp_".utf8) else { return nil }
-        let digits = text.dropFirst(4).prefix { "0123456789abcdef".utf8.contains($0) }.count
-        return digits >= secretDigitsMin ? (4, digits) : nil
-    }
-
-    /// A password may contain a slash or `@`. A quote ends the URL, so that JSON stays valid.
-    private static func credentials(at text: ArraySlice<UInt8>) -> (kept: Int, hidden: Int)? {
-        guard text.starts(with: "://".utf8) else { return nil }
-        let url = text.dropFirst(3).prefix { $0 > 0x20 && $0 != UInt8(ascii: "\"") }
-        return url.lastIndex(of: UInt8(ascii: "@")).map { (3, $0 - url.startIndex) }
+    private static func append(_ word: ArraySlice<UInt8>, to shown: inout Bytes) {
+        var rest = word
+        while let byte = rest.popFirst() {
+            shown.append(byte)
+            guard byte == UInt8(ascii: "_"),
+                ["mlt_", "mlp_"].contains(where: { shown.suffix(4).elementsEqual($0.utf8) })
+            else { continue }
+            let digits = rest.prefix { "0123456789abcdef".utf8.contains($0) }.count
+            guard digits >= secretDigitsMin else { continue }
+            shown += "***".utf8
+            rest = rest.dropFirst(digits)
+        }
     }
 }
