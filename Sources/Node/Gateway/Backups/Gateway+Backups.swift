@@ -90,7 +90,12 @@ extension Gateway {
         guard var call = ended.job, var job = backups.take(client) else { return }
         var outcome = ended.batch.outcomes[0]
         if case .refused(let refusal) = outcome {
-            if call.isRepeated, refusal.isPassing, now.instant < ended.deadline {
+            var isWorthWaiting = call.isRepeated && refusal.isPassing
+            // A store that has just joined is a member before its node has started.
+            if case .notUnderstood(.unreachable) = refusal {
+                isWorthWaiting = now.instant < ended.context.startedAt + Limits.leaderWait
+            }
+            if isWorthWaiting, now.instant < ended.deadline {
                 backups.put(job)
                 call.refusal = refusal
                 let question = CommandQuestion(
