@@ -1396,11 +1396,18 @@ paths:
       description: |
         The view of the node that responds, which may be slightly outdated. Once regions are placed on a
         subset of the stores (`placement_active`), the node asks the leader of region 1. Without an answer
-        within a second, it returns what it knows itself (`partial`).
+        within a second, it returns what it knows itself (`partial`). `health` is what the leaders of all regions
+        see after the request has arrived.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
+        - name: safe_to_stop
+          in: query
+          description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it.
+          schema: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
       responses:
         '200': { $ref: '#/components/responses/StoreList' }
+        '404': { $ref: '#/components/responses/Problem' }
+        '503': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
     post:
       operationId: addStore
@@ -3647,6 +3654,18 @@ components:
           description: |
             What happened and what to do, if this store was removed from its cluster, or if another
             cluster uses its address. `stores` is then the last known list.
+        health:
+          type: string
+          description: |
+            `ok`; `degraded` if a region lacks a copy; `unavailable` if one has no majority; `unknown` if one has no
+            leader that has answered. A copy counts only if it answers its leader and has caught up.
+        tolerated_failures:
+          type: integer
+          format: int32
+          description: |
+            How many more stores may fail before some region has no majority; negative if one has none. It is 0 while
+            `health` is `unknown`, except during an upgrade from 0.2.0, whose leaders count every running store.
+        regions_lacking_replicas: { type: integer, format: int64, description: 'The regions with fewer good copies than they should have.' }
         placement_active:
           type: boolean
           description: |
@@ -3659,12 +3678,7 @@ components:
             the following members and without the numbers of each store.
         replica_count: { type: integer, format: int32, description: The setting `replicas`. }
         regions: { type: integer, format: int64, description: 'The regions of the cluster, including the system region.' }
-        regions_lacking_replicas: { type: integer, format: int64, description: 'The regions with fewer voters on running stores than they should have.' }
         moves: { type: integer, format: int64, description: 'The moves in progress, up to 1000.' }
-        tolerated_failures:
-          type: integer
-          format: int32
-          description: How many more stores may fail before some region has no majority; negative if one has none.
         repair_paused:
           type: boolean
           description: True while so many stores are absent that their replicas are not replaced.
@@ -3702,6 +3716,7 @@ components:
           description: |
             True if its disk has no space for further data, otherwise absent. The leader knows it for
             the members of region 1, other stores only for themselves.
+        regions_behind: { type: integer, format: int64, description: 'The regions in which its copy does not count; absent if there is none.' }
         system_voter: { type: boolean, description: 'True if it votes in region 1, otherwise absent.' }
         state:
           type: string
@@ -3715,6 +3730,7 @@ components:
         target_bytes: { type: integer, format: int64, description: 'About what `bytes` will be when the cluster is in balance.' }
         capacity_bytes: { type: integer, format: int64, description: 'Its `--capacity`, or the size of its file system; 0 before its first report.' }
         free_bytes: { type: integer, format: int64, description: 'The unused part of `capacity_bytes`.' }
+        replaced_in_seconds: { type: integer, format: int64, description: 'For a store that is `down`, the time until it is `dead`.' }
       example: { store_id: '2', address: 'http://10.0.0.2:7171', role: learner, reachable: true }
     StoreChange:
       type: object

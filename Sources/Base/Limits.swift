@@ -240,6 +240,8 @@ package enum Limits {
     /// Number of consecutive slow syncs after which the disk counts as slow. By then, clients have
     /// waited as long as after a crash of the leader.
     package static let slowSyncsOfSlowDisk = 3
+    /// A disk hangs when one sync has counted as slow so often, which takes 5 to 10 seconds.
+    package static let slowSyncsOfHungDisk = 10
     /// Maximum time between two slow syncs that count as consecutive.
     package static let slowSyncsApart = Duration.seconds(5)
     /// Time without a slow sync after which the disk counts as fast again.

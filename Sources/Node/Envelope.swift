@@ -57,6 +57,8 @@ package struct Envelope: Sendable {
         case drained(Bool)
         /// Tells the local gateways whether log syncs are so slow that this store avoids leading.
         case slowDisk(Bool)
+        /// To gateways: whether a sync of the log does not end.
+        case hungDisk(Bool)
         /// Tells the shards of other cores whether they may read the shared engine directly (the
         /// group has one replica) or must forward reads. Carries an increasing sequence number and
         /// the group's time.

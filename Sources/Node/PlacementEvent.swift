@@ -20,6 +20,8 @@ package enum PlacementEvent: Sendable {
     case asked(number: UInt64, AdminRequest)
     /// The address at which other stores reach this one, which may differ from start to start.
     case advertised(String)
+    /// The result of a survey, for the planner and the metrics.
+    indirect case surveyed(CopyCount)
     /// Ends a drain of this store's leaders.
     case undrained
 }

@@ -46,7 +46,7 @@ package struct PeerEnvelope: Sendable {
         case .raft(let message): own = .raft(message)
         case .placement(let message): own = .placement(message)
         case .access(let message): own = .access(message)
-        case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .oracle, .serving,
+        case .shard, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .oracle, .serving,
             .servingSeen, .overdueLock, .overdueIntent, .located, .zones, .accessNotice:
             return nil
         }
@@ -66,7 +66,7 @@ package struct PeerEnvelope: Sendable {
         case .raft(let message): message.message.body.level
         case .placement: .placement
         case .access, .proof: .services
-        case .survey: .services
+        case .survey(let message): message.level
         case .reply, .expire, .clock, .farewell: .first
         }
     }

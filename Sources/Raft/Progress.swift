@@ -55,6 +55,11 @@ package struct Progress: Hashable, Sendable {
     private var hasSent = false
     /// The broadcast after which the follower reported that it sleeps; nil while it is awake.
     package var asleepSince: UInt64?
+    /// The latest time for which the follower is known to have all that the leader had then.
+    package private(set) var currentAt: Instant?
+    /// The end of the leader's log at `goalAt`, which the follower has to reach next.
+    private var goal: LogIndex
+    private var goalAt: Instant
 
     package init(id: ReplicaID, next: LogIndex, window: SendWindow, at now: Instant) {
         self.id = id
@@ -62,6 +67,14 @@ package struct Progress: Hashable, Sendable {
         self.window = window
         wentBackAt = now
         heardAt = now
+        (goal, goalAt) = (next - 1, now)
+    }
+
+    /// Measures the lag in time, because under load every follower lacks some entries.
+    mutating func measureLag(lastIndex: LogIndex, at now: Instant) {
+        guard match >= goal else { return }
+        currentAt = match == lastIndex ? now : goalAt
+        (goal, goalAt) = (lastIndex, now)
     }
 
     package var maySend: Bool {

@@ -1,5 +1,5 @@
 /// The leader's part of replication: proposals, appends, acknowledgements, commitment.
-internal import Base
+package import Base
 
 extension RaftGroup {
     mutating func propose(
@@ -97,6 +97,20 @@ extension RaftGroup {
 
     // MARK: Replies of followers
 
+    /// Whether the follower answers, and would acknowledge a new entry without first catching up.
+    package func keepsUp(_ follower: Progress, at now: Instant) -> Bool {
+        guard let leadership, follower.state == .replicating, !follower.hasNoRoom else {
+            return false
+        }
+        guard !isAsleep else {
+            return follower.asleepSince.map { $0 >= leadership.sleepRound } == true
+        }
+        let patience = settings.electionTimeout * 2
+        let wokenAt = follower.asleepSince == nil ? .origin : leadership.activeSince
+        guard now < max(follower.heardAt, wokenAt) + patience else { return false }
+        return follower.match >= commit || follower.currentAt.map { now < $0 + patience } == true
+    }
+
     package var hasFullFollower: Bool {
         leadership?.followers.contains(where: \.hasNoRoom) ?? false
     }
@@ -142,6 +156,8 @@ extension RaftGroup {
         leadership!.followers[place].priority = reply.priority
         leadership!.followers[place].hasNoRoom = reply.hasNoRoom
         leadership!.followers[place].answered(reply.beat)
+        let lastIndex = trail.lastIndex
+        leadership!.followers[place].measureLag(lastIndex: lastIndex, at: now)
         leadership!.followers[place].asleepSince = reply.isAsleep ? reply.beat.round : nil
         detectLoss(at: place)
         if leadership!.transfer?.target == follower { startTargetElection(into: &effects) }

@@ -124,6 +124,10 @@ extension RaftGroup {
         guard isAsleep else { return }
         isAsleep = false
         leadership!.activeSince = now
+        let lastIndex = trail.lastIndex
+        for place in leadership!.followers.indices {
+            leadership!.followers[place].measureLag(lastIndex: lastIndex, at: now)
+        }
         leadership!.heartbeatDeadline = now + settings.heartbeatInterval
     }
 }

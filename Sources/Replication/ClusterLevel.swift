@@ -33,9 +33,11 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let placement = ProgramLevel(6)
     /// Added the change feed, tokens, restores and queries.
     package static let services = ProgramLevel(7)
+    /// Added the survey of health, and the lineages of stores.
+    package static let health = ProgramLevel(8)
 
     /// The level of this program: the highest of those above.
-    package static let current = services
+    package static let current = health
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }
     package var description: String { String(number) }

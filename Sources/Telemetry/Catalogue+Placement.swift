@@ -6,7 +6,7 @@ extension Metric {
         "martlet_placement_regions", .gauge, help: "Regions in the map of the cluster.")
     package static let regionsLackingReplicas = Metric(
         "martlet_placement_regions_lacking_replicas", .gauge,
-        help: "Regions with fewer voters on running stores than they should have.")
+        help: "Regions with fewer good copies than they should have.")
     package static let regionsBlocked = Metric(
         "martlet_placement_regions_blocked", .gauge,
         help: "Regions that should move and cannot; martlet moves shows why.")

@@ -79,7 +79,7 @@ struct RawNode {
         case .load(let count): return .load(.init(), keyCount: count, missing: [])
         case .sizes(let query): return .sizes(query.ranges.map { _ in 0 }, isPartial: false)
         case .settings(_, let rest): return .settings(then: rest)
-        case .list, .join, .remove, .drain, .undrain, .setEmptying:
+        case .list, .mayStop, .join, .remove, .drain, .undrain, .setEmptying:
             let own = StoreReport(
                 store: StoreID(1), address: "http://a:1", role: .leader, isReachable: true)
             return .stores(

@@ -117,6 +117,29 @@ import Testing
         #expect(cluster.director.gauges.movesCancelled == 1)
     }
 
+    @Test func aStuckStoreDelaysNoRepair() {
+        let cluster = FakeCluster.active(stores: 5)
+        cluster.obeys = {
+            if case .promote(let learner, _) = $0.step { learner.store != StoreID(5) } else { true }
+        }
+        cluster.run(seconds: 2)
+        cluster.stores[3]?.isUp = false
+        cluster.run(seconds: 60)
+        for region in cluster.regions.keys where region != 1 {
+            #expect(cluster.voters(region) == [1, 2, 4], "region \(region)")
+        }
+    }
+
+    @Test func aRemovalEndsBesideADeadStoreThatWasReplaced() {
+        let cluster = FakeCluster.active(stores: 6)
+        cluster.run(seconds: 3)
+        cluster.stores[6]?.isUp = false
+        cluster.run(seconds: 15)
+        _ = cluster.ask(.remove(StoreID(5)))
+        cluster.run(seconds: 5)
+        #expect(cluster.ask(.remove(StoreID(5))) == .done)
+    }
+
     @Test func aDeadStoreOfThreeKeepsItsPlaceUntilAnotherJoins() {
         let cluster = FakeCluster.active(stores: 3)
         cluster.run(seconds: 1)

@@ -83,8 +83,8 @@ spec:
       # The variables of a service named martlet would look like settings, such as MARTLET_PORT.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # The node transfers its leadership and finishes its requests before it stops.
-      terminationGracePeriodSeconds: 60
+      # For the hook below. Then the node transfers its leadership and finishes its requests.
+      terminationGracePeriodSeconds: 660
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -174,10 +174,18 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
-          # The service needs a moment to stop sending new connections to the pod.
+          # The pod stays while a region needs it. The service then gets a moment to stop sending
+          # new connections.
           lifecycle:
             preStop:
-              exec: {command: [sleep, "5"]}
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - |
+                    [ ! -e "$JOIN_TOKEN" ] || export MARTLET_TOKEN_FILE="$JOIN_TOKEN"
+                    martlet stores --safe-to-stop self --wait --timeout 10m
+                    sleep 5
           resources:
             requests: {cpu: "2", memory: 4Gi}
             limits: {memory: 4Gi}

@@ -109,6 +109,8 @@ package struct StoresReport: Hashable, Sendable {
     /// nil in an active cluster if the leader of region 1 has not answered. The numbers in
     /// `StoreReport.placement` are then unknown.
     package var overview: ClusterOverview?
+    /// nil in the answer to a join.
+    package var health: ClusterHealth?
     /// Only for a store that joins a cluster with tokens.
     package var peerSecret: String?
 
@@ -163,6 +165,13 @@ extension StoresReport {
         if let peerSecret { json.member("peer_secret", peerSecret) }
         if let outsider { json.member("not_member", outsider) }
         if isActive { json.write(summaryOf: overview) }
+        if let health { json.member("health", health.state.rawValue) }
+        if let tolerated = health?.toleratedFailures ?? overview?.toleratedFailures,
+            let lacking = health?.regionsLackingReplicas ?? overview?.regionsLackingReplicas
+        {
+            json.member("tolerated_failures", tolerated)
+            json.member("regions_lacking_replicas", lacking)
+        }
         json.name("stores")
         json.beginArray()
         for store in stores {
@@ -173,6 +182,9 @@ extension StoresReport {
             json.member("reachable", store.isReachable)
             if let isDraining = store.isDraining { json.member("draining", isDraining) }
             if store.isDiskFull { json.member("disk_full", true) }
+            if let count = health?.copies.behind[store.store] {
+                json.member("regions_behind", count)
+            }
             if store.isSystemVoter { json.member("system_voter", true) }
             if let placed = store.placement { json.write(placed, hasNumbers: overview != nil) }
             json.endObject()

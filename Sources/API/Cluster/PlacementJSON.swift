@@ -10,9 +10,7 @@ extension JSONWriter {
         guard let overview else { return member("partial", true) }
         if let replicas = overview.settings.replicas { member("replica_count", replicas) }
         member("regions", overview.regionCount)
-        member("regions_lacking_replicas", overview.regionsLackingReplicas)
         member("moves", overview.moves.count)
-        member("tolerated_failures", overview.toleratedFailures)
         member("repair_paused", overview.isRepairPaused)
     }
 
@@ -31,6 +29,7 @@ extension JSONWriter {
         member("target_bytes", store.targetBytes)
         member("capacity_bytes", store.capacityBytes)
         member("free_bytes", store.freeBytes)
+        if store.replacedInSeconds > 0 { member("replaced_in_seconds", store.replacedInSeconds) }
     }
 
     mutating func write(movesOf overview: ClusterOverview?) {

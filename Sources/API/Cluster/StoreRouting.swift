@@ -5,7 +5,11 @@ package import Replication
 
 /// A command that concerns the stores of a cluster.
 package enum StoreCommand: Hashable, Sendable {
-    case list
+    /// The commands of release 0.2.0 take `tolerated_failures` for a sign of the activation, and
+    /// `moves --wait` would never end before it. Their requests are bare: no `Accept` fields.
+    case list(isBare: Bool)
+    /// Like `list`, but fails unless every region stays writable without that store.
+    case mayStop(StoreID)
     /// Adds a store with this address. Requests with the same nonce belong to the same store.
     case join(address: String, nonce: String?, shown: ShownCertificate)
     case remove(StoreID)
@@ -32,7 +36,7 @@ package enum StoreCommand: Hashable, Sendable {
 
     package var changes: Bool {
         switch self {
-        case .list, .regions, .region, .moves, .load, .sizes: false
+        case .list, .mayStop, .regions, .region, .moves, .load, .sizes: false
         case .join, .remove, .drain, .undrain, .setEmptying, .transfer, .split, .merge, .move: true
         case .settings(let change, _): !change.isEmpty
         }
@@ -45,8 +49,22 @@ extension Router {
     ) throws(Problem) -> Operation {
         guard route != .regions else { return try Self.regions(query) }
         guard route != .load else { return try Self.load(query) }
+        guard route != .stores || request.method == .post else {
+            return try Self.list(query, request.headers)
+        }
         let pretty = try pretty(query)
         return .stores(try Self.command(route, request, tail: tail), pretty: pretty)
+    }
+
+    private static func list(
+        _ query: ArraySlice<UInt8>?, _ headers: RequestHeaders
+    ) throws(Problem) -> Operation {
+        let isBare = headers[.accept] == nil && headers[.acceptEncoding] == nil
+        let fields = try Fields(query: query, allowed: FieldNames(.pretty, .safeToStop))
+        let store = try fields.integer(.safeToStop, in: 1...UInt64(UInt32.max))
+        return .stores(
+            store.map { .mayStop(StoreID(UInt32($0))) } ?? .list(isBare: isBare),
+            pretty: try fields.flag(.pretty) ?? false)
     }
 
     private static func command(
@@ -69,8 +87,7 @@ extension Router {
         case (.move, _): return try move(try region(tail), request)
         case (.moves, _): return .moves
         case (.sizes, _): return .sizes(try sizeQuery(request))
-        case (_, .post): return try join(request)
-        default: return .list
+        default: return try join(request)
         }
     }
 

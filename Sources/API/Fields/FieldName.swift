@@ -61,7 +61,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case stream
     case since, initial, previous, wait
     case replicas, spreadBy, replaceAfter, mergeAfter, moveRate, balance
-    case empty
+    case empty, safeToStop
     case fromStoreID, toStoreID
 
     package var text: String {
@@ -169,6 +169,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .moveRate: "move_bytes_per_second"
         case .balance: "balance"
         case .empty: "empty"
+        case .safeToStop: "safe_to_stop"
         case .fromStoreID: "from_store_id"
         case .toStoreID: "to_store_id"
         }

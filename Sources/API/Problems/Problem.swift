@@ -86,6 +86,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case replicaTooStale = "replica_too_stale"
     case noFollower = "no_follower"
     case storeOutdated = "store_outdated"
+    case storeNeeded = "store_needed"
     // 500, 504, 505, 507
     case `internal`
     case deadlineExceeded = "deadline_exceeded"
@@ -127,7 +128,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .idempotencyKeyReused, .typeMismatch, .tooManyGroups: 422
         case .headersTooLarge: 431
         case .overloaded: 429
-        case .noLeader, .notReady, .replicaTooStale, .noFollower, .storeOutdated: 503
+        case .noLeader, .notReady, .replicaTooStale, .noFollower, .storeOutdated, .storeNeeded: 503
         case .internal: 500
         case .deadlineExceeded, .outcomeUnknown: 504
         case .versionNotSupported: 505
@@ -139,7 +140,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     package var retry: String {
         switch self {
         case .overloaded, .noLeader, .notReady, .replicaTooStale, .noFollower, .requestTimeout,
-            .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated:
+            .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated, .storeNeeded:
             "same_request"
         case .rateLimited: "same_request"
         case .unauthenticated, .permissionDenied, .tokenNotFound, .lastAdmin: "no"

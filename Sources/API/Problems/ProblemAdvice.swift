@@ -171,6 +171,9 @@ extension ProblemCode {
         case .noFollower:
             "The read needs a follower, and no follower is known. Repeat the request, or use "
                 + "replica=any."
+        case .storeNeeded:
+            "Writes might fail without this store. Keep it running, and ask again when the store "
+                + "that the detail names has caught up."
         case .storeOutdated:
             "A store that takes part in this request runs an earlier version of Martlet without "
                 + "support for it, or cannot be reached. Nothing was done. Upgrade or start the "

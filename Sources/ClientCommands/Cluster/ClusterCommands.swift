@@ -2,6 +2,7 @@
 ///
 /// The user may name any node. A command that needs the leader or a particular store finds its
 /// address in `/v1/stores`.
+internal import API
 internal import ArgumentParser
 internal import Base
 internal import Glibc
@@ -16,6 +17,7 @@ struct StoresCommand: AsyncParsableCommand {
         abstract: "List the stores of a cluster, or remove one permanently.",
         discussion: """
               martlet stores
+              martlet stores --safe-to-stop 3 --wait
               martlet stores --remove 3
 
             If regions are on a subset of the stores, a removal first copies the store's
@@ -31,14 +33,31 @@ struct StoresCommand: AsyncParsableCommand {
 
     @Flag(help: "With --remove: do not ask on a terminal.") var yes = false
 
+    @Option(
+        help: ArgumentHelp(
+            "Exit 0 if every region stays writable without this store, and 1 if not. \"self\" is "
+                + "the node of --url.", valueName: "id"))
+    var safeToStop: String?
+
+    @Flag(help: "With --safe-to-stop: wait until it is so, for an hour or for --timeout.")
+    var wait = false
+
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
+        if wait, safeToStop == nil { throw ValidationError("--wait goes with --safe-to-stop.") }
+        if let store = safeToStop {
+            guard remove == nil else { throw ValidationError("Use --safe-to-stop or --remove.") }
+            guard store == "self" || StoreNumber(argument: store) != nil else {
+                throw ValidationError("--safe-to-stop needs the number of a store, or self.")
+            }
+        }
         if yes, remove == nil { throw ValidationError("--yes goes with --remove.") }
     }
 
     func run() async throws {
+        if let safeToStop { return try await checkStop(of: safeToStop) }
         if let remove { return try show(try await perform(remove)) }
         if output.isDocument {
             let answer = try await ClusterView.list(try connection.connect(), output)
@@ -47,6 +66,37 @@ struct StoresCommand: AsyncParsableCommand {
         let (view, answer) = try await ClusterView.current(connection, output)
         ClusterVerdict(view, connection).show()
         try show(answer)
+    }
+
+    /// Long enough to copy a store of 400 GiB at the default rate.
+    private static let stopWaitMax = Duration.seconds(3_600)
+
+    private func checkStop(of name: String) async throws {
+        let first = try connection.connect()
+        let end = connection.rules.hasTimeout ? first.deadline : .now + Self.stopWaitMax
+        var store = name
+        if name == "self" {
+            store = "\(try ClusterView(try await ClusterView.list(first, output)).own)"
+        }
+        var line = ProgressLine()
+        while true {
+            let server = try connection.connect()
+            let target = Bytes("/v1/stores?safe_to_stop=\(store)".utf8)
+            let response = try await server.exchange("GET", target)
+            let problem = ServerProblem(response)
+            guard response.status != 503 || !wait || .now >= end else {
+                line.show(Table.printable(problem.detail ?? ""))
+                try await Task.sleep(for: .milliseconds(250))
+                continue
+            }
+            line.clear()
+            guard problem.code != ProblemCode.storeNeeded.rawValue else {
+                throw problem.failure(of: server, json: output.isJSON, status: .no)
+            }
+            let body = try server.success(response, changes: .nothing, json: output.isJSON).body
+            if output.isDocument { return try output.emitDocument(body) }
+            return printLine("store \(store) may be stopped")
+        }
     }
 
     private func show(_ answer: ClusterView.Answer) throws {

@@ -4,6 +4,7 @@
 /// only reported on a terminal.
 internal import Base
 internal import Glibc
+internal import Placement
 internal import Settings
 internal import Terminal
 
@@ -50,20 +51,11 @@ struct ClusterVerdict {
         }
         let full = view.stores.filter { $0.isDiskFull && $0.isReachable }
         guard full.isEmpty else { return disksFull(full, missing, tolerated) }
-        if view.isActive { return placementProblem(missing, tolerated) }
-        guard !missing.isEmpty else { return nil }
-        let way = missing.map { "--remove \($0.id)" }[0]
-        return Diagnosis(
-            .warning, "stores_unreachable",
-            "store \(view.own) cannot reach \(Self.list(missing)); writes go on"
-                + (tolerated < 0 ? "" : ", and \(Self.tolerated(tolerated))"),
-            advice: "start it again as before; only if it is lost for good: "
-                + command("stores \(way)", "then let a new one join"))
+        return problemOfRegions(missing, tolerated)
     }
 
-    /// The problems of a cluster whose regions have different stores.
-    private func placementProblem(_ missing: [ClusterView.Store], _ tolerated: Int) -> Diagnosis? {
-        guard let placement = view.placement else {
+    private func problemOfRegions(_ missing: [ClusterView.Store], _ tolerated: Int) -> Diagnosis? {
+        guard view.isActive == (view.placement != nil) else {
             return Diagnosis(
                 .warning, "no_leader",
                 "the leader of region 1 has not answered, so store \(view.own) shows what it knows",
@@ -76,24 +68,46 @@ struct ClusterVerdict {
                 advice: "start those again as before, and nothing is lost; only if they are lost "
                     + "for good: martlet recover --help")
         }
-        let lacking =
-            "\(counted(placement.regionsLackingReplicas, "region")) with too few copies"
-        guard let first = missing.first else {
-            guard placement.regionsLackingReplicas > 0 else { return nil }
+        guard view.health != .unknown || tolerated > 0 else {
             return Diagnosis(
-                .warning, "replicas_lacking", "\(lacking); \(Self.tolerated(tolerated))",
-                advice: command("moves", "shows the repairs, and what blocks them"))
+                .warning, "no_leader", "the leaders of some regions have not answered" + absent,
+                advice: command("stores", "again in a few seconds; stop no node until then"))
         }
-        let repair =
-            placement.isRepairPaused
-            ? "repairs wait, because so many stores are absent"
-            : "its copies are replaced after replace_after_seconds"
+        var facts = missing.isEmpty ? [] : ["store \(view.own) cannot reach \(Self.list(missing))"]
+        let behind = view.stores.filter { $0.isReachable && $0.regionsBehind > 0 }
+        if !behind.isEmpty { facts.append("not caught up: \(Self.list(behind))") }
+        if view.isActive, view.regionsLackingReplicas > 0 {
+            facts.append("\(counted(view.regionsLackingReplicas, "region")) with too few copies")
+        }
+        guard !facts.isEmpty else { return nil }
+        let otherwise =
+            behind.isEmpty
+            ? command("moves", "shows the repairs, and what blocks them")
+            : "wait for it; if it stays behind, read its log and its /readyz"
         return Diagnosis(
-            .warning, "stores_unreachable",
-            "store \(view.own) cannot reach \(Self.list(missing)); \(lacking); writes go on, and "
-                + Self.tolerated(tolerated),
-            advice: "start it again as before; \(repair); if it is lost for good: "
-                + command("stores --remove \(first.id)", "replaces its copies now"))
+            .warning, missing.isEmpty ? "replicas_lacking" : "stores_unreachable",
+            facts.joined(separator: "; ") + "; writes go on, and \(Self.tolerated(tolerated))",
+            advice: missing.first.map(advice(onAbsent:)) ?? otherwise)
+    }
+
+    private func advice(onAbsent store: ClusterView.Store) -> String {
+        let removal = "stores --remove \(store.id)"
+        guard let placement = view.placement, let placed = store.placement else {
+            return "start it again as before; only if it is lost for good: "
+                + command(removal, "then let a new one join")
+        }
+        guard placed.regions != 0 else {
+            return "no region needs it any more; unless it is to return: "
+                + command(removal, "forgets it")
+        }
+        var repair = "its copies are replaced after replace_after_seconds"
+        if let seconds = placed.replacedInSeconds {
+            repair = "its copies are replaced in \(seconds) s"
+        }
+        if placed.state == "dead" { repair = "martlet moves shows the repair" }
+        if placement.isRepairPaused { repair = "repairs wait, because so many stores are absent" }
+        return "start it again as before; \(repair); if it is lost for good: "
+            + command(removal, "replaces its copies now")
     }
 
     /// Most voters are down, or this store is cut off from them.
@@ -149,7 +163,7 @@ struct ClusterVerdict {
             return "ok: \(counted(view.stores.count, "store")), "
                 + "\(counted(placement.regions, "region")) with \(copies) "
                 + "\(copies == 1 ? "copy" : "copies"); "
-                + Self.tolerated(placement.toleratedFailures)
+                + Self.tolerated(view.toleratedFailures())
                 + (placement.moves == 0 ? "" : "; \(counted(placement.moves, "move")) in progress")
         }
         let count = view.voters.count

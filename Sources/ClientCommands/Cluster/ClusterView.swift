@@ -2,11 +2,15 @@
 internal import API
 package import Base
 package import HTTP
+internal import Placement
 package import Replication
 internal import Settings
 
 /// The stores of a cluster as one of them reports them.
 package struct ClusterView {
+    /// A request without them gets no health before the activation.
+    static let headers = [ClientHeader("accept", "application/json")]
+
     package struct Store {
         package var id: StoreID
         package var address: String
@@ -17,6 +21,8 @@ package struct ClusterView {
         var isDiskFull: Bool
         /// Whether it votes in region 1, without which no transaction commits.
         var isSystemVoter: Bool
+        /// The regions in which its copy does not count.
+        var regionsBehind: Int
         /// nil while every store has every region.
         var placement: PlacedStore?
     }
@@ -42,12 +48,16 @@ package struct ClusterView {
     let isActive: Bool
     /// nil unless the cluster is active and the leader of region 1 has answered.
     let placement: PlacedCluster?
+    /// nil if the node runs an earlier program.
+    let health: ClusterHealth.State?
+    let regionsLackingReplicas: Int
+    private let tolerated: Int?
 
     static func list(
         _ server: Connection, _ output: OutputOptions
     ) async throws(CommandFailure) -> Answer {
         let response = try await server.call(
-            "GET", Bytes("/v1/stores".utf8), json: output.isJSON)
+            "GET", Bytes("/v1/stores".utf8), headers: headers, json: output.isJSON)
         return Answer(bytes: response.body, origin: server.origin)
     }
 
@@ -61,6 +71,10 @@ package struct ClusterView {
         let isActive = list.flag("placement_active") ?? false
         self.isActive = isActive
         placement = PlacedCluster(list)
+        health = list.text("health").flatMap { ClusterHealth.State(rawValue: $0) }
+        regionsLackingReplicas = list.count("regions_lacking_replicas") ?? 0
+        // A negative number is no count.
+        tolerated = list["tolerated_failures"].map { _ in list.count("tolerated_failures") ?? -1 }
         stores = list.objects("stores").map {
             Store(
                 id: Self.store($0), address: $0.text("address") ?? "", role: $0.text("role") ?? "",
@@ -68,7 +82,7 @@ package struct ClusterView {
                 isDiskFull: $0.flag("disk_full") ?? false,
                 isSystemVoter: isActive
                     ? $0.flag("system_voter") ?? false : $0.text("role") != "learner",
-                placement: PlacedStore($0))
+                regionsBehind: $0.count("regions_behind") ?? 0, placement: PlacedStore($0))
         }
     }
 
@@ -200,7 +214,7 @@ extension ClusterView {
     /// voter with a full disk stores no writes.
     /// - Parameter removed: as if that store were no member any more.
     func toleratedFailures(without removed: StoreID? = nil) -> Int {
-        if let placement, removed == nil { return placement.toleratedFailures }
+        if let tolerated, removed == nil { return tolerated }
         let voters = voters.filter { $0.id != removed }
         return voters.count { $0.isReachable && !$0.isDiskFull } - (voters.count / 2 + 1)
     }

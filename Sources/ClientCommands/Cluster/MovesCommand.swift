@@ -18,7 +18,7 @@ struct MovesCommand: AsyncParsableCommand {
             Regions that should move and cannot are reported on standard error.
             """)
 
-    @Flag(help: "First wait until nothing moves, and show the progress on a terminal.")
+    @Flag(help: "First wait until nothing moves and no region lacks a copy.")
     var wait = false
     @OptionGroup var output: OutputOptions
     @OptionGroup var connection: ConnectionOptions
@@ -32,6 +32,11 @@ struct MovesCommand: AsyncParsableCommand {
         let body = try await server.call("GET", Bytes("/v1/moves".utf8), json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)
+        if let view = await server.clusterView(), view.regionsLackingReplicas > 0,
+            answer.objects("moves").isEmpty, answer.objects("blocked").isEmpty
+        {
+            ClusterVerdict(view, connection).show()
+        }
         for blocked in answer.objects("blocked") {
             let regions = counted(blocked.count("regions") ?? 0, "region")
             let reason = Table.printable(blocked.text("reason") ?? "")
@@ -60,7 +65,9 @@ struct MovesCommand: AsyncParsableCommand {
         try await wait.run { _ in
             let view = try ClusterView(try await ClusterView.list(server, output))
             let moves = view.placement?.moves ?? 0
-            quiet = moves == 0 && view.isActive == (view.placement != nil) ? quiet + 1 : 0
+            let lacking = view.regionsLackingReplicas
+            let isKnown = view.isActive == (view.placement != nil) && view.toleratedFailures() >= 0
+            quiet = moves == 0 && lacking == 0 && isKnown ? quiet + 1 : 0
             guard quiet < Self.quietPolls else { return nil }
             let filling = view.stores.compactMap { store in
                 store.placement?.percentFilled.map { (id: store.id, percent: $0) }
@@ -68,7 +75,6 @@ struct MovesCommand: AsyncParsableCommand {
             let leaving = view.stores.first {
                 ["emptying", "leaving"].contains($0.placement?.state)
             }
-            let lacking = view.placement?.regionsLackingReplicas ?? 0
             return [
                 counted(moves, "move"), leaving?.leftovers,
                 filling.map { "store \($0.id) has \($0.percent) % of its share" },

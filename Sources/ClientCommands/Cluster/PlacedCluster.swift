@@ -6,19 +6,14 @@ struct PlacedCluster {
     /// nil for a copy on every store.
     let replicas: Int?
     let regions: Int
-    let regionsLackingReplicas: Int
     let moves: Int
-    /// Below zero if a region has no majority.
-    let toleratedFailures: Int
     let isRepairPaused: Bool
 
     init?(_ list: AnswerObject) {
-        guard list["tolerated_failures"] != nil else { return nil }
+        guard let regions = list.count("regions") else { return nil }
+        self.regions = regions
         replicas = list.count("replica_count")
-        regions = list.count("regions") ?? 0
-        regionsLackingReplicas = list.count("regions_lacking_replicas") ?? 0
         moves = list.count("moves") ?? 0
-        toleratedFailures = list.count("tolerated_failures") ?? -1
         isRepairPaused = list.flag("repair_paused") ?? false
     }
 }
@@ -29,7 +24,7 @@ struct PlacedStore {
     let state: String
     let labels: [String]
     /// These are nil if the leader of region 1 has not answered.
-    let regions, leaders, bytes, targetBytes, capacityBytes: Int?
+    let regions, leaders, bytes, targetBytes, capacityBytes, replacedInSeconds: Int?
 
     init?(_ store: AnswerObject) {
         guard let state = store.text("state") else { return nil }
@@ -40,6 +35,7 @@ struct PlacedStore {
         bytes = store.count("bytes")
         targetBytes = store.count("target_bytes")
         capacityBytes = store.count("capacity_bytes")
+        replacedInSeconds = store.count("replaced_in_seconds")
     }
 
     /// How much of its share the store has, in percent; nil unless it lacks more than an average

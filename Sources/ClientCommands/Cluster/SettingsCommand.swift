@@ -72,6 +72,15 @@ struct SettingsCommand: AsyncParsableCommand {
         let body = try server.success(
             response, changes: .nothing, advice: isRead ? nil : advice, json: output.isJSON
         ).body
+        if let replicas, replicas < 3 {
+            report(
+                Diagnosis(
+                    .warning, "no_failure_tolerated",
+                    "with \(counted(replicas, "replica")) no store may fail or restart, and "
+                        + "further copies are being deleted",
+                    advice: server.command("settings --replicas 3", because: "makes them again")),
+                format: .text)
+        }
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)
         var table = Table("name", "value")

@@ -142,7 +142,7 @@ extension Connection {
     }
 
     /// Returns nil if `/v1/stores` fails. The command then prints its result without a verdict.
-    fileprivate func clusterView() async -> ClusterView? {
+    func clusterView() async -> ClusterView? {
         do throws(CommandFailure) {
             let response = try await call("GET", Bytes("/v1/stores".utf8))
             return try ClusterView(.init(bytes: response.body, origin: origin))

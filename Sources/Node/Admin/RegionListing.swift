@@ -91,6 +91,8 @@ package enum RegionListing {
             if local.term >= term { (leader, term) = (local.leader?.store, local.term) }
             if local.membership.number >= membership.number { membership = local.membership }
         }
+        // The map keeps the last leader that has reported.
+        if leader.map(reaches) == false { leader = nil }
         var report = RegionReport(
             region: record.region, leader: leader, term: term, commit: local?.commit ?? 0,
             applied: local?.applied ?? 0,

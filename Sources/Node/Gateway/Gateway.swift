@@ -134,6 +134,7 @@ package struct Gateway {
             case .oracle(let call): askOracle(call, at: now, into: &effects)
             case .caughtUp: health.note(.caughtUp)
             case .drained(let isDrained): health.note(.drained(isDrained))
+            case .hungDisk(let isHung): health.note(.hungDisk(isHung))
             case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
             case .located(let locations): follow(locations, at: now, into: &effects)
             case .zones(let zones): routing.learn(zones: zones)

@@ -8,7 +8,8 @@ extension Mutation {
         case .failedConditionIsNotAsked, .staleReadsHaveNoBound, .ignoresMinVersion,
             .leaderReadsBehind, .decidesBeforeServing, .decidedOutlivesTerm,
             .refusedChangeStays, .readersKeepTheirLease, .leaderGoesByItsClock, .timeIsNotHeard,
-            .timestampsWithoutLead, .lostCommitIsRollback, .readsHaveUnknownOutcome:
+            .timestampsWithoutLead, .lostCommitIsRollback, .readsHaveUnknownOutcome,
+            .runningStoresCount:
             true
         default: isOfPlacement || isOfReplicaReads
         }

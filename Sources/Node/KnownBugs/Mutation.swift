@@ -291,6 +291,8 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     case tokenCopiesNeverAge
     /// Only the first branch of a transaction is checked.
     case otherwiseIsUnchecked
+    /// A failure is called tolerated although a copy does not keep up with its leader.
+    case runningStoresCount
     /// A delayed message creates a destroyed replica again.
     case destroyedReplicaReturns
     /// A membership from before a replica was added counts as proof of its removal.

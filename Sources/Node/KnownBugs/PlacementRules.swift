@@ -5,6 +5,7 @@ internal import Replication
 internal import Transactions
 
 extension RegionRules {
+    var countsOnlyCurrentCopies: Bool { !mutations.has(.runningStoresCount) }
     var keepsTombstones: Bool { !mutations.has(.destroyedReplicaReturns) }
     var snapshotsWaitForErasure: Bool { !mutations.has(.erasureMeetsSnapshot) }
     var splitsRespectTombstones: Bool { !mutations.has(.splitRevivesChild) }

@@ -169,7 +169,8 @@ struct Region {
         case .servingSeen(let number):
             standing.readerSaw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
-        case .reply, .leader, .caughtUp, .drained, .slowDisk, .overdueLock, .overdueIntent, .shard,
+        case .reply, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .overdueLock,
+            .overdueIntent, .shard,
             .placement, .located, .zones, .access, .accessNotice:
             invariant(false, "a region receives no messages for gateways or shards")
         }

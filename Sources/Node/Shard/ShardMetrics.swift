@@ -47,7 +47,7 @@ extension Shard {
         scrape.add(.regionSplits, state.counters.splits)
         scrape.add(.replicasDestroyed, state.counters.replicasDestroyed)
         scrape.add(.regionLookups, state.counters.regionLookups)
-        if isPlaced { placement.seat?.director.gauges.measure(into: &scrape) }
+        measureCluster(into: &scrape)
         scrape.add(.leadersBalanced, state.counters.leadersBalanced)
         scrape.add(.leaderChanges, state.counters.leaderChanges)
         scrape.add(.leadsOffered, state.counters.leadsOffered)

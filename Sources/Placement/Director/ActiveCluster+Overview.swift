@@ -12,7 +12,8 @@ extension ActiveCluster {
         overview.stores = chart.stores.compactMap(describe)
         overview.moves = moves.regions.prefix(Limits.movesPerOverview).compactMap { region in
             guard let move = moves[region] else { return nil }
-            let reason = move.cancellation.map { "cancelled, because \($0)" } ?? move.reason
+            let delay = move.isOverdue ? "; the copy is overdue, see the log of its store" : ""
+            let reason = move.cancellation.map { "cancelled, because \($0)" } ?? move.reason + delay
             var listed = ClusterOverview.Move(
                 region, from: move.from, to: move.to, step: move.step, reason: reason)
             listed.bytes = move.entry.record.bytes
@@ -52,7 +53,7 @@ extension ActiveCluster {
     private var toleratedFailures: Int {
         let voters = state.system.voters
         let present = voters.ids.count { chart[$0.store]?.isPresent == true }
-        return planner.census.toleratedFailures ?? max(0, present - voters.majority)
+        return planner.census.toleratedFailures ?? present - voters.majority
     }
 
     private func condition(of store: StoreChart.Store) -> ClusterOverview.Store.State {
@@ -78,6 +79,10 @@ extension ActiveCluster {
         listed.targetBytes = store.share.scaled(by: map.total.bytes, over: map.total.weight)
         listed.capacityBytes = contact?.capacityBytes ?? 0
         listed.freeBytes = contact?.freeBytes ?? 0
+        if listed.state == .down, store.hasJoined {
+            let wait = state.settings.replaceAfterSeconds
+            listed.replacedInSeconds = wait - min(wait, UInt64(store.absence.components.seconds))
+        }
         return listed
     }
 }

@@ -70,6 +70,8 @@ struct ActiveCluster: Sendable {
         planner.reconsiderAll(at: now)
     }
 
+    mutating func follow(_ copies: CopyCount) { liveness.behind = Set(copies.behind.keys) }
+
     mutating func reachDeadline(
         reading data: any EngineView, at now: Now, into effects: inout [Director.Effect]
     ) throws(StorageError) {

@@ -41,6 +41,7 @@ package struct Director: Sendable {
         case written(isApplied: Bool)
         /// Region 1 has granted the id that `requestRegionID` has asked for.
         case regionID(GroupID)
+        case surveyed(CopyCount)
         case deadlineReached
     }
 
@@ -110,6 +111,7 @@ package struct Director: Sendable {
                 effects.append(.send(.answer(number: number, answer), to: store))
             }
         case .received: break
+        case .surveyed(let copies): cluster?.follow(copies)
         case .written(let isApplied):
             try finishWrite(isApplied, surroundings, at: now, into: &effects)
         case .deadlineReached:

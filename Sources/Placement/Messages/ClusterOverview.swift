@@ -24,6 +24,8 @@ package struct ClusterOverview: Hashable, Sendable {
         package var targetBytes: UInt64 = 0
         package var capacityBytes: UInt64 = 0
         package var freeBytes: UInt64 = 0
+        /// When a store that is down will count as dead; otherwise 0.
+        package var replacedInSeconds: UInt64 = 0
 
         package init(_ id: StoreID) { self.id = id }
     }
@@ -71,7 +73,7 @@ package struct ClusterOverview: Hashable, Sendable {
     package var regionCount = 0
     /// The regions with fewer voters on present stores than they should have.
     package var regionsLackingReplicas = 0
-    /// How many further stores may fail before some region has no majority.
+    /// The failures that running stores alone would tolerate. `ClusterHealth` corrects it.
     package var toleratedFailures = 0
     /// Whether so many stores are absent that repairs wait for them.
     package var isRepairPaused = false

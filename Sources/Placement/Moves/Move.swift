@@ -34,6 +34,8 @@ struct Move: Sendable {
     private(set) var cancellation: String?
     /// Whether the move was cancelled although its target is present.
     private(set) var hasStalled = false
+    /// Whether the copy takes much longer than it should. Other moves then do not wait for it.
+    private(set) var isOverdue = false
     private var hasLearner = false
     private var progressedAt: Instant
     private var attempts = 0
@@ -112,6 +114,7 @@ struct Move: Sendable {
         let options = chart.options
         let rate = chart.settings.moveBytesPerSecond
         let copy = Int(min(entry.record.bytes.scaled(by: Self.copySlowness, over: rate), 1 << 32))
+        isOverdue = now.since(progressedAt) >= options.pauses(Limits.pausesPerMoveStep + copy)
         if !chart.mayPromote(on: store) {
             cancellation = "store \(store) takes no replicas any more"
         } else if let target = chart[store],
@@ -119,9 +122,14 @@ struct Move: Sendable {
         {
             cancellation = "store \(store) is absent"
         } else if now.since(progressedAt) >= options.pauses(Limits.pausesPerCopy + copy) {
-            cancellation = "the copy on store \(store) has not caught up"
-            hasStalled = true
+            giveUpCopy()
         }
+    }
+
+    mutating func giveUpCopy() {
+        guard let to else { return }
+        cancellation = "the copy on store \(to) has not caught up"
+        hasStalled = true
     }
 }
 

@@ -7,6 +7,8 @@ internal import Replication
 struct Moves: Sendable {
     private var running: [GroupID: Move] = [:]
     private(set) var recent = RecentMoves()
+    /// Until when repairs prefer other stores, because a copy to this one was given up.
+    private var stalls: [StoreID: Instant] = [:]
     private(set) var finished: [MoveCause: UInt64] = [:]
     private(set) var cancelled: UInt64 = 0
 
@@ -16,6 +18,10 @@ struct Moves: Sendable {
     subscript(region: GroupID) -> Move? { running[region] }
 
     func contains(_ region: GroupID) -> Bool { running.index(forKey: region) != nil }
+
+    func hasStalled(on store: StoreID, at now: Instant) -> Bool { now < stalls[store] ?? .origin }
+
+    mutating func giveUpCopy(of region: GroupID) { running[region]?.giveUpCopy() }
 
     /// For results that do not depend on the order.
     func forEachUnordered(_ visit: (Move) -> Void) { running.values.forEach(visit) }
@@ -70,7 +76,8 @@ struct Moves: Sendable {
         } else if isFinished, move.cause == .size, let source = move.from {
             recent.add(.left(source), of: region, until: until)
         } else if !isFinished, move.hasStalled, let target = move.to {
-            let until = now + options.pauses(Limits.pausesAfterReturn)
+            stalls = stalls.filter { now < $0.value }
+            stalls[target] = until
             recent.add(.failed(on: target), of: region, until: until)
         }
     }

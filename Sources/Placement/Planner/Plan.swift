@@ -69,7 +69,7 @@ struct Census: Sendable {
     mutating func count(_ region: PlacedRegion) {
         let present = region.presentVoters
         if present < region.wanted { lackingReplicas += 1 }
-        let spare = max(0, present - (region.voters.count / 2 + 1))
+        let spare = present - (region.voters.count / 2 + 1)
         toleratedFailures = min(toleratedFailures ?? spare, spare)
         unlockedBelow = min(unlockedBelow, region.entry.unlockedBelow)
     }

@@ -85,8 +85,17 @@ struct Planner: Sendable {
             let region = PlacedRegion(entry, in: chart)
             current.count(region)
             if !map.isComplete { current.blocked[.incompleteMap, default: 0] += 1 }
-            guard mayPlan, entry.isMovable, !moves.contains(entry.id) else { continue }
-            switch judge(region, map, chart, moves.recent.mark(of: entry.id, at: now), &work) {
+            guard mayPlan, entry.isMovable else { continue }
+            let mark = moves.recent.mark(of: entry.id, at: now)
+            guard !moves.contains(entry.id) else {
+                if moves[entry.id]?.isOverdue == true, moves[entry.id]?.step == .copying {
+                    var judge = RegionJudge(
+                        region, in: chart, mark: mark, mayShrink: true, gate: gate)
+                    if judge.hasBetterRepair() { moves.giveUpCopy(of: entry.id) }
+                }
+                continue
+            }
+            switch judge(region, map, chart, mark, &work) {
             case .content: if map.mayShrink(entry.id) { content.append(region) }
             case .waiting(let urgency): current.waiting = min(current.waiting, urgency)
             case .blocked(let obstacle): current.blocked[obstacle, default: 0] += 1

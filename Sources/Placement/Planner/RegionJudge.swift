@@ -79,13 +79,14 @@ struct RegionJudge {
         return .move(plan(from: source, to: target, .resumed, reason))
     }
 
-    /// The voter to drop: one that has to go, one that is absent, the most crowded, the fullest.
+    /// The voter to drop: one that has to go, one that is absent or behind, the most crowded, the
+    /// fullest.
     private func leastMissed(among members: [Int]) -> Int {
         let staying = members.filter { !hasToGo($0) }
         func rank(_ voter: Int) -> (Int, Topology.Crowding, UInt64, Int) {
             let store = chart.stores[voter]
             return (
-                (hasToGo(voter) ? 2 : 0) + (store.isPresent ? 0 : 1),
+                (hasToGo(voter) ? 3 : 0) + (store.isPresent ? store.isBehind ? 1 : 0 : 2),
                 chart.topology.crowding(of: voter, among: staying),
                 region.entry.record.weight > 0 ? store.fill : 0,
                 store.id == region.entry.leader ? 0 : 1
@@ -157,10 +158,34 @@ struct RegionJudge {
         return verdict
     }
 
+    /// Whether the region needs a repair that a store without trouble could take. A region gives up
+    /// one copy at most for this, because all copies may be slow.
+    mutating func hasBetterRepair() -> Bool {
+        if case .failed? = mark { return false }
+        let isNeeded =
+            region.voters.count < region.wanted
+            || region.voters.contains { hasToGo($0) && !chart.stores[$0].isPresent }
+        guard isNeeded else { return false }
+        if case .missing = search(beside: [], below: .max, isRepair: true, takesAny: false) {
+            return false
+        }
+        return true
+    }
+
+    /// A store with trouble is the last resort. History: (1) a new store cannot write snapshots,
+    /// (2) it stays the emptiest, (3) all repairs wait for it.
+    private mutating func search(
+        beside staying: [Int], below limit: Topology.Crowding, isRepair: Bool
+    ) -> Target {
+        let target = search(beside: staying, below: limit, isRepair: isRepair, takesAny: !isRepair)
+        guard isRepair, case .missing = target else { return target }
+        return search(beside: staying, below: limit, isRepair: isRepair, takesAny: true)
+    }
+
     /// The emptiest of the stores that spread the region best. If that one is busy, a much fuller
     /// one is no substitute, because balancing would move the data again.
     private mutating func search(
-        beside staying: [Int], below limit: Topology.Crowding, isRepair: Bool
+        beside staying: [Int], below limit: Topology.Crowding, isRepair: Bool, takesAny: Bool
     ) -> Target {
         work += chart.stores.count
         var obstacle = Obstacle.noStore
@@ -172,7 +197,9 @@ struct RegionJudge {
                 continue
             }
             let store = chart.stores[index]
-            guard store.isSteady, mark != .failed(on: store.id) else {
+            guard store.isSteady, isRepair || mark != .failed(on: store.id),
+                takesAny || !store.isStuck && !store.isBehind
+            else {
                 obstacle = max(obstacle, .unsteadyStores)
                 continue
             }

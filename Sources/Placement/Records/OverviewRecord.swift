@@ -18,8 +18,9 @@ extension ClusterOverview {
             }
             bytes.appendField(6, count: regionCount)
             bytes.appendField(7, count: regionsLackingReplicas)
-            bytes.appendField(8, count: toleratedFailures)
+            bytes.appendField(8, count: max(0, toleratedFailures))
             bytes.appendField(9, bool: isRepairPaused)
+            bytes.appendField(10, count: max(0, -toleratedFailures))
         }
     }
 
@@ -37,6 +38,7 @@ extension ClusterOverview {
             case 7: regionsLackingReplicas = try reader.count(field)
             case 8: toleratedFailures = try reader.count(field)
             case 9: isRepairPaused = try reader.bool(field)
+            case 10: toleratedFailures = -(try reader.count(field))
             default: try reader.skip(field)
             }
         }
@@ -57,6 +59,7 @@ extension ClusterOverview.Store {
         bytes.appendField(10, varint: targetBytes)
         bytes.appendField(11, varint: capacityBytes)
         bytes.appendField(12, varint: freeBytes)
+        bytes.appendField(13, varint: replacedInSeconds)
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
@@ -79,6 +82,7 @@ extension ClusterOverview.Store {
             case 10: targetBytes = try reader.varint(field)
             case 11: capacityBytes = try reader.varint(field)
             case 12: freeBytes = try reader.varint(field)
+            case 13: replacedInSeconds = try reader.varint(field)
             default: try reader.skip(field)
             }
         }

@@ -18,6 +18,10 @@ extension SurveyMessage {
                         }
                     }
                 }
+            case .question(.copies(let absent)):
+                var copies = CopyCount()
+                copies.absent = absent
+                copies.append(6, to: &bytes)
             case .answer(let answer?): bytes.appendMessage(4) { answer.appendFields(to: &$0) }
             case .answer(nil): bytes.appendField(5, bool: true)
             }
@@ -34,6 +38,9 @@ extension SurveyMessage {
             case 3: body = .question(.sizes(try Self.readRanges(reader.message(field))))
             case 4: body = .answer(try Survey.Answer(reading: reader.message(field)))
             case 5: if try reader.bool(field) { body = .answer(nil) }
+            case 6:
+                let absent = try CopyCount(reading: reader.message(field)).absent
+                body = .question(.copies(absent: absent))
             default: try reader.skip(field)
             }
         }
@@ -83,6 +90,7 @@ extension Survey.Answer {
         }
         for size in sizes { bytes.appendField(3, optionalVarint: size) }
         bytes.appendField(4, varint: coverage.checksum)
+        if copies != CopyCount() { copies.append(5, to: &bytes) }
     }
 
     fileprivate init(reading reader: WireReader) throws(DecodeError) {
@@ -98,6 +106,7 @@ extension Survey.Answer {
                 load.keys[target] = counts
             case 3: sizes.append(try reader.varint(field))
             case 4: coverage.checksum = try reader.varint(field)
+            case 5: copies = try CopyCount(reading: reader.message(field))
             default: try reader.skip(field)
             }
         }
@@ -121,5 +130,40 @@ extension Survey.Answer {
             }
         }
         return (target, counts)
+    }
+}
+
+extension CopyCount {
+    fileprivate func append(_ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, optionalVarint: spare.map { UInt64(truncatingIfNeeded: $0) })
+            bytes.appendField(2, count: weakRegions)
+            for store in counted.sorted() { bytes.appendField(3, store: store) }
+            for store in needed.sorted() { bytes.appendField(4, store: store) }
+            for (store, count) in behind.sorted(by: { $0.key < $1.key }) {
+                bytes.appendPair(5, UInt64(store.number), UInt64(clamping: count))
+            }
+            bytes.appendField(6, varint: coverage.checksum)
+            for store in absent.sorted() { bytes.appendField(7, store: store) }
+        }
+    }
+
+    fileprivate init(reading reader: WireReader) throws(DecodeError) {
+        self.init()
+        var reader = reader
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: spare = Int(Int32(truncatingIfNeeded: try reader.varint(field)))
+            case 2: weakRegions = try reader.count(field)
+            case 3: counted.insert(try reader.store(field))
+            case 4: needed.insert(try reader.store(field))
+            case 5:
+                let (store, count) = try reader.pair(field)
+                behind[StoreID(UInt32(clamping: store))] = Int(UInt32(clamping: count))
+            case 6: coverage.checksum = try reader.varint(field)
+            case 7: absent.insert(try reader.store(field))
+            default: try reader.skip(field)
+            }
+        }
     }
 }

@@ -20,6 +20,10 @@ struct StoreChart: Sendable {
         var isDead = true
         /// Whether the store has reported to this planner, and has not been down lately.
         var isSteady = false
+        /// Whether a copy to it is overdue, or was lately given up.
+        var isStuck = false
+        /// Whether one of its voters does not keep up with its leader.
+        var isBehind = false
         /// The size of its disk, or 0 if that is unknown.
         var capacityBytes: UInt64 = 0
         var usedBytes: UInt64 = 0
@@ -82,6 +86,9 @@ struct StoreChart: Sendable {
         isRepairPaused =
             holders.contains { !$0.isPresent } && pausesRepair(absent: unsteady, of: holders.count)
         countVoters()
+        for index in stores.indices {
+            stores[index].isStuck = moves.hasStalled(on: stores[index].id, at: now)
+        }
         moves.forEachUnordered { count($0) }
         divide(map.total.weight)
     }
@@ -100,9 +107,12 @@ struct StoreChart: Sendable {
     /// Counts a move as completed.
     mutating func count(_ move: Move) {
         let record = move.entry.record
-        if let index = move.sender.flatMap(index(of:)) { stores[index].outgoing += 1 }
+        if !move.isOverdue, let index = move.sender.flatMap(index(of:)) {
+            stores[index].outgoing += 1
+        }
         if let target = move.to, let index = indexes[target] {
             stores[index].incoming += 1
+            if move.isOverdue { stores[index].isStuck = true }
             // A learner is in the map before its data is on the disk.
             stores[index].usedBytes += min(record.bytes, .max - stores[index].usedBytes)
             if record.membership.member(on: target) == nil {
@@ -129,6 +139,7 @@ struct StoreChart: Sendable {
         guard let record else { return }
         let contact = liveness[id]
         store.intent = record.intent
+        store.isBehind = liveness.behind.contains(id)
         store.hasJoined = record.hasReported || tally.regions > 0
         store.absence = liveness.absence(of: id, at: now)
         let isExpected = contact != nil || store.hasJoined && !record.isLost
@@ -150,7 +161,10 @@ struct StoreChart: Sendable {
     private mutating func countVoters() {
         let staying = stores.filter { $0.hasJoined && $0.intent != .leave }
         voters = max(1, min(settings.replicas ?? Limits.replicasMax, staying.count))
-        let isLarge = staying.count { $0.intent == .serve } >= Limits.systemVoters
+        // History with every dead store: (1) one of six dies and is replaced, (2) another one is to
+        // be removed, (3) region 1 waits for a fifth voter among four stores.
+        let usable = staying.count { $0.intent == .serve && (!$0.isDead || $0.regions > 0) }
+        let isLarge = usable >= Limits.systemVoters
         systemVoters = isLarge ? max(voters, Limits.systemVoters) : voters
     }
 

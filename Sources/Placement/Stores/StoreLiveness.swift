@@ -17,6 +17,8 @@ struct StoreLiveness: Sendable {
     let options: PlacementOptions
     /// When the planner began to listen.
     let start: Instant
+    /// The stores with a copy that its leader does not count, as of the last survey.
+    var behind: Set<StoreID> = []
     private var contacts: [StoreID: Contact] = [:]
 
     init(options: PlacementOptions, start: Instant) {

@@ -1,4 +1,4 @@
-/// The limits of the questions about load and size, which one store puts to all others.
+/// The limits of the questions about load, size and health, which one store puts to all others.
 package import Base
 
 extension Limits {
@@ -21,6 +21,14 @@ extension Limits {
     package static let surveyConnectWait = Duration.milliseconds(500)
     /// For the load, which every store has in memory.
     package static let loadSurveyWait = Duration.seconds(1)
+    /// For the copies. A store that is silent for longer does not count.
+    package static let healthSurveyWait = Duration.seconds(2)
+    /// The surveys for one answer about health, and the pause between them. Together they outlast
+    /// the transfer of a leader, but not an election.
+    package static let healthSurveysMax = 4
+    package static let healthSurveyRetry = Duration.milliseconds(30)
+    /// How often the leader of region 1 asks, for its planner and its metrics.
+    package static let healthSurveyPause = Duration.seconds(2)
     /// For sizes, which may need the disk. It is shorter than the default timeout of a command.
     package static let sizeSurveyWait = Duration.seconds(5)
 }

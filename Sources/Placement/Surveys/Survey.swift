@@ -1,7 +1,7 @@
 /// A question that one store puts to all others, and the sum of their answers.
 ///
-/// Surveys use neither the log nor the leader of region 1, so they also work without a majority,
-/// and cost nothing until a client asks. The store of a lost message counts as missing.
+/// Surveys use neither the log nor the leader of region 1, so they also work without a majority.
+/// The store of a lost message counts as missing.
 package import Base
 package import Replication
 
@@ -10,6 +10,8 @@ package struct Survey: Sendable {
         case load
         /// Ranges of stored keys. Each store measures their pieces in the regions that it leads.
         case sizes([KeyRange])
+        /// The copies of the regions that each store leads. Those on these stores do not count.
+        case copies(absent: Set<StoreID>)
     }
 
     package struct Answer: Hashable, Sendable {
@@ -18,6 +20,7 @@ package struct Survey: Sendable {
         package var sizes: [UInt64] = []
         /// The keys that were measured.
         package var coverage = Coverage()
+        package var copies = CopyCount()
 
         package init() {}
     }
@@ -34,7 +37,7 @@ package struct Survey: Sendable {
         if case .sizes(let ranges) = question { sum.sizes = ranges.map { _ in 0 } }
     }
 
-    /// Whether each key was measured once, or each store has reported its load.
+    /// Whether each key was measured once, or each store has answered.
     package var isComplete: Bool {
         guard case .sizes(let ranges) = question else { return missing.isEmpty }
         return sum.coverage == Coverage(of: [.all], around: ranges)
@@ -48,6 +51,7 @@ package struct Survey: Sendable {
         else { return }
         missing.remove(store)
         sum.load.add(answer.load)
+        sum.copies.add(answer.copies)
         sum.sizes = zip(sum.sizes, answer.sizes).map { $0 &+ $1 }
         sum.coverage.checksum &+= answer.coverage.checksum
     }
@@ -61,15 +65,19 @@ package struct Coverage: Hashable, Sendable {
 
     package init() {}
 
+    package init(of range: KeyRange) {
+        func hash(_ key: Key?) -> UInt64 { key.map { Fingerprint(of: [1] + $0.bytes).low } ?? 0 }
+        checksum = hash(range.end) &- hash(range.start)
+    }
+
     /// Only the keys from the first to the last one of `asked` count.
     package init(of spans: [KeyRange], around asked: [KeyRange]) {
         let asked = asked.filter { !$0.isEmpty }
         guard let start = asked.map(\.start).min() else { return }
         let ends = asked.compactMap(\.end)
         let hull = KeyRange(start: start, end: ends.count == asked.count ? ends.max() : nil)
-        func hash(_ key: Key?) -> UInt64 { key.map { Fingerprint(of: [1] + $0.bytes).low } ?? 0 }
         for piece in spans.map(hull.intersection) where !piece.isEmpty {
-            checksum &+= hash(piece.end) &- hash(piece.start)
+            checksum &+= Coverage(of: piece).checksum
         }
     }
 }
@@ -89,5 +97,9 @@ package struct SurveyMessage: Hashable, Sendable {
     package init(number: UInt64, _ body: Body) {
         self.number = number
         self.body = body
+    }
+
+    package var level: ProgramLevel {
+        if case .question(.copies) = body { .health } else { .services }
     }
 }

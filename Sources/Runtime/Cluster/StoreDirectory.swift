@@ -82,7 +82,11 @@ final class StoreDirectory: @unchecked Sendable {
         if case .join(_, _, let shown) = command { try mayAsk(shown) }
         if command.changes { pending[asker] = command }
         switch command {
-        case .list: reader.stores(about: own, reply(to: asker))
+        case .list(isBare: true) where !isActive: reader.stores(about: own, reply(to: asker))
+        case .list: listStores(asker)
+        case .mayStop(let store):
+            try mustBeListed(store)
+            listStores(asker, ifSafeToStop: store)
         case .regions(let query): listRegions(query, asker)
         case .region(let region): reader.region(GroupID(region), reply(to: asker))
         case .moves: listMoves(asker)
@@ -106,9 +110,7 @@ final class StoreDirectory: @unchecked Sendable {
             guard isActive else { return try changeMembers(.remove(store), asker) }
             let table = try reader.readTable()
             guard !table.hasRemoved(store) else { throw StoreChanges.notFound(store, in: table) }
-            carryOut(.remove(store), asker) { [self] in
-                reader.stores(about: own, reply(to: asker))
-            }
+            carryOut(.remove(store), asker) { [self] in listStores(asker) }
         case .drain(let store):
             guard isActive else { return try changeMembers(.drain(store), asker) }
             try mustBeOwn(store)
@@ -121,6 +123,24 @@ final class StoreDirectory: @unchecked Sendable {
         case .setEmptying(let store, let isEmptying):
             if !isActive { try mustBeListed(store) }
             setEmptying(store, isEmptying, asker)
+        }
+    }
+
+    private func listStores(_ asker: Asker, ifSafeToStop store: StoreID? = nil) {
+        reader.stores(about: own) { [self] result in
+            guard case .success(.stores(let report)) = result else { return answer(result, asker) }
+            surveyor.countCopies { [self] copies in
+                var report = report
+                let planned = report.overview.map {
+                    ($0.toleratedFailures, $0.regionsLackingReplicas)
+                }
+                guard let core = switchboard.all.first else { return }
+                report.health = core.inspect { $0.health(by: copies, planned: planned) }
+                if let store, let objection = report.health?.objection(toStopping: store) {
+                    return answer(.failure(Problem(.storeNeeded, objection)), asker)
+                }
+                answer(.success(.stores(report)), asker)
+            }
         }
     }
 
@@ -179,7 +199,7 @@ final class StoreDirectory: @unchecked Sendable {
                 fallthrough
             default: return answer(.failure(result.problem(of: request)), asker)
             }
-            reader.stores(about: own, reply(to: asker))
+            listStores(asker)
         }
     }
 
@@ -329,7 +349,8 @@ final class StoreDirectory: @unchecked Sendable {
         switch pending[asker] {
         case .transfer(let region, _): reader.localRegion(GroupID(region), reply(to: asker))
         case .split(_, let key): reader.halves(at: key, reply(to: asker))
-        default: reader.stores(about: store, reply(to: asker))
+        case .join: reader.stores(about: store, reply(to: asker))
+        default: listStores(asker)
         }
     }
 }

@@ -1,4 +1,4 @@
-/// Carries out the surveys of `/v1/load` and `/v1/sizes`, and answers those of other stores.
+/// Carries out the surveys of load, sizes and health, and answers those of other stores.
 ///
 /// Their messages go from hub to hub and reach no unit, because a survey changes nothing.
 internal import API
@@ -24,6 +24,8 @@ final class Surveyor: @unchecked Sendable {
     private let reader: ClusterReader
     private let meter: SizeMeter
     private var open: [UInt64: Open] = [:]
+    /// Those that wait for the next count of copies; nil while none runs.
+    private var nextCount: [@Sendable (CopyCount) -> Void]?
     private var peers: PeerHub { reader.peers }
 
     init(_ reader: ClusterReader, meter: SizeMeter) {
@@ -35,7 +37,8 @@ final class Surveyor: @unchecked Sendable {
     // MARK: Asking
 
     func load(keyCount: Int, _ reply: @escaping ClusterReader.Reply) throws(Problem) {
-        try begin(.load, among: stores, wait: Limits.loadSurveyWait) { survey in
+        try checkRoom()
+        begin(.load, among: stores, wait: Limits.loadSurveyWait) { survey in
             let missing = survey.missing.sorted()
             reply(.success(.load(survey.sum.load, keyCount: keyCount, missing: missing)))
         }
@@ -43,8 +46,42 @@ final class Surveyor: @unchecked Sendable {
 
     func sizes(_ query: SizeQuery, _ reply: @escaping ClusterReader.Reply) throws(Problem) {
         let asked = reader.state == nil ? [] : stores
-        try begin(.sizes(query.storedRanges), among: asked, wait: Limits.sizeSurveyWait) { survey in
+        try checkRoom()
+        begin(.sizes(query.storedRanges), among: asked, wait: Limits.sizeSurveyWait) { survey in
             reply(.success(.sizes(survey.sum.sizes, isPartial: !survey.isComplete)))
+        }
+    }
+
+    /// Counts the copies by what their leaders see after this call. Callers share a survey.
+    func countCopies(_ done: @escaping @Sendable (CopyCount) -> Void) {
+        if nextCount?.append(done) == nil { beginCount(for: [done]) }
+    }
+
+    private func beginCount(for callers: [@Sendable (CopyCount) -> Void]) {
+        nextCount = []
+        let failed = stores.filter { !reader.reaches($0) && peers.clients[$0]?.hasFailed != false }
+        count(without: Set(failed), triesLeft: Limits.healthSurveysMax) { [self] copies in
+            peers.switchboard.post(0, [Delivery(to: .shard, .placement(.surveyed(copies)))])
+            for done in callers { done(copies) }
+            if let next = nextCount.take(), !next.isEmpty { beginCount(for: next) }
+        }
+    }
+
+    private func count(
+        without absent: Set<StoreID>, triesLeft: Int, done: @escaping @Sendable (CopyCount) -> Void
+    ) {
+        let asked = stores.filter { !absent.contains($0) }
+        begin(.copies(absent: absent), among: asked, wait: Limits.healthSurveyWait) { [self] in
+            var copies = $0.sum.copies
+            copies.outdated = $0.missing.filter {
+                peers.clients[$0].map { $0.isOpen && $0.level < .health } == true
+            }
+            copies.absent = absent.union($0.missing).subtracting(copies.outdated)
+            guard !copies.isComplete, triesLeft > 1 else { return done(copies) }
+            let absent = copies.absent
+            _ = peers.loop.schedule(at: Clocks.monotonic() + Limits.healthSurveyRetry) {
+                self.count(without: absent, triesLeft: triesLeft - 1, done: done)
+            }
         }
     }
 
@@ -53,14 +90,15 @@ final class Surveyor: @unchecked Sendable {
         return peers.switchboard.all.first?.groupStatus?.membership.everyone.map(\.store) ?? []
     }
 
+    private func checkRoom() throws(Problem) {
+        guard open.count >= Limits.surveysMax else { return }
+        throw Problem(.overloaded, "Too many requests for load or sizes are waiting. Try again.")
+    }
+
     private func begin(
         _ question: Survey.Question, among stores: [StoreID], wait: Duration,
         done: @escaping @Sendable (Survey) -> Void
-    ) throws(Problem) {
-        guard open.count < Limits.surveysMax else {
-            throw Problem(
-                .overloaded, "Too many requests for load or sizes are waiting. Try again.")
-        }
+    ) {
         let (number, own) = (peers.drawOrigin(), reader.own)
         let timer = peers.loop.schedule(at: Clocks.monotonic() + wait) { self.finish(number) }
         open[number] = Open(
@@ -99,7 +137,7 @@ final class Surveyor: @unchecked Sendable {
     ) {
         guard let first = peers.switchboard.all.first else { return done(nil) }
         guard case .sizes(let ranges) = question else {
-            return collectLoad(from: peers.switchboard.all[...], into: Survey.Answer(), done: done)
+            return collect(question, from: peers.switchboard.all[...], into: .init(), done: done)
         }
         // While every store has every region, no other store is asked.
         let isAlone = reader.state == nil
@@ -113,15 +151,22 @@ final class Surveyor: @unchecked Sendable {
         meter.measure(ranges, in: regions, done: done)
     }
 
-    private func collectLoad(
-        from cores: ArraySlice<Core>, into sum: Survey.Answer,
+    private func collect(
+        _ question: Survey.Question, from cores: ArraySlice<Core>, into sum: Survey.Answer,
         done: @escaping @Sendable (Survey.Answer?) -> Void
     ) {
         guard let core = cores.first else { return peers.later { _ in done(sum) } }
         core.inspectLater { shard in
             var sum = sum
-            sum.load.add(shard.load(at: Clocks.monotonic()))
-            self.collectLoad(from: cores.dropFirst(), into: sum, done: done)
+            if case .copies(let absent) = question {
+                guard let copies = shard.countCopies(absent: absent, at: Clocks.monotonic()) else {
+                    return self.peers.later { _ in done(nil) }
+                }
+                sum.copies.add(copies)
+            } else {
+                sum.load.add(shard.load(at: Clocks.monotonic()))
+            }
+            self.collect(question, from: cores.dropFirst(), into: sum, done: done)
         }
     }
 

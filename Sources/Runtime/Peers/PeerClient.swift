@@ -42,6 +42,9 @@ final class PeerClient {
 
     var isOpen: Bool { link.isOpen }
 
+    /// Whether the last attempt has failed.
+    var hasFailed: Bool { !isOpen && complaint != nil }
+
     var level: ProgramLevel { attempt == nil ? .first : greetedLevel }
 
     /// The last time of an envelope, or the deadline of a request if that is later.

@@ -38,10 +38,7 @@ extension PeerHub {
             addresses.learn(store, address)
         }
         guard idleCheck == nil else { return }
-        let pause = TimeAmount(Limits.peerIdleCheck)
-        idleCheck = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { [self] _ in
-            closeUnused(at: Clocks.monotonic())
-        }
+        idleCheck = every(Limits.peerIdleCheck) { $0.closeUnused(at: Clocks.monotonic()) }
     }
 
     private func refuseEarlierPrograms() {

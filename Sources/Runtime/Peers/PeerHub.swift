@@ -73,6 +73,7 @@ final class PeerHub: @unchecked Sendable {
     var snapshotExpiry: Scheduled<Void>?
     /// Closes unused connections; nil while every store has every region.
     var idleCheck: RepeatedTask?
+    private var healthCheck: RepeatedTask?
     var table: PeerTable
     /// nil while the cluster has no tokens. It is set before the port opens.
     var tokens: TokenTable.Head? { didSet { publishLevelMin() } }
@@ -109,6 +110,10 @@ final class PeerHub: @unchecked Sendable {
         onLoop { hub in
             hub.isStarted = true
             hub.ownAddress = address
+            hub.healthCheck = hub.every(Limits.healthSurveyPause) { hub in
+                guard hub.switchboard.all.first?.groupStatus?.isServing == true else { return }
+                hub.surveyor?.countCopies { _ in }
+            }
             if let address {
                 hub.switchboard.post(0, [Delivery(to: .shard, .placement(.advertised(address)))])
             }
@@ -134,6 +139,7 @@ final class PeerHub: @unchecked Sendable {
             hub.leaderless?.cancel()
             hub.outside?.cancel()
             hub.idleCheck?.cancel()
+            hub.healthCheck?.cancel()
             for client in hub.clients.values { client.stop() }
             hub.clients = [:]
         }
@@ -151,6 +157,11 @@ final class PeerHub: @unchecked Sendable {
     /// Runs on the hub's loop, after the step of a unit that may be running there.
     func later(_ body: @escaping @Sendable (PeerHub) -> Void) {
         if isRunning { loop.execute { body(self) } }
+    }
+
+    func every(_ pause: Duration, _ body: @escaping @Sendable (PeerHub) -> Void) -> RepeatedTask {
+        let pause = TimeAmount(pause)
+        return loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { _ in body(self) }
     }
 
     // MARK: Connections

@@ -249,6 +249,13 @@ extension World {
                     .diskSpace(space), to: node.place(core.index), unit, from: -2, delay: 0)
             }
         }
+        if nodes.count > 1, node.status?.isServing == true {
+            let copies = surveyHealth(from: node).copies
+            // Only the planner acts on it, and a scenario decides itself what happens.
+            if shape.placement != nil, options.script == nil {
+                arrives(node.place(0), .shard, .placement(.surveyed(copies)))
+            }
+        }
         guard events.now < healsAt else { return }
         events.schedule(
             .looksAtSpace(node: node.id, incarnation: incarnation), after: 50_000_000)

@@ -189,7 +189,7 @@ package enum CheckerName: String, CaseIterable, Hashable, Sendable {
     case serializability, timestamps, versionCleanup, isolation, exactlyOnce, lockLifetime
     case access
     case progress, cleanupProgress, retention
-    case placement, destruction, claims, availability, expectation
+    case placement, destruction, claims, availability, expectation, health, lineage
     case watches, backups, restores
 }
 

@@ -17,6 +17,7 @@ extension PlacementEvent {
         case .measured(let sizes): "measured \(sizes.count) regions"
         case .asked(let number, let request): "asked \(number): \(request.shown)"
         case .undrained: "undrained"
+        case .surveyed(let copies): "surveyed: \(copies.weakRegions) weak regions"
         case .advertised(let address): "advertised \(address)"
         }
     }

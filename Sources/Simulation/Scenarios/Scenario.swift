@@ -36,6 +36,7 @@
 ///     add 4 at 1 / remove 2 at 1 / transfer 3 at 1       operator requests
 ///     flush 1                its data is on disk, and its log may be cut
 ///     token grant a at 1     see `World+Tokens`
+///     health 1               what that node says about the failures that are tolerated
 ///     status                 a line for each node
 ///
 /// `World+RegionScenario`, `World+PlacementScenario`, `World+WatchScenario` and
@@ -45,6 +46,7 @@
 /// Scenarios use the same `World` as seeds, without random faults. Nodes are numbered from 1.
 internal import Base
 internal import Node
+internal import Placement
 internal import Raft
 internal import Storage
 internal import Transactions
@@ -209,7 +211,8 @@ package struct Scenario {
             nodes = [leader]
         }
         switch verb {
-        case "lead", "crash", "start", "pause", "resume", "wipe", "flush", "fill", "clear":
+        case "lead", "crash", "start", "pause", "resume", "wipe", "flush", "fill", "clear",
+            "health":
             guard let node = nodes.first else { return false }
             act(verb, node, in: world)
         case "add", "remove", "transfer":
@@ -256,6 +259,9 @@ package struct Scenario {
         case "pause": world.freeze(node, nanoseconds: 3_600_000_000_000)
         case "resume": for core in node.cores { world.resumes(node.place(core.index)) }
         case "wipe": world.wipe(node)
+        case "health":
+            let health = world.surveyHealth(from: node)
+            world.record("\(health.state), \(health.toleratedFailures) tolerated")
         case "fill", "clear": world.fills(node, verb == "fill")
         default: world.flushes(node, node.incarnation)
         }

@@ -66,6 +66,7 @@ package final class World {
     var time: TimeObserver
     var versions = VersionObserver()
     var locks: LockObserver
+    var tolerance: ToleratedFailures
 
     // The results.
     var trace: Trace
@@ -112,6 +113,7 @@ package final class World {
         splits = SplitSchedule(shape: shape, generator: splitStream)
         time = TimeObserver(nodeCount: shape.nodeCount)
         locks = LockObserver(timeToLive: shape.commits.lockTimeToLive)
+        tolerance = ToleratedFailures(grace: .milliseconds(3 * shape.electionMilliseconds))
         // A fixed workload runs without random clients, and a restore replaces the bank.
         let hasBank = options.script == nil && options.inheritedFiles.isEmpty
         bank = Bank(tellers: hasBank ? 3 : 0, generator: bankStream.split())

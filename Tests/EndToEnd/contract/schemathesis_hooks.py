@@ -379,6 +379,9 @@ def filter_failure(context, failure, case, response):
     if name == "ServerError" and response.status_code == 504:
         # The request has asked for it, with a time that is too short.
         return not re.fullmatch(r"\d{1,3}", str((case.query or {}).get("timeout_ms")))
+    if name == "ServerError" and "safe_to_stop" in (case.query or {}):
+        # A single node cannot be spared.
+        return response.json()["code"] != "store_needed"
     if name == "JsonSchemaError" and case.path == "/openapi.yaml":
         # It is described as the bytes it is, which clients get; schemathesis reads the YAML.
         return not isinstance(failure.instance, dict)

@@ -1,11 +1,12 @@
 """The manifests against the schema of Kubernetes, and the start command of their pods for real."""
 
 import os
+import subprocess
 
 import kubernetes_validate
 import pytest
 import yaml
-from harness import PROGRAM, ROOT, Node
+from harness import PROGRAM, ROOT, WAIT_SECONDS, Node
 
 MANIFESTS = list(yaml.safe_load_all((ROOT / "docker/kubernetes/martlet.yaml").read_text()))
 (STATEFUL_SET,) = (each for each in MANIFESTS if each["kind"] == "StatefulSet")
@@ -82,6 +83,11 @@ def test_a_pod_creates_a_cluster_only_on_request(cluster, tmp_path):
     first.succeed("PUT", "/v1/raw/kv/a", b"1", {"Host": "martlet.default.svc:7171"})
     cluster.use_token(first.succeed("PUT", "/v1/tokens/admin", {"role": "admin"})["secret"])
     (tmp_path / "join-token").write_text(cluster.secret)
+
+    hook = CONTAINER["lifecycle"]["preStop"]["exec"]["command"]
+    variables = third.variables | {"MARTLET_URL": third.url}
+    said = subprocess.check_output(hook, env=variables, text=True, timeout=WAIT_SECONDS)
+    assert said == f"store {third.id} may be stopped\n"
 
     # Pod 0 loses its volume while no other pod runs.
     for pod in cluster.nodes:

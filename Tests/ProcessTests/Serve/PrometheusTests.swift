@@ -50,8 +50,9 @@ import Testing
                 contentsOf: Tool.root.appending(path: "docs/metrics.md"), encoding: .utf8)
             let listed = table.matches(of: /(?m)^\| `(\w+)` \|/).map { $0.1 }
             #expect(listed.count > 40)
-            // These ten appear only on the leader of an active cluster.
+            // These appear only on the leader of an active cluster.
             let ofPlanner = listed.drop { $0 != "martlet_placement_regions" }.prefix(11)
+                .filter { !$0.hasSuffix("_lacking_replicas") && !$0.hasSuffix("_failures") }
             #expect(shown.sorted() == listed.filter { !ofPlanner.contains($0) }.sorted())
         }
     }

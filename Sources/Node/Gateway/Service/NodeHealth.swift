@@ -12,6 +12,7 @@ package struct NodeHealth: Sendable {
     package enum Change: Sendable {
         case disk(DiskSpace)
         case slowDisk(Bool)
+        case hungDisk(Bool)
         case storeFailed(StorageError)
         case removed(reason: String)
         case claimed(OutsideClaim?)
@@ -23,6 +24,7 @@ package struct NodeHealth: Sendable {
 
     private var disk: DiskSpace?
     private var hasSlowDisk = false
+    private var hasHungDisk = false
     /// Set permanently when the store has failed.
     private var storeFailure: StorageError?
     /// Why this store is no longer a member; nil unless it was removed.
@@ -43,6 +45,7 @@ package struct NodeHealth: Sendable {
         switch change {
         case .disk(let space): disk = space
         case .slowDisk(let isSlow): hasSlowDisk = isSlow
+        case .hungDisk(let isHung): hasHungDisk = isHung
         case .storeFailed(let error): storeFailure = error
         case .removed(let reason): removal = reason
         case .claimed(let claim): self.claim = claim
@@ -94,7 +97,8 @@ package struct NodeHealth: Sendable {
             case (false, .unknown): "no store is known to lead since this one started"
             case (false, _): "entries committed before this store started are still missing"
             }
-        let failure = storeFailure.map { "a write failed, the node ends: \($0)" }
+        let hang = hasHungDisk ? "a sync of the log does not end; check the disk" : nil
+        let failure = storeFailure.map { "a write failed, the node ends: \($0)" } ?? hang
         return [
             HealthCheck(
                 name: "accepting_requests", isPassing: !isStopping,
@@ -111,7 +115,7 @@ package struct NodeHealth: Sendable {
                 detail: outsiderReason ?? "yes"),
             HealthCheck(
                 name: "store_writable",
-                isPassing: storeFailure == nil && disk?.isFull != true,
+                isPassing: failure == nil && disk?.isFull != true,
                 detail: failure ?? (space ?? "free space is not known yet") + (need ?? "") + pace),
         ]
     }

@@ -5,7 +5,6 @@ internal import Telemetry
 extension PlacementGauges {
     func measure(into scrape: inout Scrape) {
         scrape.add(.placedRegions, UInt64(regions))
-        scrape.add(.regionsLackingReplicas, UInt64(regionsLackingReplicas))
         scrape.add(.regionsBlocked, UInt64(regionsBlocked))
         scrape.add(.movesInProgress, UInt64(movesInProgress))
         for cause in MoveCause.allCases {
@@ -18,7 +17,5 @@ extension PlacementGauges {
             scrape.add(.placedStores, UInt64(stores[state] ?? 0), [state.rawValue])
         }
         scrape.add(.repairPaused, isRepairPaused ? 1 : 0)
-        // It is negative while a region has no majority.
-        scrape.add(.toleratedFailures, toleratedFailures, over: 1)
     }
 }

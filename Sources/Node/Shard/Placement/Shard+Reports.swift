@@ -27,6 +27,9 @@ extension Shard {
                 let advice = "Too many requests wait for the leader of region 1. Try again."
                 state.tellHost(.answer(number: ticket, .refused(.busy, advice)))
             }
+        case .surveyed(let copies):
+            placement.seat?.copies = copies
+            if isPlaced { stepDirector(.surveyed(copies), at: now) }
         case .advertised(let address): placement.address = address
         case .undrained: withFirst(at: now) { $0.setDrained(false, at: $1, on: &$2) }
         }
@@ -71,6 +74,7 @@ extension Shard {
     mutating func endPlacementTurn(at now: Now) {
         if let unfinished = placement.unfinished.take() { resume(unfinished, at: now) }
         followFirstRegion(at: now)
+        followDisk()
         guard isPlaced || placement.deadline < .distantFuture else { return }
         let followed = table.regions[RegionTable.firstSlot].standing.leader?.store
         if placement.contact.follow(followed), let followed { hear(leader: followed, at: now) }
@@ -78,7 +82,7 @@ extension Shard {
         plantSeeds(at: now)
         if placement.calls.nextDeadline <= now.instant { sendCalls(at: now) }
         var deadline = placement.calls.nextDeadline
-        if placement.contact.state != nil {
+        if placement.contact.state != nil, !placement.isDiskHung {
             if placement.reporter.nextDeadline <= now.instant { report(at: now) }
             deadline = min(deadline, placement.reporter.nextDeadline)
         }

@@ -29,6 +29,8 @@ struct StorePlacement: Sendable {
     var address: String?
     /// Whether the operator wants this store without replicas.
     var isEmptied = false
+    /// Whether the log's disk hangs. The store then neither reports nor answers surveys of health.
+    var isDiskHung = false
     /// What the first step has to take up; nil afterwards, and in a cluster that is not active.
     var unfinished: [GroupID]?
     /// The earliest deadline of the parts, as of the last end of a turn.
@@ -73,4 +75,6 @@ struct DirectorSeat: Sendable {
     /// nil if the director has to look at its surroundings again.
     var conditions: Conditions?
     var write: Write?
+    /// The result of the last survey.
+    var copies = CopyCount()
 }

@@ -152,7 +152,7 @@ extension Shard {
         let hasAll = isPlaced ? !rounds.hasChangedRegions && directory.count > 0 : !directory.hasGap
         let isComplete = hasAll && findings.regionCount == directory.count
         if isComplete { rounds.expiredEverywhere = findings.expired }
-        rounds.term = findings.term
+        (rounds.term, rounds.isDiskHung) = (findings.term, findings.isDiskHung)
         state.store.demands.latestExpiry = max(
             state.store.demands.latestExpiry, findings.latestExpiry)
         state.store.demands.slowSince = findings.slowSince

@@ -29,6 +29,7 @@ extension Shard {
             loadSettledAt: state.store.loads.settledAt)
         if sweep.nextSlot == table.regions.count {
             sweep.findings.slowSince = state.syncPace.slowSince
+            sweep.findings.isDiskHung = state.syncPace.isHung
             report.findings = sweep.findings
             (sweep.nextSlot, sweep.findings) = (RegionTable.firstSlot, SweepFindings())
         }

@@ -72,6 +72,7 @@ struct SweepFindings: Sendable {
     /// The leaving stores that a region may still have as a member.
     var remaining: Set<StoreID> = []
     var slowSince: Instant?
+    var isDiskHung = false
     /// Whether a region has begun a change, and wants the next round soon.
     var isBusy = false
 
@@ -94,6 +95,7 @@ struct SweepFindings: Sendable {
         remaining.formUnion(other.remaining)
         slowSince = [slowSince, other.slowSince].compactMap { $0 }.min()
         isBusy = isBusy || other.isBusy
+        isDiskHung = isDiskHung || other.isDiskHung
     }
 }
 
@@ -136,6 +138,9 @@ struct StoreSweep: Sendable {
     var hasChangedRegions = false
     /// The highest term of any region in the last round.
     var term: Term = 0
+
+    /// Whether a sync of any core hung in the last round.
+    var isDiskHung = false
 
     /// The request that waits for the removal of a store.
     var removal: (id: GroupChangeID, store: StoreID, deadline: Instant)?

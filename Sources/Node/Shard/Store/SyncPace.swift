@@ -19,7 +19,13 @@ package struct SyncPace: Hashable, Sendable {
     /// Since when the disk is slow; nil: it is not.
     package private(set) var slowSince: Instant?
 
+    /// How often the current sync has been counted.
+    private var overdueCount = 0
+
     package init() {}
+
+    /// Whether the current sync does not end.
+    package var isHung: Bool { overdueCount >= Limits.slowSyncsOfHungDisk }
 
     /// Whether every write that `began` has ended.
     var isIdle: Bool { since == nil && snapshot == nil }
@@ -32,6 +38,7 @@ package struct SyncPace: Hashable, Sendable {
 
     package mutating func ended(_ token: DurabilityToken, at now: Instant) {
         look(at: now)
+        overdueCount = 0
         if let snapshot, snapshot <= token { self.snapshot = nil }
         since = token < handedOver && snapshot == nil ? now : nil
     }
@@ -41,6 +48,7 @@ package struct SyncPace: Hashable, Sendable {
             let isNext = slowCount > 0 && now < slowAt + Limits.slowSyncsApart
             slowCount = isNext ? slowCount + 1 : 1
             slowAt = now
+            overdueCount += 1
             self.since = now
             if slowCount >= Limits.slowSyncsOfSlowDisk { slowSince = slowSince ?? now }
         }

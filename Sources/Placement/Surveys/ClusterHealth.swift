@@ -1,0 +1,125 @@
+/// How many failures a cluster tolerates, by what the leaders of its regions see.
+///
+/// A copy counts only if it answers its leader and has caught up. History of counting running
+/// stores: (1) a store returns, and needs a snapshot, (2) a failure is called tolerated, (3) the
+/// operator stops the next store, and writes fail.
+package import Base
+package import Raft
+package import Replication
+
+/// The copies of the regions that one store leads, or the sum of all stores.
+package struct CopyCount: Hashable, Sendable {
+    /// The fewest good copies that a region has beyond its majority; nil without a region.
+    package var spare: Int?
+    /// The regions with a voter that does not count.
+    package var weakRegions = 0
+    /// The stores with a good copy.
+    package var counted: Set<StoreID> = []
+    /// The stores without which some region has no majority.
+    package var needed: Set<StoreID> = []
+    /// For each store, its voters that do not count.
+    package var behind: [StoreID: Int] = [:]
+    package var coverage = Coverage()
+
+    // The store that has asked adds the rest.
+
+    /// The stores that have not answered.
+    package var absent: Set<StoreID> = []
+    /// The running stores whose programs cannot answer.
+    package var outdated: Set<StoreID> = []
+
+    package init() {}
+
+    /// Whether each key had one leader, and no leader relies on a silent store. A sleeping region
+    /// does not notice that a store hangs.
+    package var isComplete: Bool {
+        coverage == Coverage(of: .all) && counted.isDisjoint(with: absent)
+    }
+
+    package mutating func add(
+        _ range: KeyRange, _ membership: Membership, isGood: (ReplicaID) -> Bool
+    ) {
+        coverage.checksum &+= Coverage(of: range).checksum
+        for voters in [membership.voters, membership.outgoing] where !voters.isEmpty {
+            let good = voters.ids.filter(isGood).map(\.store)
+            spare = min(spare ?? .max, good.count - voters.majority)
+            counted.formUnion(good)
+            if good.count <= voters.majority { needed.formUnion(good) }
+        }
+        let bad = membership.voters.ids.filter { !isGood($0) }
+        if !bad.isEmpty { weakRegions += 1 }
+        for voter in bad { behind[voter.store, default: 0] += 1 }
+    }
+
+    package mutating func add(_ other: CopyCount) {
+        coverage.checksum &+= other.coverage.checksum
+        if let theirs = other.spare { spare = min(spare ?? .max, theirs) }
+        weakRegions += other.weakRegions
+        counted.formUnion(other.counted)
+        needed.formUnion(other.needed)
+        behind.merge(other.behind, uniquingKeysWith: +)
+    }
+}
+
+package struct ClusterHealth: Hashable, Sendable {
+    /// The raw values appear in the API.
+    package enum State: String, Hashable, Sendable {
+        case ok, degraded
+        /// Some region has no majority.
+        case unavailable
+        /// Some region has no leader that has answered.
+        case unknown
+    }
+
+    package let copies: CopyCount
+    package let state: State
+    /// Negative if some region has no majority.
+    package let toleratedFailures: Int
+    package let regionsLackingReplicas: Int
+
+    /// - Parameters:
+    ///   - system: the voters of region 1.
+    ///   - planned: what the planner concludes from the running stores. Only it knows the regions
+    ///     without a leader, and how many copies a region should have.
+    package init(_ copies: CopyCount, system: VoterSet, planned: (spare: Int, lacking: Int)?) {
+        self.copies = copies
+        regionsLackingReplicas = max(copies.weakRegions, planned?.lacking ?? 0)
+        let running = system.ids.count { !copies.absent.contains($0.store) }
+        var spare = copies.spare ?? .max
+        if !copies.isComplete {
+            spare = min(spare, planned?.spare ?? (system.isEmpty ? 0 : running - system.majority))
+            // Earlier programs promise a number by running stores, on which their upgrade relies.
+            if copies.outdated.isEmpty { spare = min(spare, 0) }
+        }
+        toleratedFailures = spare
+        let known: State = regionsLackingReplicas > 0 ? .degraded : .ok
+        state = spare < 0 ? .unavailable : copies.isComplete ? known : .unknown
+    }
+
+    /// Why that store must keep running, with the next step; nil if it may stop.
+    package func objection(toStopping store: StoreID) -> String? {
+        if state == .unknown, let old = copies.outdated.min() {
+            return "Store \(old) runs an earlier version, which cannot tell. Until it is "
+                + "upgraded, wait for /readyz of all other nodes instead."
+        }
+        guard state == .unknown || state == .unavailable || copies.needed.contains(store) else {
+            return nil
+        }
+        let fact =
+            switch state {
+            case .unknown: "Some region has no leader at the moment."
+            case .unavailable: "Some region has no majority even now."
+            case .ok, .degraded: "Without store \(store), some region would have no majority."
+            }
+        let late = Set(copies.behind.keys).union(copies.isComplete ? [] : copies.absent)
+        guard let other = late.subtracting([store]).min() else {
+            return fact
+                + (state == .unknown ? " Ask again." : " A region needs three voters to spare one.")
+        }
+        guard !copies.absent.contains(other) else {
+            return "\(fact) Store \(other) does not answer: start it, or wait for its replacement."
+        }
+        return "\(fact) Wait for store \(other), which is behind in "
+            + "\(copies.behind[other] ?? 0) of its regions."
+    }
+}
