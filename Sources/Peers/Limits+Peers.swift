@@ -11,6 +11,13 @@ extension Limits {
     package static let peerIdle = Duration.seconds(60)
     /// The interval of the search for such connections.
     package static let peerIdleCheck = Duration.seconds(10)
+    /// The starts in a `Lineage`: a quarter of a greeting. An older mark proves nothing.
+    package static let startsRemembered = 32
+    /// How long another process of a store must stay connected until the new one gives up. The
+    /// streams of one that has ended close soon after `peerSilence`.
+    package static let duplicateWait = peerSilence * 5
+    /// How often the marks of other stores are saved if only their logs have grown.
+    package static let marksSavePause = Duration.seconds(10)
     /// The bytes that wait for all other stores together, and the same again for the replies to
     /// them: the full queues of a few slow stores.
     package static let peerQueuesBytes = 8 * peerQueueBytes

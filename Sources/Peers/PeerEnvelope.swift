@@ -25,6 +25,8 @@ package struct PeerEnvelope: Sendable {
         indirect case access(AccessMessage)
         /// The peer secret, on a connection whose greetings preceded it.
         case proof(String)
+        /// How far the sender's directory has come.
+        case mark(Lineage.Mark)
     }
 
     /// The core of the requester.
@@ -65,6 +67,7 @@ package struct PeerEnvelope: Sendable {
                 ? .services : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
         case .placement: .placement
+        case .mark: .health
         case .access, .proof: .services
         case .survey(let message): message.level
         case .reply, .expire, .clock, .farewell: .first
@@ -115,6 +118,7 @@ package struct PeerEnvelope: Sendable {
         case .placement(let message): message.append(10, to: &bytes)
         case .access(let message): message.append(50, to: &bytes)
         case .proof(let secret): bytes.appendField(51, optionalBytes: Bytes(secret.utf8))
+        case .mark(let mark): mark.append(11, to: &bytes)
         case .survey(let message): message.append(80, to: &bytes)
         case .expire(let number): bytes.appendField(7, optionalVarint: number)
         case .farewell(let sentence): bytes.appendField(9, bytes: Bytes(sentence.utf8))
@@ -145,6 +149,7 @@ package struct PeerEnvelope: Sendable {
             case 8: body = .clock(Instant(nanoseconds: try reader.fixed64(field)))
             case 9: body = .farewell(try reader.text(field))
             case 10: body = .placement(try PlacementMessage(reading: reader.message(field)))
+            case 11: body = .mark(try Lineage.Mark(reading: reader.message(field)))
             case 50: body = .access(try AccessMessage(reading: reader.message(field)))
             case 51: body = .proof(try reader.text(field))
             case 80: body = .survey(try SurveyMessage(reading: reader.message(field)))

@@ -22,6 +22,8 @@ package enum PeerFault: Error, Hashable, Sendable {
     case itself(StoreID)
     /// Two processes claim to be the same store.
     case duplicate(StoreID)
+    /// The directory of the other store lacks a state that this one has seen.
+    case copied(StoreID)
     case version(own: UInt64, theirs: UInt64)
     /// The cluster has several regions, and the program of the other store supports only one.
     case outdated(StoreID)
@@ -45,7 +47,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         case .otherHistory: "other_history"
         case .wrongStore: "wrong_store"
         case .itself: "itself"
-        case .duplicate: "store_conflict"
+        case .duplicate, .copied: "store_conflict"
         case .version, .outdated, .lacksPlacement: "peer_version"
         case .clocks: "clocks_differ"
         case .unauthenticated: "unauthenticated"
@@ -59,7 +61,7 @@ package enum PeerFault: Error, Hashable, Sendable {
         switch self {
         case .leftBehind(let store, _, _), .removed(let store), .damaged(let store, _),
             .otherHistory(let store, _), .itself(let store), .duplicate(let store),
-            .outdated(let store), .lacksPlacement(let store):
+            .copied(let store), .outdated(let store), .lacksPlacement(let store):
             store
         case .wrongCluster, .wrongStore, .version, .clocks, .unauthenticated, .malformed, .silent:
             nil
@@ -99,8 +101,12 @@ package enum PeerFault: Error, Hashable, Sendable {
             "This address leads store \(store) back to itself. Correct the address."
         case .duplicate(let store):
             "Two processes claim to be store \(store). If this message repeats for more than "
-                + "some seconds, one of them uses a copied directory: the connected one continues; "
-                + "stop the other one, and never start that copy again."
+                + "some seconds, one of them uses a copied directory: the connected one continues, "
+                + "and the other one stops. Never start that copy again."
+        case .copied(let store):
+            "A directory of store \(store) is a copy, or was put back to an earlier state: that "
+                + "store has got further before. Its node stops. Use the newest directory, or "
+                + "join with an empty one (--join)."
         case .version(let own, let theirs):
             "The peer uses protocol version \(theirs), and this store supports version \(own)."
         case .outdated(let store):

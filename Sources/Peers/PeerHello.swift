@@ -37,6 +37,9 @@ package struct PeerHello: Hashable, Sendable {
     package var snapshotBytes: UInt64 = 0
     /// The peer secret; empty with TLS, and in a cluster without tokens.
     package var secret = ""
+    package var lineage = Lineage()
+    /// Whether the sender only asks for a verdict on its lineage, and then ends the stream.
+    package var isOnProbation = false
 
     package init(
         cluster: String, store: StoreID, addressee: StoreID, incarnation: UInt64,
@@ -64,6 +67,8 @@ package struct PeerHello: Hashable, Sendable {
         bytes.appendField(8, varint: lane.rawValue)
         bytes.appendField(9, varint: level.number)
         bytes.appendField(10, varint: snapshotBytes)
+        lineage.append(11, to: &bytes)
+        bytes.appendField(12, bool: isOnProbation)
         bytes.appendField(50, bytes: Bytes(secret.utf8))
         return bytes
     }
@@ -94,6 +99,8 @@ package struct PeerHello: Hashable, Sendable {
                 lane = read
             case 9: level = ProgramLevel(try reader.varint(field))
             case 10: snapshotBytes = try reader.varint(field)
+            case 11: try lineage.read(start: reader.message(field))
+            case 12: isOnProbation = try reader.bool(field)
             case 50: secret = try reader.text(field)
             default: try reader.skip(field)
             }

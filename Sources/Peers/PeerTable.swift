@@ -41,9 +41,15 @@ package struct PeerTable: Sendable {
     /// The incarnation of each store that was accepted last.
     private var processes: [StoreID: UInt64] = [:]
 
-    package init(own: PeerIdentity) { self.own = own }
+    package var lineages: LineageRecord
 
-    /// Checks the first record of a stream and registers the stream if it is accepted.
+    package init(own: PeerIdentity, lineages: LineageRecord? = nil) {
+        self.own = own
+        self.lineages = lineages ?? LineageRecord(cluster: own.cluster)
+    }
+
+    /// Checks the first record of a stream and registers the stream if it is accepted, unless its
+    /// store is on probation.
     /// - Parameter isRemoved: whether the cluster has removed that store.
     package mutating func open(
         _ stream: StreamID, on connection: UInt32, _ hello: PeerHello, isRemoved: Bool = false,
@@ -74,7 +80,14 @@ package struct PeerTable: Sendable {
         if let fault { return .refused(fault) }
         if let held = heldBack[hello.store], now < held.until { return .refused(held.fault) }
         heldBack[hello.store] = nil
-        if let fault = heard(of: hello.store, hello.incarnation) { return .refused(fault) }
+        guard lineages.accepts(hello.lineage, of: hello.store) else {
+            return .refused(.copied(hello.store))
+        }
+        // The streams of a process that has ended close soon after `Limits.peerSilence`.
+        guard processes[hello.store] == hello.incarnation || streamsByStore[hello.store] == nil
+        else { return .refused(.duplicate(hello.store)) }
+        guard !hello.isOnProbation else { return .welcome(ending: []) }
+        processes[hello.store] = hello.incarnation
         let ending = streams(of: hello.store).filter {
             streams[$0]?.place.connection != connection || streams[$0]?.place.lane == hello.lane
         }
@@ -91,21 +104,9 @@ package struct PeerTable: Sendable {
         switch fault {
         case .clocks, .otherHistory: heldBack[store] = (fault, now + Limits.peerDifferenceHold)
         case .wrongCluster, .leftBehind, .removed, .damaged, .wrongStore, .itself, .duplicate,
-            .version, .outdated, .lacksPlacement, .unauthenticated, .malformed, .silent:
+            .copied, .version, .outdated, .lacksPlacement, .unauthenticated, .malformed, .silent:
             break
         }
-    }
-
-    /// Returns a fault if another process of the same store is connected. The streams of a process
-    /// that has ended are closed at the latest soon after `Limits.peerSilence`. History: (1) the
-    /// directory of a running store was copied, (2) the copy was started briefly for a test and
-    /// replaced the store, (3) the store was refused until its restart, and after a second copy
-    /// there was no leader.
-    private mutating func heard(of store: StoreID, _ incarnation: UInt64) -> PeerFault? {
-        guard processes[store] != incarnation else { return nil }
-        guard streamsByStore[store] == nil else { return .duplicate(store) }
-        processes[store] = incarnation
-        return nil
     }
 
     /// The stores that were accepted at least once.

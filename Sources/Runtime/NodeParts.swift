@@ -37,7 +37,7 @@ struct NodeParts {
         _ settings: NodeSettings, directory: DataDirectory, store: Store,
         beginning: StoreBeginning, tls: TLSAcceptor?, clock: CompactionClock,
         failpoints: FailpointRegistry, logger: Logger,
-        storeFailed: @escaping @Sendable (StorageError) -> Void
+        failed: @escaping @Sendable (NodeFailure) -> Void
     ) {
         let engine = store.engine
         (self.engine, self.logger, storeMemoryBound) = (engine, logger, store.memoryBound)
@@ -56,7 +56,7 @@ struct NodeParts {
             report: { switchboard.post($0, $1.map { Delivery(to: .shard, $0) }) },
             failed: { error in
                 Self.tell(error, store.log, to: switchboard.all, logger)
-                storeFailed(error)
+                failed(.store(error))
             })
         self.workers = workers
         let scraper = Scraper(
@@ -66,7 +66,7 @@ struct NodeParts {
         var generator = SeededGenerator(seed: .random(in: 0 ... .max))
         peers = Self.peers(
             settings, directory, engine, applied, cluster, group, switchboard, logger, receiver,
-            threads, failpoints, tls, using: &generator)
+            threads, failpoints, tls, beginning.lineages, failed, using: &generator)
         peers.tokens = beginning.past.tokens?.head
         tokens = KeptTokens(in: directory, logger: logger)
         stores = StoreDirectory(
@@ -136,7 +136,8 @@ struct NodeParts {
         _ applied: AppliedStores, _ cluster: KeptCluster,
         _ group: MultiThreadedEventLoopGroup, _ switchboard: Switchboard, _ logger: Logger,
         _ receiver: SnapshotReceiver, _ threads: NodeThreads, _ failpoints: FailpointRegistry,
-        _ tls: TLSAcceptor?, using generator: inout SeededGenerator
+        _ tls: TLSAcceptor?, _ lineages: KeptLineages,
+        _ failed: @escaping @Sendable (NodeFailure) -> Void, using generator: inout SeededGenerator
     ) -> PeerHub {
         let identity = directory.identity
         let addresses = PeerAddresses(
@@ -152,7 +153,7 @@ struct NodeParts {
             },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
             openView: engine.view, measure: engine.bytes(of:), snapshotThread: threads.snapshots,
-            failpoints: failpoints)
+            failpoints: failpoints, lineages: lineages, failed: failed)
         var loops = group.makeIterator()
         guard let loop = loops.next() else { fatalError("a node has a loop") }
         return PeerHub(
@@ -251,6 +252,7 @@ struct NodeParts {
         try await group.shutdownGracefully()
         await cluster.finish()
         await tokens.finish()
+        await peers.settings.lineages.finish()
     }
 }
 

@@ -12,7 +12,7 @@ package import NIOCore
 internal import NIOPosix
 internal import Node
 private import Raft
-internal import Replication
+package import Replication
 package import RocksStorage
 package import Settings
 package import Storage
@@ -24,6 +24,8 @@ package enum NodeFailure: Hashable, Sendable {
     case store(StorageError)
     /// The system has closed this port, and it cannot be bound again.
     case listener(SocketAddress)
+    /// The data directory is not the one that the cluster knows, for this reason.
+    case copied(String)
 }
 
 package final class RunningNode: Sendable {
@@ -65,12 +67,11 @@ package final class RunningNode: Sendable {
         }
         let (store, recovered) = try Store.open(directory, options, replicas: settings.replicas)
         let beginning = try StoreBeginning(
-            recovered, in: directory, data: store.engine.view(), settings)
+            recovered, in: directory, of: store, settings)
         try Self.refuseUnprovable(beginning, settings.tls)
         let parts = NodeParts(
             settings, directory: directory, store: store, beginning: beginning, tls: tls,
-            clock: clock, failpoints: failpoints, logger: logger,
-            storeFailed: { failed(.store($0)) })
+            clock: clock, failpoints: failpoints, logger: logger, failed: failed)
         let watch = DiskWatch(
             store: store, workers: parts.workers, cores: parts.cores, upkeep: parts.threads.upkeep,
             garbage: GarbageWatch(
@@ -201,6 +202,16 @@ package final class RunningNode: Sendable {
     /// The progress of a new store. It ends when the store has its data.
     package func joinProgress() -> AsyncStream<JoinProgress> {
         AsyncStream(bufferingPolicy: .bufferingNewest(1)) { parts.stores.watchJoining($0) }
+    }
+
+    /// See `PeerHub.suggest`. Returns whether some store is still out of reach.
+    package func suggest(
+        _ addresses: [StoreID: String], by informants: [StoreID]
+    ) async throws -> Bool {
+        try await parts.peers.loop.submit { [hub = parts.peers] in
+            hub.suggest(addresses, by: informants)
+            return hub.clients.values.contains { !$0.isOpen }
+        }.get()
     }
 
     /// Reads the certificate files again, for new connections. Returns nil without TLS.

@@ -71,6 +71,9 @@ package final class MemoryEngine: KeyValueEngine, @unchecked Sendable {
 
     // MARK: Faults for the simulator
 
+    /// Fills an empty engine with what that of a stopped store has.
+    package func copy(_ other: MemoryEngine) { (live, durable) = (other.durable, other.durable) }
+
     /// Lets `count` writes succeed and then fails `times` writes with `error`. After an error that
     /// `endsWrites`, every write is refused until a crash, independent of `times`.
     package func failWrites(after count: Int, with error: StorageError, times: Int = 1) {

@@ -38,6 +38,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case wrongCluster = "wrong_cluster"
     case wrongStore = "wrong_store"
     case storeConflict = "store_conflict"
+    case storeCopied = "store_copied"
     case storeRemoved = "store_removed"
     case storeLeftBehind = "store_left_behind"
     case peerVersion = "peer_version"
@@ -106,7 +107,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .lastAdmin: 409
         case .rateLimited: 429
         case .wrongCluster, .wrongStore, .storeConflict, .storeRemoved, .storeLeftBehind,
-            .peerVersion, .clocksDiffer:
+            .peerVersion, .clocksDiffer, .storeCopied:
             409
         case .backupInvalid: 400
         case .restoreNotFound: 404
@@ -161,7 +162,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
-        case .historyLost: "no"
+        case .historyLost, .storeCopied: "no"
         }
     }
 

@@ -171,6 +171,9 @@ extension ProblemCode {
         case .noFollower:
             "The read needs a follower, and no follower is known. Repeat the request, or use "
                 + "replica=any."
+        case .storeCopied:
+            "The data directory of the calling store is a copy, or was put back to an earlier "
+                + "state. Start its node with the newest directory, or join with an empty one."
         case .storeNeeded:
             "Writes might fail without this store. Keep it running, and ask again when the store "
                 + "that the detail names has caught up."

@@ -24,6 +24,11 @@ package final class MemoryLog: RaftLogStore, @unchecked Sendable {
 
     package init() {}
 
+    /// Becomes a copy of the log of a stopped store.
+    package func copy(_ other: MemoryLog) {
+        (live, durable, unsynced, syncCount) = (other.durable, other.durable, [], other.syncCount)
+    }
+
     package func write(_ batch: LogBatch) throws(StorageError) {
         try begin(batch)
         sync()

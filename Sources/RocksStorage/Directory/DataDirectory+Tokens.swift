@@ -11,11 +11,14 @@ extension DataDirectory {
     package static let peerSecretName = "PEER_SECRET"
 
     /// Returns nil until the store has had a copy.
-    package func readTokens() throws(StorageError) -> Bytes? {
-        guard let file = try read(Self.tokensName) else { return nil }
+    package func readTokens() throws(StorageError) -> Bytes? { try readChecked(Self.tokensName) }
+
+    /// Reads a file that ends with its checksum.
+    func readChecked(_ name: String) throws(StorageError) -> Bytes? {
+        guard let file = try read(name) else { return nil }
         let table = Bytes(file.dropLast(Self.checksumBytes))
         guard file.suffix(Self.checksumBytes).elementsEqual(Self.checksum(of: table)) else {
-            throw .corrupt("the checksum of \(path)/\(Self.tokensName) does not match its contents")
+            throw .corrupt("the checksum of \(path)/\(name) does not match its contents")
         }
         return table
     }
@@ -64,7 +67,7 @@ extension DataDirectory {
     private static let checksumBytes = 16
 
     /// One changed bit could otherwise widen a right, or end the enforcement.
-    private static func checksum(of bytes: Bytes) -> Bytes {
+    static func checksum(of bytes: Bytes) -> Bytes {
         let sum = Fingerprint(of: bytes)
         var checksum = Bytes()
         checksum.appendUInt64(sum.high)

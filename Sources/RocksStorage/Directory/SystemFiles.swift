@@ -103,12 +103,19 @@ enum SystemFiles {
     static func replace(
         _ name: String, in folder: String, with bytes: Bytes
     ) throws(SystemFailure) {
+        try replace(name, in: folder) { _ in bytes }
+    }
+
+    /// - Parameter contents: gets the path of the new file, which exists by then.
+    static func replace(
+        _ name: String, in folder: String, contents: (String) throws(SystemFailure) -> Bytes
+    ) throws(SystemFailure) {
         let path = folder + "/" + name
         let fresh = path + freshSuffix
         let descriptor = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw SystemFailure("create", fresh) }
         defer { close(descriptor) }
-        try writeAll(descriptor, fresh, bytes)
+        try writeAll(descriptor, fresh, contents(fresh))
         guard fsync(descriptor) == 0 else { throw SystemFailure("fsync", fresh) }
         guard Glibc.rename(fresh, path) == 0 else { throw SystemFailure("rename", fresh) }
         try sync(folder: folder)

@@ -86,6 +86,9 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     /// The space that RocksDB needs besides the log's own writes.
     package var spaceNeeds: DiskGuard.Needs { database.spaceNeeds }
 
+    /// A count of the synced changes, which never decreases. Can be read from any thread.
+    package var syncedPosition: UInt64 { mark?.position ?? 0 }
+
     /// Persists how far the log was synced, for a start after a power failure: see `SyncedMark`.
     /// Called periodically, from any thread.
     package func persistMark() throws(StorageError) { try mark?.persist() }

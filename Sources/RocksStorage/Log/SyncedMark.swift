@@ -94,6 +94,12 @@ final class SyncedMark: Sendable {
         }
     }
 
+    /// The last synced sequence number; 0 after a loss.
+    var position: UInt64 {
+        let sequence = noted.load(ordering: .acquiring)
+        return sequence == Self.lost ? 0 : sequence
+    }
+
     // Hot path: after every sync.
     func note(_ sequence: UInt64) throws(StorageError) {
         let bytes = Self.encode(sequence)

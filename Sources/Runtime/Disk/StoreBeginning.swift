@@ -10,6 +10,7 @@ internal import Storage
 struct StoreBeginning: Sendable {
     /// Region 1 is the first.
     let replicas: [RecoveredReplica]
+    let lineages: KeptLineages
     private(set) var past: StorePast
     private(set) var placement = PlacementOptions()
     private(set) var logBytesKept = LogBytesKept()
@@ -19,12 +20,13 @@ struct StoreBeginning: Sendable {
     private static let logShares = (leader: 8, follower: 32)
 
     init(
-        _ recovered: RecoveredStore, in directory: DataDirectory, data: any EngineView,
+        _ recovered: RecoveredStore, in directory: DataDirectory, of store: Store,
         _ settings: NodeSettings
     ) throws(StorageError) {
         replicas = recovered.replicas
         past = StorePast(recovered, cluster: try KeptCluster.read(in: directory))
-        past.tokens = try KeptTokens.read(in: directory, data: data)
+        lineages = try KeptLineages(in: directory, log: store.log)
+        past.tokens = try KeptTokens.read(in: directory, data: store.engine.view())
         let capacity = Int(clamping: settings.capacityBytes ?? .max)
         logBytesKept.byLeader = min(logBytesKept.byLeader, capacity / Self.logShares.leader)
         logBytesKept.byFollower = min(logBytesKept.byFollower, capacity / Self.logShares.follower)

@@ -24,6 +24,9 @@ final class PeerClient {
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
     private var complaint: String?
     private var isSought = false
+    /// Whether the other store has accepted this one on probation.
+    private var hasAccepted = false
+    private var sentMark: Lineage.Mark?
     private var wantedUntil = Clocks.monotonic()
     /// The program level of the other store, from the greeting of this connection.
     private var greetedLevel = ProgramLevel.first
@@ -50,12 +53,19 @@ final class PeerClient {
     /// The last time of an envelope, or the deadline of a request if that is later.
     var usedUntil: Instant { max(wantedUntil, attempt?.usedUntil ?? .origin) }
 
-    func want() { step(.wanted) }
+    func want() { if !hasAccepted || !hub.isOnProbation { step(.wanted) } }
 
     /// Connects until the store was reached once, even if there is nothing to send.
     func seek() {
         isSought = true
         want()
+    }
+
+    /// Replaces an attempt whose greeting was sent on probation.
+    func connectAnew() {
+        attempt.take()?.close()
+        link.stop()
+        seek()
     }
 
     /// The other store has connected to this one.
@@ -136,11 +146,16 @@ final class PeerClient {
 
     // MARK: Decisions of the link
 
-    private func step(_ event: PeerLink.Event) {
+    /// - Parameter failure: what it means on probation if the event ends an attempt.
+    private func step(_ event: PeerLink.Event, failure: Probation.Answer = .unreachable) {
         var effects: [PeerLink.Effect] = []
+        let wasAttempting = link.isAttempting
         link.step(event, at: Clocks.monotonic(), into: &effects)
+        if hub.isOnProbation, wasAttempting, !link.isAttempting {
+            hub.later { [store] in $0.take(failure, from: store) }
+        }
         for effect in effects { execute(effect) }
-        if held != nil, !link.isAttempting { releaseHeld() }
+        if held != nil, !link.isAttempting, !hub.isOnProbation { releaseHeld() }
         schedule()
     }
 
@@ -150,7 +165,7 @@ final class PeerClient {
         case .greet: attempt?.greet(PeerLane.standing.compactMap { hub.hello(to: store, $0) })
         case .opened:
             complaint = nil
-            isSought = false
+            (isSought, sentMark) = (false, nil)
             if hub.tokens?.guardsPeers == false { hub.prove(on: self) }
             hub.opened(store, level)
             attempt?.open()
@@ -168,7 +183,9 @@ final class PeerClient {
             last?.close()
             // A store whose greeting timed out was not reached.
             if isSought { want() }
-        case .ping: attempt?.ping()
+        case .ping:
+            attempt?.ping()
+            if let mark = hub.ownMark, mark != sentMark, send(.mark(mark)) { sentMark = mark }
         }
     }
 
@@ -229,6 +246,12 @@ final class PeerClient {
     func heard() { step(.heard) }
 
     func welcomed(_ lane: PeerLane, by level: ProgramLevel) {
+        guard !hub.isOnProbation else {
+            (hasAccepted, complaint) = (true, nil)
+            attempt.take()?.close()
+            link.stop()
+            return hub.later { [store] in $0.take(.accepted, from: store) }
+        }
         greetedLevel = level
         step(.welcomed(lane))
     }
@@ -242,6 +265,15 @@ final class PeerClient {
             case .storeRemoved: hub.isRemoved(detail)
             case .storeLeftBehind:
                 hub.isOutside(OutsideClaim(reason: detail, refusesKeys: false))
+            case .storeCopied:
+                hub.giveWay(
+                    "it is a copy, or was put back to an earlier state: store \(store) has seen a "
+                        + "later state of store \(hub.settings.identity.store)")
+            case .storeConflict where hub.isOnProbation:
+                // The pause is short, because an ended process is soon noticed.
+                attempt.take()?.close()
+                step(.lost, failure: .occupied)
+                return want()
             default: break
             }
         }

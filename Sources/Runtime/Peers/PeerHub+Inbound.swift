@@ -109,6 +109,7 @@ extension PeerHub {
             deliver(.raft(message))
         case .placement(let message): deliver(.placement(message))
         case .access(let message): deliver(.access(message))
+        case .mark(let mark): note(mark, of: store)
         case .proof(let secret): stream.secret = secret
         case .survey(let message): later { $0.surveyor?.receive(message, from: store) }
         case .clock(let theirs): return stream.clock.observe(theirs, at: now)
@@ -135,9 +136,12 @@ extension PeerHub {
         let now = Clocks.monotonic()
         table.levelMin = settings.levelMin()
         publishLevelMin()
-        switch table.open(
-            name, on: stream.connection, hello, isRemoved: isRemoved, at: now
-        ) {
+        var judged = hello
+        judged.isOnProbation = hello.isOnProbation || isOnProbation
+        switch table.open(name, on: stream.connection, judged, isRemoved: isRemoved, at: now) {
+        case .welcome where judged.isOnProbation:
+            answerOnProbation(hello, at: stream.place)
+            return nil
         case .refused(let fault):
             if case .wrongCluster = fault, beganInPlaceOfAnother { isClaimed(by: hello) }
             return fault
@@ -146,6 +150,7 @@ extension PeerHub {
             stream.timer?.cancel()
             stream.timer = nil
             stream.hello = hello
+            if let start = hello.lineage.starts.last { note(start, of: hello.store) }
             totals.callers.store(table.connected.count, ordering: .relaxed)
             // A known address stays valid if the store does not know its own.
             if !hello.address.isEmpty { addresses.learn(hello.store, hello.address) }
@@ -165,6 +170,28 @@ extension PeerHub {
             }
             return nil
         }
+    }
+
+    /// Answers an acceptable greeting while one of the two stores is on probation.
+    private func answerOnProbation(_ hello: PeerHello, at place: StreamPlace) {
+        // Stores that have all moved would otherwise never find each other.
+        if isOnProbation, !hello.address.isEmpty, hello.lane == .urgent {
+            let isNew = addresses.address(of: hello.store) != hello.address
+            addresses.learn(hello.store, hello.address)
+            if isNew || !hello.isOnProbation { call(hello.store) }
+        }
+        let welcome = PeerWelcome(
+            incarnation: settings.identity.incarnation, wall: Clocks.wall(), level: .current)
+        with(place) { core in
+            if hello.isOnProbation {
+                core.front.answer(place.exchange, .record(welcome.encoded))
+                core.front.finish(place.exchange)
+            } else {
+                let problem = Problem(.notReady, "It is starting, and will connect by itself.")
+                core.front.refuse(place.exchange, problem, isLogged: false)
+            }
+        }
+        later { $0.end(place) }
     }
 
     /// Whether this store created an empty cluster although its address belongs to a store of

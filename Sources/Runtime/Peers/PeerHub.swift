@@ -44,6 +44,8 @@ final class PeerHub: @unchecked Sendable {
         /// Reads outgoing and writes incoming snapshots.
         var snapshotThread: NIOThreadPool
         var failpoints: FailpointRegistry
+        var lineages: KeptLineages
+        var failed: @Sendable (NodeFailure) -> Void
     }
 
     let loop: any EventLoop
@@ -73,7 +75,14 @@ final class PeerHub: @unchecked Sendable {
     var snapshotExpiry: Scheduled<Void>?
     /// Closes unused connections; nil while every store has every region.
     var idleCheck: RepeatedTask?
-    private var healthCheck: RepeatedTask?
+    private var timers: [RepeatedTask] = []
+    /// nil before the start, and once it has passed.
+    var probation: Probation?
+    /// It ends when the result of `probation` is on disk.
+    var isOnProbation = true
+    var isRefusingKeys = false
+    var savedLineages: LineageRecord
+    var isSavingLineages = false
     var table: PeerTable
     /// nil while the cluster has no tokens. It is set before the port opens.
     var tokens: TokenTable.Head? { didSet { publishLevelMin() } }
@@ -97,7 +106,8 @@ final class PeerHub: @unchecked Sendable {
         self.switchboard = switchboard
         self.generator = generator
         self.logger = logger
-        table = PeerTable(own: settings.identity)
+        savedLineages = settings.lineages.atStart
+        table = PeerTable(own: settings.identity, lineages: savedLineages)
     }
 
     /// Starts connecting to other stores, at once to all known ones. History: (1) a store was
@@ -110,10 +120,12 @@ final class PeerHub: @unchecked Sendable {
         onLoop { hub in
             hub.isStarted = true
             hub.ownAddress = address
-            hub.healthCheck = hub.every(Limits.healthSurveyPause) { hub in
+            let survey = hub.every(Limits.healthSurveyPause) { hub in
                 guard hub.switchboard.all.first?.groupStatus?.isServing == true else { return }
                 hub.surveyor?.countCopies { _ in }
             }
+            hub.timers = [survey, hub.every(Limits.marksSavePause) { $0.saveLineages() }]
+            defer { hub.beginProbation() }
             if let address {
                 hub.switchboard.post(0, [Delivery(to: .shard, .placement(.advertised(address)))])
             }
@@ -139,7 +151,8 @@ final class PeerHub: @unchecked Sendable {
             hub.leaderless?.cancel()
             hub.outside?.cancel()
             hub.idleCheck?.cancel()
-            hub.healthCheck?.cancel()
+            for timer in hub.timers { timer.cancel() }
+            hub.saveLineages()
             for client in hub.clients.values { client.stop() }
             hub.clients = [:]
         }
@@ -180,6 +193,7 @@ final class PeerHub: @unchecked Sendable {
     func forget(_ store: StoreID) {
         loop.assertInEventLoop()
         addresses.forget(store)
+        table.lineages.forget(store)
         snapshotQueue.removeAll(for: store)
         senders.removeValue(forKey: store)?.stop()
         if let client = clients.removeValue(forKey: store) {
@@ -300,6 +314,19 @@ final class PeerHub: @unchecked Sendable {
     /// Connects to a store that has connected to this one, so that both can send requests.
     func call(_ store: StoreID) { client(for: store)?.called() }
 
+    /// Takes the addresses that other stores know, for those that this one does not reach.
+    /// - Parameter informants: they learn the address of this store from a greeting.
+    func suggest(_ known: [StoreID: String], by informants: [StoreID]) {
+        for (store, address) in known
+        where store != settings.identity.store && clients[store]?.isOpen != true
+            && table.streams(of: store).isEmpty
+        {
+            addresses.learn(store, address)
+            clients[store]?.move(to: address)
+        }
+        for store in informants { client(for: store)?.seek() }
+    }
+
     func hello(to store: StoreID, _ lane: PeerLane) -> PeerHello? {
         guard isStarted else { return nil }
         var hello = PeerHello(
@@ -307,6 +334,7 @@ final class PeerHub: @unchecked Sendable {
             addressee: store, incarnation: settings.identity.incarnation,
             address: ownAddress ?? "", wall: Clocks.wall(), lane: lane, level: .current)
         hello.secret = peerSecret ?? ""
+        (hello.lineage, hello.isOnProbation) = (table.lineages.own, isOnProbation)
         if lane == .snapshot { hello.snapshotBytes = senders[store]?.byteCount ?? 0 }
         return hello
     }

@@ -106,7 +106,8 @@ extension PeerPort {
             if let reply = failpoints.reply(to: delivery) { return later { $0.write([reply]) } }
         case .expire(let number):
             delivery = Envelope(from: gateway, to: shard, body: .expire(number))
-        case .placement, .access, .proof, .survey, .clock: return pass(envelope, line, at: now)
+        case .placement, .access, .proof, .survey, .clock, .mark:
+            return pass(envelope, line, at: now)
         case .reply, .farewell: return refuse(line, .malformed("an answer where requests come"))
         }
         delivery.addressRegion(cores: coreCount)

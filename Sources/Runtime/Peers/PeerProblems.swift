@@ -38,6 +38,7 @@ extension PeerFault {
         case .removed: .storeRemoved
         case .wrongStore, .itself: .wrongStore
         case .duplicate: .storeConflict
+        case .copied: .storeCopied
         case .version, .outdated, .lacksPlacement: .peerVersion
         case .clocks: .clocksDiffer
         case .unauthenticated: .peerUnauthenticated

@@ -65,12 +65,22 @@ struct SimDisk {
     var cluster: ClusterState?
     /// The same for the copy of the tokens.
     var tokens: TokenTable?
+    var lineages = LineageRecord(cluster: "")
     var space = SimSpace()
     /// Makes the next write to this part fail permanently.
     var failsNext: Part?
     private(set) var rules: DiskRules
 
     init(rules: DiskRules) { self.rules = rules }
+
+    /// A copy of the directory of a stopped store.
+    func cloned() -> SimDisk {
+        var clone = SimDisk(rules: rules)
+        clone.log.copy(log)
+        clone.engine.copy(engine)
+        (clone.cluster, clone.tokens, clone.lineages) = (cluster, tokens, lineages)
+        return clone
+    }
 
     var isIdle: Bool { logQueue.isIdle && dataQueue.isIdle && order.isIdle }
 

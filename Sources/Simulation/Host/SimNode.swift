@@ -21,6 +21,9 @@ final class SimNode {
     private let rules: HostRules
     var clock: SimClock
     var disk: SimDisk
+    /// A copy of the disk from before the last start, and the stores that have heard from the node
+    /// since.
+    var clone: (disk: SimDisk, witnesses: Set<StoreID>)?
     /// The failpoints, which persist across restarts.
     var failpoints: FailpointTable
     private(set) var cores: [SimCore] = []
@@ -201,7 +204,7 @@ final class SimNode {
         replica = ReplicaID(on: store)
         membership = Membership()
         disk = SimDisk(rules: rules.ofDisk(replica))
-        isNew = true
+        (isNew, clone) = (true, nil)
         level = .current
         for replica in replicas { replica.entries = [:] }
     }

@@ -46,7 +46,8 @@ extension World {
             let payload = Payload.answer(
                 envelope, asker: target, connection: envelope.to.connection)
             shipOnce(payload, link, over: way)
-        case .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .serving, .servingSeen, .overdueLock,
+        case .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .serving, .servingSeen,
+            .overdueLock,
             .overdueIntent, .oracle, .region, .shard, .located, .zones, .accessNotice:
             invariant(false, "\(envelope.body) does not leave a node")
         }
@@ -179,6 +180,7 @@ extension World {
                 // A connection ends with the store at its other end.
                 guard shape.placement == nil || message.message.from.store == nodes[link.from].store
                 else { return }
+                witness(nodes[link.from], at: node)
                 let envelope = Envelope(
                     from: UnitAddress(core: 0, unit: .shard, store: nodes[link.from].store),
                     to: UnitAddress(core: 0, unit: .shard), body: .raft(message))

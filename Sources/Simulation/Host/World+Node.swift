@@ -15,6 +15,7 @@ extension World {
 
     func start(_ node: SimNode) {
         guard node.hasStore else { return }
+        chooseDisk(of: node)
         var settings = ShardSettings(
             cores: shape.cores, unsyncedBytesLimit: shape.unsyncedBytesLimit,
             readsWaitingLimit: shape.readsWaitingLimit,

@@ -53,6 +53,10 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
     case deleteIsLeftOut
     /// A store that lost its disk restarts with its old id (34).
     case wipedKeepsItsName
+    /// A store starts with an earlier copy of its directory, and no other store objects.
+    case copiesAreAccepted
+    /// Such a copy takes part although the stores that would object are absent.
+    case copiesSkipAbsentStores
     /// An empty append overtakes the earlier appends whose entries it probes for.
     case probesOvertake
     /// A response is sent twice.
@@ -95,7 +99,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .voteWrittenApart, .snapshotIsNotFlushed, .snapshotLeavesOldLog,
             .stagedCountsAsRestored, .clientsPassAsStores,
             .snapshotIsMislabelled, .snapshotLacksTime, .deleteIsLeftOut, .wipedKeepsItsName,
-            .probesOvertake, .recoveryKeepsHistory,
+            .probesOvertake, .recoveryKeepsHistory, .copiesAreAccepted, .copiesSkipAbsentStores,
         ] + ofRegions + ofPlacement
 
     /// Single-node bugs that replication could hide or spread.
@@ -132,7 +136,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
             .tagChangesAtRestart, .clientsPassAsStores,
             .probesOvertake, .respondedTwice, .snapshotLacksTime, .destructionSkipsFlush,
             .erasureEndsEarly, .firstRegionIsFoundedAgain, .expiryIsNotSuspended,
-            .recoveryKeepsHistory, .survivorsPlanAlone:
+            .recoveryKeepsHistory, .survivorsPlanAlone, .copiesAreAccepted, .copiesSkipAbsentStores:
             nil
         }
     }

@@ -48,6 +48,9 @@ struct HostRules: Sendable {
 
     // MARK: The network
 
+    var comparesLineages: Bool { bug != .copiesAreAccepted }
+    var copiesWaitForAllStores: Bool { bug != .copiesSkipAbsentStores }
+
     /// The lane of production, in which an empty append stays behind the entries that it probes
     /// for.
     func orderedLane(of message: PeerMessage, byteCount: Int) -> PeerLane {

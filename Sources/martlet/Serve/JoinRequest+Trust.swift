@@ -49,8 +49,8 @@ extension JoinRequest {
     }
 
     /// The value of `Authorization`; nil without `--token-file`.
-    func authorization() throws(StartError) -> String? {
-        guard let path = settings.tokenFile else { return nil }
+    func authorization(from file: String? = nil) throws(StartError) -> String? {
+        guard let path = file ?? settings.tokenFile else { return nil }
         let reason: String
         switch readFile(path, limit: 4 * Limits.secretBytes) {
         case .failure(let error): reason = "the token file \(path) cannot be read: \(error.reason)"

@@ -27,7 +27,7 @@ struct JoinRequest {
     let settings: ServeSettings
     let checks: StartChecks
     private let failpoints: FailpointRegistry
-    private let logger: Logger
+    let logger: Logger
 
     /// The pause between two rounds over all addresses, and the time limit for all rounds.
     private static let pause = Duration.seconds(1)
@@ -142,9 +142,7 @@ struct JoinRequest {
     /// not answer, but must belong to the same cluster. History: (1) all machines got new addresses
     /// at once, (2) each store was started with the address of another, (3) none of them used it.
     private func others(of identity: StoreIdentity) async throws(StartError) -> [StoreID: String] {
-        var options = try clientOptions()
-        // A member needs no token, and its file may have been removed since the join.
-        options.authorization = try? authorization()
+        let options = try memberOptions()
         var peers: [StoreID: String] = [:]
         var answered: [StoreID: String] = [:]
         for url in settings.join {
@@ -194,12 +192,12 @@ struct JoinRequest {
     }
 
     /// Returns nil if the node does not answer.
-    private func view(at url: String, _ options: ClientOptions) async -> ClusterView? {
+    func view(at url: String, _ options: ClientOptions) async -> ClusterView? {
         do throws(ClientError) {
             var options = options
             options.connectTimeout = .seconds(1)
-            // A store waits that long for the leader of region 1 before it answers alone.
-            options.responseTimeout = .seconds(2)
+            // A store waits for the leader of region 1, and for silent stores.
+            options.responseTimeout = .seconds(4)
             let client = HTTPClient(try origin(url), options: options)
             let list = try await client.send(ClientRequest("GET", "/v1/stores"))
             return view(list, of: client)

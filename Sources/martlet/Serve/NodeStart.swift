@@ -23,6 +23,8 @@ struct NodeStart {
         var directory: String
         /// The size of the directory before this start; nil if it is new.
         var bytesFound: UInt64?
+        /// Asks for the addresses of other stores after a restart with `--join`.
+        var search: Task<Void, Never>?
     }
 
     let settings: ServeSettings
@@ -53,8 +55,8 @@ struct NodeStart {
         let logger = Logger(label: "martlet") { _ in log }
         let certificate = try checks.certificateIdentity()
         let failpoints = makeFailpoints(logger)
-        let joined = try await JoinRequest(settings, checks, failpoints, logger)
-            .run(isStopWanted: isStopWanted)
+        let request = JoinRequest(settings, checks, failpoints, logger)
+        let joined = try await request.run(isStopWanted: isStopWanted)
         let (directory, bytesFound) = try openDirectory(failpoints, joined?.identity)
         if shouldWarn { try warnOfRemoval(directory) }
         var nodeSettings = nodeSettings(log)
@@ -71,7 +73,9 @@ struct NodeStart {
             return Started(
                 node: node, certificate: certificate, logger: logger,
                 directory: resolvedPath(settings.dataDirectory) ?? settings.dataDirectory,
-                bytesFound: bytesFound)
+                bytesFound: bytesFound,
+                search: joined != nil && joined?.identity == nil
+                    ? Task { await request.searchOthers(for: node) } : nil)
         } catch let error as StorageError {
             throw checks.startError(error)
         } catch StartError.peersUnprovable {

@@ -80,6 +80,7 @@ struct ServeCommand: AsyncParsableCommand {
             await renewal?.lookNow()
         }
         renewal?.stop()
+        started.search?.cancel()
         await notices.stopping()
         defer { notices.stop() }
         started.logger.notice(
@@ -96,6 +97,14 @@ struct ServeCommand: AsyncParsableCommand {
             // This is the same message that the next start prints.
             if case .store(.truncated(let reason)) = failure {
                 throw CommandFailure(checks.startError(.truncated(reason)), format: format)
+            }
+            if case .copied(let reason) = failure {
+                let advice =
+                    "use the newest directory of this store; only if that is lost: "
+                    + checks.emptyRestart(leaving: "copy").command
+                throw CommandFailure(
+                    .dataCorrupt(path: started.directory, reason: reason, advice: advice),
+                    format: format)
             }
             // The failure has already been logged.
             throw CommandFailure(failure.exitStatus)

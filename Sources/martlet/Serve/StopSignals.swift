@@ -78,7 +78,7 @@ final class StopSignals {
 extension NodeFailure {
     var exitStatus: ExitStatus {
         switch self {
-        case .store: .disk
+        case .store, .copied: .disk
         case .listener: .unreachable
         }
     }

@@ -72,9 +72,9 @@ import Testing
             let copy = try serve(
                 nodes, "--data-dir", "copy", "--listen", "127.0.0.1:\(nodes.port(3))")
             defer { copy.kill() }
-            let words = "Two processes claim to be store 2. If this message repeats"
+            let words = "A directory of store 2 is a copy"
             try await nodes.wait("both sides to say so") {
-                let heard = said(words, by: copy) || said(words, by: nodes.programs[2])
+                let heard = said("it is a copy", by: copy)
                 return heard && said(words, by: nodes.programs[1])
             }
             #expect(try await refused("store_conflict", at: 1, nodes) > 0)

@@ -62,27 +62,23 @@ import Testing
         }
     }
 
-    /// All files are a consistent older copy, so only the leader can notice the loss. History: the
-    /// store crashed on an invariant at every start.
+    /// All databases are a consistent older copy, so only other stores can notice the loss: by a
+    /// mark of its lineage, or else as its leader. History: the store crashed at every start.
     @Test func theLeaderKnowsMore() async throws {
         try await withThreeNodes { nodes in
             var ended: Program.Outcome?
-            var (leader, restored) = (0, 0)
-            // Only the leader that got the acknowledgement notices. Retry after an election.
+            // Only the leader that got the acknowledgement is sure to notice.
             for _ in 0..<5 where ended == nil {
-                (leader, restored) = try await roles(nodes)
+                let (leader, restored) = try await roles(nodes)
                 let term = try await nodes.metric("martlet_raft_term", at: leader)
                 try await setBack(restored, leader, nodes)
                 ended = nodes.programs[restored]?.wait(.seconds(10))
                 let isSame = try await nodes.metric("martlet_raft_term", at: leader) == term
                 try #require(ended != nil || !isSame, "it serves as if it had everything")
             }
-            expectRefusal(try #require(ended), restored, "the leader knows that entry")
-            let told = nodes.programs[leader]?.line(with: "Store \(restored) is damaged and stops")
-            #expect(told?.contains("martlet stores --remove \(restored)") == true)
-            // The store does not vote after the leader is gone either.
-            try nodes.signal(leader, SIGKILL)
-            expectRefusal(try serve(nodes, restored), restored, "the leader has told")
+            let messages = try #require(ended).messages
+            #expect(ended?.status == 65 && messages.contains("--join http://127.0.0.1:"))
+            #expect(messages.contains(/the leader knows that entry|put back to an earlier state/))
         }
     }
 
@@ -94,6 +90,9 @@ import Testing
         try nodes.start(node)
         try await write(nodes, at: leader, having: node)
         try nodes.signal(node, SIGKILL)
+        let lineage = backup.appending(path: "LINEAGE")
+        try FileManager.default.removeItem(at: lineage)
+        try FileManager.default.moveItem(at: folder.appending(path: "LINEAGE"), to: lineage)
         try FileManager.default.removeItem(at: folder)
         try FileManager.default.moveItem(at: backup, to: folder)
         try nodes.start(node)

@@ -104,6 +104,10 @@ crocks_sample_source crocks_sample(rocksdb_t *database, rocksdb_column_family_ha
                                    void (*visit)(void *context, crocks_sampled_record record),
                                    char **error);
 
+/// Returns a number that stays with a file through renames, and differs for a copy of it; 0 with
+/// `errno` after a failure.
+uint64_t crocks_file_identity(const char *path);
+
 #ifdef __cplusplus
 }
 #endif

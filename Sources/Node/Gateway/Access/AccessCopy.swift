@@ -16,9 +16,10 @@ package struct AccessCopy: Sendable {
     }
 
     /// The caller who has shown the peer secret. No stored token can have this name.
-    private static func recovery(_ digest: SecretDigest) -> Token {
+    private static func holder(of digest: SecretDigest, _ name: String, _ role: TokenRole) -> Token
+    {
         Token(
-            id: 0, name: "(recovery)", digest: digest, terms: TokenTerms(role: .admin),
+            id: 0, name: "(\(name))", digest: digest, terms: TokenTerms(role: role),
             createdAt: WallTime(milliseconds: 0))
     }
 
@@ -62,7 +63,11 @@ package struct AccessCopy: Sendable {
         if let token = token(of: sender.credential, at: now.wall) { return token }
         let peers = table.head.peerSecret.digest
         if sender.credential == .secret(peers), sender.isLoopback, route == .token, method == .put {
-            return Self.recovery(peers)
+            return Self.holder(of: peers, "recovery", .admin)
+        }
+        // A member looks for the new addresses of the others.
+        if sender.credential == .secret(peers), route == .stores, method == .get {
+            return Self.holder(of: peers, "store", .monitor)
         }
         throw refusal(of: sender.credential, at: now.instant)
     }
