@@ -10,10 +10,21 @@ package struct WatchFormat: Hashable, Sendable {
     package var detail = ChangeDetail()
     package var forcesBase64 = false
 
+    /// An hour, in milliseconds.
+    private static let longRetry = Bytes("retry: 3600000\n".utf8)
+
     package init(_ form: WatchRequest.Form) { self.form = form }
 
     /// How long the response waits for a commit; nil for a stream.
     package var wait: Duration? { if case .answer(let wait, _) = form { wait } else { nil } }
+
+    /// Equal for all requests that get the same bytes for the same changes.
+    package var withoutWait: WatchFormat {
+        guard case .answer(_, let pretty) = form else { return self }
+        var format = self
+        format.form = .answer(wait: .zero, isPretty: pretty)
+        return format
+    }
 
     // MARK: Streams
 
@@ -56,7 +67,8 @@ package struct WatchFormat: Hashable, Sendable {
 
     /// - Parameter version: where the client may resume; nil if it has to begin again.
     package func problem(_ problem: Problem, at version: Timestamp?, requestID: Bytes) -> Bytes {
-        var part = Bytes()
+        // A browser reconnects by itself, and would meet the same commit every few seconds.
+        var part = form == .events && problem.code == .answerTooLarge ? Self.longRetry : []
         append("problem", at: version, hasID: false, to: &part) { json in
             json.name("problem")
             problem.write(to: &json, requestID: requestID)

@@ -54,6 +54,8 @@ final class Connection: ChannelDuplexHandler {
     /// Whether closing the socket resets the connection (`HTTP1Session.needsReset`).
     var resetsAtEnd = false
     var handedOver = 0
+    /// The bytes of its responses in memory at that tick, and `handedOver` then.
+    var lastSample: (tick: UInt32, held: Int, sent: Int) = (0, 0, 0)
     var writeProgress = 0
     var writeProgressAt: UInt32 = 0
 

@@ -262,6 +262,9 @@ package final class Front {
     private func passSecond() {
         state.advanceTick()
         for index in slots.indices { slots[index].connection?.advance() }
+        if state.responses.bytes > state.settings.responseBytes / 8 {
+            dropSlowReaders(among: slots.compactMap(\.connection))
+        }
         resumePaused()
         flush()
         if state.counters.connectionsOpen == 0 { isTicking = false } else { scheduleTick() }

@@ -215,7 +215,7 @@ package struct Gateway {
                 return nil
             }
             if request.isStreamed, let scan = request.stream(timeout: routed.timeout),
-                let problem = openScan(scan, context)
+                let problem = openScan(scan, context, at: now, into: &effects)
             {
                 refuse(context, problem, at: now, into: &effects)
                 return nil

@@ -35,8 +35,9 @@ extension Limits {
     /// Number of rounds that read full pages at a time, as many as a core has reader threads. More
     /// rounds share these bytes.
     package static let roundsWithFullPages = 4
-    /// Number of pages that one core reads at a time for the snapshots of its watches.
-    package static let snapshotPagesPerCore = 32
+    /// Number of pages that one core reads at a time for the snapshots of its watches. Each may
+    /// have 4 MiB, and six times that as JSON.
+    package static let snapshotPagesPerCore = 4
 }
 
 /// The limits that a simulation makes smaller.
@@ -77,9 +78,10 @@ package struct FeedLimits: Hashable, Sendable {
     package var snapshotEntries = 1_000
     /// Bytes that may wait for one client before its watch pauses.
     package var queuedBytes = 1 << 20
-    /// Bytes that may wait for all clients of a core. Above it, pages and queues are 64 times
-    /// smaller.
-    package var heldBytes = 128 << 20
+    /// Bytes that may wait for all clients of a node. Above a core's share, pages and queues are 64
+    /// times smaller, and large events wait. It is half of `Limits.responseBytes`, so that slow
+    /// readers are dropped first.
+    package var heldBytes = Limits.responseBytes / 2
     /// Idle time after which a watch gets a progress event, well within the timeouts of proxies.
     package var progressPause = Duration.seconds(5)
     /// How long the watches of other ranges wait for a slow or locked region.

@@ -21,7 +21,12 @@ extension Gateway {
             if let problem = health.problemOfOutsider { throw problem }
             guard !health.isStopping else { throw .streamOfStoppingNode }
             job = Job(context: context, timeout: timeout, work: try work(for: operation, at: now))
-            guard backups.add(job) else { throw .tooManyBackups }
+            while !backups.add(job) {
+                guard context.route == .backup,
+                    let idle = streams.idlest(of: backups.exchanges, at: now.instant)
+                else { throw .tooManyBackups }
+                failJob(idle, .tooManyBackups, at: now, into: &effects)
+            }
         } catch {
             return refuse(context, error, at: now, into: &effects)
         }

@@ -9,8 +9,16 @@ internal import Coordination
 
 extension Gateway {
     /// - Returns: the reason if the scan is refused.
-    mutating func openScan(_ scan: any PagedStream, _ context: ExchangeContext) -> Problem? {
+    mutating func openScan(
+        _ scan: any PagedStream, _ context: ExchangeContext, at now: Now,
+        into effects: inout Effects
+    ) -> Problem? {
         guard !health.isStopping else { return .streamOfStoppingNode }
+        if scans.count >= Limits.scanStreamsPerCore,
+            let idle = streams.idlest(of: scans.keys, at: now.instant)
+        {
+            cancel(idle, at: now, into: &effects)
+        }
         guard scans.count < Limits.scanStreamsPerCore else { return .tooManyScanStreams }
         scans[context.exchange] = scan
         streams.open(context)

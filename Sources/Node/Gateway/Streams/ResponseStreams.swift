@@ -23,7 +23,11 @@ package struct ResponseStreams: Sendable {
         /// Ascends in the order of opening.
         let number: Int
         var summary: Summary
+        /// Whether the connection has not asked for more since the last part.
+        var hasUnsent = false
         var isQueued = false
+        /// When its connection had room last.
+        var readyAt = Instant.distantFuture
     }
 
     private var streams: [ExchangeID: Stream] = [:]
@@ -65,6 +69,7 @@ package struct ResponseStreams: Sendable {
     ) {
         invariant(streams[exchange]?.summary.begunAt != nil, "parts follow the head")
         streams[exchange]?.summary.byteCount += part.count
+        streams[exchange]?.hasUnsent = true
         effects.append(.stream(exchange, .part(part), nil))
     }
 
@@ -81,6 +86,8 @@ package struct ResponseStreams: Sendable {
     package mutating func markReady(_ exchange: ExchangeID, at now: Instant) {
         guard streams[exchange]?.isQueued == false else { return }
         streams[exchange]?.isQueued = true
+        streams[exchange]?.readyAt = now
+        streams[exchange]?.hasUnsent = false
         ready.append(exchange)
         readySince = now
     }
@@ -90,6 +97,15 @@ package struct ResponseStreams: Sendable {
         guard let exchange = ready.popFirst() else { return nil }
         streams[exchange]?.isQueued = false
         return exchange
+    }
+
+    /// The one of these streams whose client has paused longest, beyond `Limits.streamIdleMax`.
+    package func idlest(of exchanges: some Sequence<ExchangeID>, at now: Instant) -> ExchangeID? {
+        let idle = exchanges.compactMap { streams[$0] }.filter {
+            $0.hasUnsent && $0.readyAt < now && now.since($0.readyAt) >= Limits.streamIdleMax
+        }
+        return idle.min { ($0.readyAt, $0.number) < ($1.readyAt, $1.number) }?
+            .summary.context.exchange
     }
 
     /// Has passed while streams wait, so that the host begins another turn at once.

@@ -24,6 +24,7 @@ extension Gateway {
         into effects: inout Effects
     ) {
         stepFeed(at: now, into: &effects) { $0.receive(outcome, of: step, for: group, in: &$1) }
+        continueWaitingWatches(at: now, into: &effects)
         feedStreams(at: now, into: &effects)
     }
 
@@ -65,7 +66,7 @@ extension Gateway {
             guard end <= now.instant, let version = feed.version(of: exchange) else {
                 return watches.setDue(exchange, at: end)
             }
-            answerWatch(exchange, with: [], through: version, at: now, into: &effects)
+            answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
         case .deliver(let delivery, let version, let announcedAt):
             counters.watchDelay.observe(from: announcedAt, to: now.instant)
             deliver(delivery, through: version, at: now, into: &effects)
@@ -83,7 +84,7 @@ extension Gateway {
         }
     }
 
-    /// The events are encoded once for each format, and all their streams share those bytes.
+    /// The events are encoded once for each format, and all their clients share those bytes.
     private mutating func deliver(
         _ delivery: WatchGroup.Delivery, through version: Timestamp, at now: Now,
         into effects: inout Effects
@@ -92,23 +93,42 @@ extension Gateway {
         let commitCount = changes.indices.count {
             $0 == 0 || changes[$0].position.version != changes[$0 - 1].position.version
         }
+        let isLarge = changes.reduce(0) { $0 + $1.byteCount } >= Limits.sharedAnswerBytes
         var parts: [(format: WatchFormat, bytes: Bytes)] = []
         for exchange in delivery.watches {
-            guard let format = watches[exchange]?.request.format else { continue }
-            guard format.wait == nil else {
-                answerWatch(exchange, with: changes, through: version, at: now, into: &effects)
+            guard watches[exchange]?.stage == .following,
+                let format = watches[exchange]?.request.format.withoutWait
+            else { continue }
+            let isStream = format.wait == nil
+            var part = parts.first { $0.format == format }?.bytes ?? []
+            if part.isEmpty {
+                guard !isLarge || !isStream || watches.hasRoom(for: exchange) else {
+                    let reached = changes[0].position.version.predecessor
+                    pause(exchange, through: reached, at: now, into: &effects)
+                    continue
+                }
+                let limit = watches.limits.answerBytes
+                part =
+                    isStream
+                    ? format.commits(changes)
+                    : format.answer(changes, through: version, byteLimit: limit, requestID: []).body
+                parts.append((format, part))
+            }
+            guard isStream else {
+                answerWatch(exchange, with: part, through: version, at: now, into: &effects)
                 continue
             }
             counters.watchCommits += UInt64(commitCount)
-            var part = parts.first { $0.format == format }?.bytes ?? []
-            if part.isEmpty {
-                part = format.commits(changes)
-                parts.append((format, part))
+            if queue(part, for: exchange, at: now) {
+                pause(exchange, through: version, at: now, into: &effects)
             }
-            guard queue(part, for: exchange, at: now) else { continue }
-            watches[exchange]?.stage = .paused
-            watches[exchange]?.version = version
-            stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
         }
+    }
+
+    private mutating func pause(
+        _ exchange: ExchangeID, through version: Timestamp, at now: Now, into effects: inout Effects
+    ) {
+        watches.pause(exchange, at: version)
+        stepFeed(at: now, into: &effects) { $0.leave(exchange, in: &$1) }
     }
 }

@@ -32,8 +32,16 @@ extension Gateway {
             watches.queueForPage(exchange)
             readSnapshots(at: now, into: &effects)
         case .paused?: joinFeed(exchange, at: now, into: &effects)
-        case .queuedForPage?, .readingPage?, .following?, nil: break
+        case .queuedForPage?, .readingPage?, .following?, .starved?, nil: break
         }
+    }
+
+    /// Continues the watches that have waited for memory, or for their turn. It is not called
+    /// during a delivery, whose later commits would overtake those that a watch has skipped.
+    mutating func continueWaitingWatches(at now: Now, into effects: inout Effects) {
+        readSnapshots(at: now, into: &effects)
+        guard !health.isStopping else { return }
+        for exchange in watches.takeStarved() { joinFeed(exchange, at: now, into: &effects) }
     }
 
     // MARK: The stream
@@ -76,6 +84,7 @@ extension Gateway {
         } else {
             continueWatch(exchange, at: now, into: &effects)
         }
+        continueWaitingWatches(at: now, into: &effects)
     }
 
     /// It is the turn of this stream.
@@ -126,11 +135,12 @@ extension Gateway {
 
     mutating func continueDueWatches(at now: Now, into effects: inout Effects) {
         stepFeed(at: now, into: &effects) { $0.separateSlowRegions(in: &$1) }
+        continueWaitingWatches(at: now, into: &effects)
         for exchange in watches.takeDue(at: now.instant) {
             guard let watch = watches[exchange] else { continue }
-            let version = feed.version(of: exchange)
+            let version = watch.stage == .starved ? watch.version : feed.version(of: exchange)
             if watch.request.format.wait != nil, watch.hasCaughtUp, let version {
-                answerWatch(exchange, with: [], through: version, at: now, into: &effects)
+                answerWatch(exchange, with: nil, through: version, at: now, into: &effects)
             } else if streams[exchange]?.begunAt == nil {
                 endWatch(exchange, with: .watchTimeout, at: now, into: &effects)
             } else if watch.isWritable, !watch.hasParts, let version {
@@ -142,14 +152,15 @@ extension Gateway {
     // MARK: The end
 
     /// Responds to a request for changes.
+    /// - Parameter body: nil if nothing has changed up to the version.
     mutating func answerWatch(
-        _ exchange: ExchangeID, with changes: [Change], through version: Timestamp, at now: Now,
+        _ exchange: ExchangeID, with body: Bytes?, through version: Timestamp, at now: Now,
         into effects: inout Effects
     ) {
         guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
-        let response = watch.request.format.answer(
-            changes, through: version, byteLimit: watches.limits.answerBytes,
-            requestID: watch.context.requestID)
+        var response = watch.request.format.answer(
+            [], through: version, byteLimit: 0, requestID: watch.context.requestID)
+        if let body { response.body = body }
         turn.spend(answerBytes: response.body.count)
         answer(watch.context, response, at: now, into: &effects)
     }
@@ -179,6 +190,7 @@ extension Gateway {
 
     /// The client has left. The caller cancels the stream, and a page in progress.
     mutating func cancelWatch(_ exchange: ExchangeID, at now: Now, into effects: inout Effects) {
+        defer { continueWaitingWatches(at: now, into: &effects) }
         guard removeWatch(exchange, at: now, into: &effects) != nil,
             streams[exchange]?.begunAt == nil, requests.place(of: exchange) == nil
         else { return }

@@ -19,6 +19,8 @@ package struct Watch: Sendable {
         /// The `ChangeFeed` has the watch and its version.
         case following
         case paused
+        /// Its client has taken everything, and the core has no room for its next events.
+        case starved
     }
 
     package let context: ExchangeContext
@@ -39,8 +41,8 @@ package struct Watch: Sendable {
     fileprivate var dueAt = Instant.distantFuture
     fileprivate var parts: Deque<Bytes> = []
     fileprivate var queuedBytes = 0
-    /// The size of the part that the connection has not acknowledged.
-    fileprivate var sentBytes = 0
+    /// The part that the connection has not acknowledged.
+    fileprivate var sent = Bytes()
 
     package init(_ request: WatchRequest, _ context: ExchangeContext, timeout: Duration) {
         self.context = context
@@ -51,6 +53,7 @@ package struct Watch: Sendable {
     }
 
     package var hasParts: Bool { !parts.isEmpty }
+    fileprivate var isIdle: Bool { isWritable && parts.isEmpty }
     /// The parts that were not sent, oldest first.
     package var unsent: [Bytes] { Array(parts) }
 }
@@ -63,8 +66,11 @@ package struct Watches: Sendable {
     private let capacity: Int
     private var watches: [ExchangeID: Watch] = [:]
     private var openedCount = 0
-    /// The bytes that wait for all clients. A part that several share counts for each.
-    private var heldBytes = 0
+    /// The bytes that wait for all clients. A large part that several share counts once.
+    private var held = HeldResponses(limit: 0)
+    private let heldLimit: Int
+    /// The watches that have paused for a lack of memory, and not for their client.
+    private var starved: Deque<ExchangeID> = []
     private var pageQueue: Deque<ExchangeID> = []
     private var pagesInFlight = 0
     /// No watch is due before this time.
@@ -74,6 +80,8 @@ package struct Watches: Sendable {
     package init(limits: FeedLimits = FeedLimits(), cores: Int = 1) {
         self.limits = limits
         capacity = (limits.watches + cores - 1) / cores
+        let least = min(limits.heldBytes, Limits.heldBytesPerCoreMin / 2)
+        heldLimit = max(least, limits.heldBytes / cores)
     }
 
     package var count: Int { watches.count }
@@ -96,7 +104,8 @@ package struct Watches: Sendable {
 
     package mutating func remove(_ exchange: ExchangeID) -> Watch? {
         guard let watch = watches.removeValue(forKey: exchange) else { return nil }
-        heldBytes -= watch.queuedBytes + watch.sentBytes
+        for part in watch.parts + [watch.sent] { held.release(part) }
+        if watch.stage == .starved { starved.removeAll { $0 == exchange } }
         if watch.stage == .readingPage { pagesInFlight -= 1 }
         if case .queuedForPage = watch.stage { pageQueue.removeAll { $0 == exchange } }
         if watches.isEmpty { nextDeadline = .distantFuture }
@@ -113,7 +122,7 @@ package struct Watches: Sendable {
     package var snapshotEntries: Int { shrunk(limits.snapshotEntries) }
 
     private func shrunk(_ limit: Int) -> Int {
-        heldBytes > limits.heldBytes ? max(1, limit / Self.shrinkage) : limit
+        held.bytes > heldLimit ? max(1, limit / Self.shrinkage) : limit
     }
 
     /// Queues events, which also postpone the next progress event.
@@ -125,7 +134,7 @@ package struct Watches: Sendable {
         watches.values[place].parts.append(part)
         watches.values[place].queuedBytes += part.count
         watches.values[place].dueAt = dueAt
-        heldBytes += part.count
+        held.hold(part)
         nextDeadline = min(nextDeadline, dueAt)
         return watches.values[place].queuedBytes - part.count > shrunk(limits.queuedBytes)
     }
@@ -135,13 +144,16 @@ package struct Watches: Sendable {
         guard let place = watches.index(forKey: exchange), watches.values[place].isWritable,
             var part = watches.values[place].parts.popFirst()
         else { return nil }
+        held.release(part)
         while let size = watches.values[place].parts.first?.count,
             part.count + size <= Limits.streamUnsentBytes
         {
+            held.release(watches.values[place].parts[0])
             part += watches.values[place].parts.removeFirst()
         }
+        held.hold(part)
         watches.values[place].queuedBytes -= part.count
-        watches.values[place].sentBytes = part.count
+        watches.values[place].sent = part
         watches.values[place].isWritable = false
         return part
     }
@@ -149,9 +161,34 @@ package struct Watches: Sendable {
     /// The connection has sent nearly all that it was given.
     package mutating func noteWritable(_ exchange: ExchangeID) {
         guard let place = watches.index(forKey: exchange) else { return }
-        heldBytes -= watches.values[place].sentBytes
-        watches.values[place].sentBytes = 0
+        held.release(watches.values[place].sent)
+        watches.values[place].sent = []
         watches.values[place].isWritable = true
+    }
+
+    // MARK: Memory
+
+    /// Whether large events may be encoded for this watch. A client that is behind gets only half
+    /// of the room, so that the rest is in connections, where a slow reader is noticed.
+    package func hasRoom(for exchange: ExchangeID) -> Bool {
+        held.bytes <= (watches[exchange]?.isIdle == true ? heldLimit : heldLimit / 2)
+    }
+
+    /// The watch follows again when its client has taken its events, or the core has room.
+    package mutating func pause(_ exchange: ExchangeID, at version: Timestamp) {
+        let isIdle = watches[exchange]?.isIdle == true
+        watches[exchange]?.stage = isIdle ? .starved : .paused
+        watches[exchange]?.version = version
+        if isIdle { starved.append(exchange) }
+    }
+
+    /// The watches that may follow again. Those of one version share their next read.
+    package mutating func takeStarved() -> [ExchangeID] {
+        guard held.bytes <= heldLimit, let first = starved.first else { return [] }
+        let version = watches[first]?.version
+        let taken = starved.filter { watches[$0]?.version == version }
+        starved = starved.filter { watches[$0]?.version != version }
+        return Array(taken)
     }
 
     // MARK: Snapshots
@@ -165,7 +202,8 @@ package struct Watches: Sendable {
 
     /// The next watch that may read a page, and the keys that it lacks.
     package mutating func nextPage() -> (watch: Watch, rest: KeyRange)? {
-        guard pagesInFlight < Limits.snapshotPagesPerCore, let exchange = pageQueue.popFirst(),
+        guard pagesInFlight < Limits.snapshotPagesPerCore, held.bytes <= heldLimit,
+            let exchange = pageQueue.popFirst(),
             let watch = watches[exchange], case .queuedForPage(let rest) = watch.stage
         else { return nil }
         watches[exchange]?.stage = .readingPage

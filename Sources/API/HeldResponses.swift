@@ -2,23 +2,23 @@
 /// counts once.
 ///
 /// Otherwise a hundred readers of one 4 MiB value would count as 400 MiB and be refused.
-internal import Base
+package import Base
 
-struct HeldResponses {
+package struct HeldResponses: Sendable {
     /// Bodies up to this size are always accepted, because the problem that replaces a larger body
     /// needs memory too. The number of exchanges is limited, and each costs as much itself.
-    static let tiny = 1 << 10
+    package static let tiny = 1 << 10
 
     private let limit: Int
-    private(set) var bytes = 0
+    package private(set) var bytes = 0
     /// The number of responses that share each large body, by the address of its first byte. Arrays
     /// with shared storage have the same address, and no other array can have it while one of them
     /// exists.
-    private var holders: [UnsafeRawPointer: Int] = [:]
+    private var holders: [Int: Int] = [:]
 
-    init(limit: Int) { self.limit = limit }
+    package init(limit: Int) { self.limit = limit }
 
-    mutating func hold(_ body: Bytes) {
+    package mutating func hold(_ body: Bytes) {
         guard let address = Self.address(body) else {
             bytes += body.count
             return
@@ -28,7 +28,7 @@ struct HeldResponses {
         if count == 0 { bytes += body.count }
     }
 
-    mutating func release(_ body: Bytes) {
+    package mutating func release(_ body: Bytes) {
         guard let address = Self.address(body) else {
             bytes -= body.count
             return
@@ -39,16 +39,17 @@ struct HeldResponses {
     }
 
     /// Whether this body may be held: it is tiny, another response already holds it, or it is
-    /// within the limit.
-    func admits(_ body: Bytes) -> Bool {
-        if bytes + body.count <= limit || body.count <= Self.tiny {
+    /// within the limit. Smaller bodies, such as metrics, have a reserve.
+    package func admits(_ body: Bytes) -> Bool {
+        let reserve = body.count <= Limits.smallAnswerBytes ? limit / 4 : 0
+        if bytes + body.count <= limit + reserve || body.count <= Self.tiny {
             return true
         }
         return Self.address(body).map { holders[$0] != nil } ?? false
     }
 
-    private static func address(_ body: Bytes) -> UnsafeRawPointer? {
+    private static func address(_ body: Bytes) -> Int? {
         guard body.count >= Limits.sharedAnswerBytes else { return nil }
-        return body.withUnsafeBytes { $0.baseAddress }
+        return body.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
     }
 }

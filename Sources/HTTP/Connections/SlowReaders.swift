@@ -1,0 +1,52 @@
+/// Drops the clients that keep responses in memory and hardly read them, when memory gets short.
+///
+/// History with the stall timeout alone: (1) clients request large values and never read, (2) all
+/// other clients get 429 for half a minute, (3) the first ones connect again.
+internal import API
+internal import Base
+internal import DequeModule
+internal import NIOCore
+
+extension Front {
+    /// Called once per tick. Beyond a quarter of the limit it frees memory down to an eighth, and
+    /// begins with the clients that hold most.
+    func dropSlowReaders(among connections: [Connection]) {
+        let limit = state.settings.responseBytes
+        var slow: [(connection: Connection, byteCount: Int)] = []
+        for connection in connections {
+            if let count = connection.takeSlowBytes() { slow.append((connection, count)) }
+        }
+        guard state.responses.bytes >= limit / 4 else { return }
+        slow.sort { $0.byteCount < $1.byteCount }
+        while state.responses.bytes > limit / 8, let next = slow.popLast() {
+            state.counters.timeouts[.write] += 1
+            next.connection.close(.timeout)
+        }
+    }
+}
+
+extension Connection {
+    /// The bytes that it holds, if those of the last tick would outlast the stall timeout at the
+    /// client's pace since.
+    fileprivate func takeSlowBytes() -> Int? {
+        let before = lastSample
+        lastSample = (front.state.tick, heldBytes, handedOver)
+        let reach = (handedOver - before.sent) * Int(Limits.stallTimeout.components.seconds)
+        guard before.tick &+ 1 == front.state.tick, reach < before.held else { return nil }
+        return lastSample.held
+    }
+
+    private var heldBytes: Int {
+        switch mode {
+        case .http1(let session):
+            session.exchanges.reduce(0) {
+                $0 + ($1.response?.body.count ?? 0) + ($1.stream?.unsent ?? 0)
+            }
+        case .http2(let session) where session.peerStreams == 0:
+            session.slab.indices.reduce(0) {
+                $0 + session.slab[$1].answer.count + (session.slab[$1].parts?.unsent ?? 0)
+            }
+        case .http2, .sniffing, .ending: 0
+        }
+    }
+}
