@@ -120,7 +120,8 @@ package enum OperationResult: Hashable, Sendable {
         case .undone(let result): result.changes.reduce(0) { $0 + $1.key.bytes.count }
         case .inspected(let report):
             report.locks.reduce(0) { $0 + $1.id.anchor.bytes.count + $1.primary.bytes.count }
-        case .missing, .counted, .rangeDeleted, .incremented, .touched, .settings, .expired: 0
+        case .settings(let report): report.pauses.bounds.count * MemoryLayout<UInt64>.size
+        case .missing, .counted, .rangeDeleted, .incremented, .touched, .expired: 0
         }
     }
 

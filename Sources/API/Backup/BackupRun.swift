@@ -84,11 +84,12 @@ package struct BackupRun: Sendable {
         case .transaction(let found):
             switch found.results.first {
             case .page(let page)?: add(page)
-            case .settings(let report)?: try begin(at: found.version, with: report.settings)
+            case .settings(let report)?: try begin(at: found.version, with: report)
             default: throw .unexpectedOutcome
             }
         case .refused(.versionExpired(let oldest)):
-            throw .historyDeleted(before: oldest, "Begin a new backup, without at and cursor.")
+            let advice = "A restore also ends it. Begin a new backup, without at and cursor."
+            throw .historyDeleted(before: oldest, advice)
         case .refused(.versionUnknown): throw Self.notIssued(hasVersion ? .cursor : .at)
         case .refused(let refusal): throw Problem(refusal)
         default: throw .unexpectedOutcome
@@ -103,10 +104,16 @@ package struct BackupRun: Sendable {
     }
 
     private mutating func begin(
-        at version: Timestamp, with settings: ClusterSettings
+        at version: Timestamp, with report: SettingsReport
     ) throws(Problem) {
         guard written.header.since ?? .zero <= version else { throw Self.notIssued(.since) }
-        (written.header.version, written.header.settings) = (version, settings)
+        guard written.header.since.map(report.pauses.contains) != true else {
+            throw Problem(
+                .backupChain,
+                "The history of this cluster does not have the version of the earlier backup, as "
+                    + "after a return to a disk snapshot. Take a full backup, without since.")
+        }
+        (written.header.version, written.header.settings) = (version, report.settings)
         (read, hasVersion) = (written, true)
     }
 

@@ -73,7 +73,7 @@ package struct ServerProblem {
         else { return nil }
         return "that state is no longer kept: the history reaches back to "
             + "\(Moment.time(ofVersion: oldest).text); history_seconds in PATCH /v1/settings "
-            + "keeps more of it from now on"
+            + "keeps more of it from now on, unless a restore of these keys has ended it"
     }
 
     private func advice(

@@ -86,6 +86,7 @@ package enum TransactionOutcomeRecord {
             append(.settings)
             bytes.appendField(11, varint: report.oldest.rawValue)
             bytes.appendField(13, optionalVarint: report.settings.historySeconds)
+            for bound in report.pauses.bounds { bytes.appendField(61, optionalVarint: bound) }
         case .counted(let count):
             append(.counted)
             bytes.appendField(6, varint: UInt64(count))
@@ -198,7 +199,7 @@ package enum TransactionOutcomeRecord {
         var dryRun = false
         var number: Int64 = 0
         var undone = UndoResult(target: .zero)
-        var settings = ClusterSettings()
+        var (settings, pauses) = (ClusterSettings(), VersionPauses())
         var lifetime = PendingWrites.Expiry.never
         var report = InspectionReport()
         var queried = QueryResult()
@@ -221,6 +222,7 @@ package enum TransactionOutcomeRecord {
             case 11: undone.target = Timestamp(rawValue: try reader.varint(field))
             case 12: undone.changes.append(try change(reader.message(field)))
             case 13: settings.historySeconds = try reader.varint(field)
+            case 61: pauses.bounds.append(try reader.varint(field))
             case 14: lifetime = .after(try reader.varint(field))
             case 15: report = try InspectionRecord.read(reader.message(field))
             case 70: queried = try QueryRecord.result(reader.message(field))
@@ -245,7 +247,9 @@ package enum TransactionOutcomeRecord {
         case .expired: return .expired
         case .inspected: return .inspected(report)
         case .queried: return .queried(queried)
-        case .settings: return .settings(SettingsReport(settings: settings, oldest: undone.target))
+        case .settings:
+            return .settings(
+                SettingsReport(settings: settings, oldest: undone.target, pauses: pauses))
         case .undone:
             undone.restored = count
             undone.rest = page.rest

@@ -124,7 +124,12 @@ struct Evaluation {
         _ change: ClusterSettings
     ) throws(Interruption) -> SettingsReport {
         let found: (settings: ClusterSettings?, oldest: Timestamp?)
+        var pauses: VersionPauses? = VersionPauses()
         do throws(StorageError) {
+            if change == ClusterSettings() {
+                pauses = try VersionPauses(
+                    reader.view.get(.raw, VersionPauses.key, tier: reader.tier))
+            }
             found = (
                 try ClusterSettings(reader.view.get(.raw, ClusterSettings.key, tier: reader.tier)),
                 try SafePoint.read(reader.view.get(.raw, SafePoint.key, tier: reader.tier))
@@ -132,12 +137,12 @@ struct Evaluation {
         } catch {
             throw .storage(error)
         }
-        guard var settings = found.settings, let oldest = found.oldest else {
+        guard var settings = found.settings, let oldest = found.oldest, let pauses else {
             throw .ruling(.notCached)
         }
         settings.apply(change)
         if change != ClusterSettings() { writes.settings = settings }
-        return SettingsReport(settings: settings, oldest: oldest)
+        return SettingsReport(settings: settings, oldest: oldest, pauses: pauses)
     }
 
     /// - Returns: false if the key was written since.

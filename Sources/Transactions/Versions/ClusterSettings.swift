@@ -58,8 +58,11 @@ package struct SettingsReport: Hashable, Sendable {
     package var settings: ClusterSettings
     /// The safe point; zero while nothing has been removed.
     package var oldest: Timestamp
+    /// Only a read has them.
+    package var pauses: VersionPauses
 
-    package init(settings: ClusterSettings, oldest: Timestamp) {
+    package init(settings: ClusterSettings, oldest: Timestamp, pauses: VersionPauses = .init()) {
+        self.pauses = pauses
         self.settings = settings
         self.oldest = oldest
     }

@@ -22,6 +22,8 @@ struct Leadership: Sendable {
     var split: SplitRequest?
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
+    /// In region 1, the record with the pause before this leader, until it is applied.
+    var pauses: VersionPauses?
     /// The last safe point that region 1 was told of.
     var reportedSafePoint = Timestamp.zero
 

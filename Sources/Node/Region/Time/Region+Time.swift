@@ -75,12 +75,26 @@ extension Region {
         let term = term
         guard let record = leadership?.time.take(at: now, in: term) else { return nil }
         proposals.put(TimeRecord.key(of: group), record.encoded)
+        if let pauses = leadership?.pauses { proposals.put(VersionPauses.key, pauses.encoded) }
         return record
+    }
+
+    /// Adds the time since the last leader's record; nil if none has passed.
+    func pauses(
+        after record: TimeRecord, at now: Now, on shard: borrowing ShardState
+    ) throws(StorageError) -> VersionPauses? {
+        // Reads may still get versions of the millisecond after the record.
+        let first = WallTime(milliseconds: record.start.milliseconds + 2)
+        guard record.bound.milliseconds > 0, first < now.wall else { return nil }
+        var pauses = try VersionPauses(shard.readRecord(.raw, VersionPauses.key))
+        pauses?.add(first..<now.wall)
+        return pauses
     }
 
     /// Continues the work that waited for this applied record.
     mutating func timeRecorded(_ record: TimeRecord, at now: Now, on shard: inout ShardState) {
         leadership?.time.applied(record)
+        leadership?.pauses = nil
         for work in leadership?.timeWaiters.take(through: record.expired) ?? [] {
             switch work {
             case .request(let handle): readAgain(handle, at: now, on: &shard)
