@@ -1400,10 +1400,7 @@ paths:
         see after the request has arrived.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }
-        - name: safe_to_stop
-          in: query
-          description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it.
-          schema: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
+        - { $ref: '#/components/parameters/SafeToStop' }
       responses:
         '200': { $ref: '#/components/responses/StoreList' }
         '404': { $ref: '#/components/responses/Problem' }
@@ -1575,6 +1572,7 @@ paths:
         - { $ref: '#/components/parameters/RestoreWithTokens' }
         - { $ref: '#/components/parameters/RestoreIgnoreClock' }
         - { $ref: '#/components/parameters/ContinuedRestoreId' }
+        - { $ref: '#/components/parameters/BackupSpace' }
       requestBody:
         required: true
         content:
@@ -2268,6 +2266,11 @@ components:
       in: query
       description: Indent the JSON; false by default.
       schema: { type: boolean }
+    SafeToStop:
+      name: safe_to_stop
+      in: query
+      description: The number of a store. The request fails with 503 `store_needed` unless every region stays writable without it.
+      schema: { type: integer, format: int64, minimum: 1, maximum: 4294967295 }
     Verbose:
       name: verbose
       in: query
@@ -2477,7 +2480,7 @@ components:
       example: '"a61d53a7d9ee8a8ea9dbd7a9b4aa8c7f"'
   headers:
     Challenge:
-      description: With 401, the schemes Bearer and Basic.
+      description: The schemes Bearer and Basic, with 401 and when `/readyz` hides its details.
       schema: { type: string }
     ETag:
       description: A hash of the value, as 32 hexadecimal digits in quotes.
@@ -2619,6 +2622,8 @@ components:
           schema: { $ref: '#/components/schemas/Failpoint' }
     Text:
       description: Lines of text.
+      headers:
+        WWW-Authenticate: { $ref: '#/components/headers/Challenge' }
       content:
         text/plain:
           schema: { type: string }
@@ -3658,7 +3663,9 @@ components:
           type: string
           description: |
             `ok`; `degraded` if a region lacks a copy; `unavailable` if one has no majority; `unknown` if one has no
-            leader that has answered. A copy counts only if it answers its leader and has caught up.
+            leader that has answered. A copy counts only if it answers its leader and has caught up. Before the
+            activation, this field and the next two need `Accept` or `Accept-Encoding` in the request, because they would
+            mislead the commands of release 0.2.0.
         tolerated_failures:
           type: integer
           format: int32

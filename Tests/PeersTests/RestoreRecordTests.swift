@@ -81,8 +81,9 @@ import Transactions
 
     @Test func oldGapsAreJoinedAndStillRefuseTheirVersions() {
         var record = RestoreRecord()
-        let all = (1...40 as ClosedRange<UInt8>).map {
-            (KeyRange(prefix: Key([$0])), Timestamp(rawValue: UInt64($0) * 10))
+        let count = UInt64(Limits.gapsPerRegion) + 8
+        let all = (1...count).map {
+            (KeyRange(prefix: Key(utf8: "\($0)/")), Timestamp(rawValue: $0 * 10))
         }
         for (keys, version) in all {
             let end = Timestamp(rawValue: version.rawValue + 1)
@@ -90,7 +91,7 @@ import Transactions
         }
         #expect(record.gaps.count == Limits.gapsPerRegion)
         #expect(all.allSatisfy { record.gap(of: $0, at: $1) != nil })
-        record.trim(to: RegionKeys(of: .whole), safePoint: Timestamp(rawValue: 400))
+        record.trim(to: RegionKeys(of: .whole), safePoint: Timestamp(rawValue: count * 10))
         #expect(record.gaps.count == 1)
     }
 }

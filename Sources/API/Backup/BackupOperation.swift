@@ -1,7 +1,7 @@
 /// The requests of `/v1/backup`, `/v1/restore` and `/v1/restores`.
 package import Base
 package import Commands
-internal import Replication
+package import Replication
 package import Transactions
 
 package enum BackupOperation: Hashable, Sendable {
@@ -61,12 +61,7 @@ package struct BackupRequest: Hashable, Sendable {
             }
             return
         }
-        if let name = try fields.text(.space, { String(decoding: $0, as: UTF8.self) }) {
-            guard let space = KeySpace(rawValue: name) else {
-                throw fields.mistake(.invalidArgument, .space, "Must be raw or kv, or left out.")
-            }
-            header.spaces = [space]
-        }
+        header.spaces = try fields.backupSpaces()
         header.range = try fields.bounds()?.range ?? .all
         guard !header.range.isEmpty else {
             throw fields.mistake(.invalidRange, fields.given(.end), "Must lie behind the start.")
@@ -80,6 +75,7 @@ package struct BackupRequest: Hashable, Sendable {
 package struct RestoreRequest: Hashable, Sendable {
     /// Only these keys of the file are restored.
     package var range = KeyRange.all
+    package var spaces = BackupHeader.allSpaces
     package var replaces = false
     /// Whether another file follows, so that the range stays closed.
     package var hasMore = false
@@ -97,9 +93,10 @@ package struct RestoreRequest: Hashable, Sendable {
     fileprivate init(_ request: Request, query: ArraySlice<UInt8>?) throws(Problem) {
         let allowed = FieldNames(
             .prefix, .prefixBase64, .replace, .more, .dryRun, .withSettings, .withTokens,
-            .ignoreClock, .restoreID)
+            .ignoreClock, .restoreID, .space)
         let fields = try Fields(query: query, allowed: allowed)
         range = try fields.bounds()?.range ?? .all
+        spaces = try fields.backupSpaces()
         replaces = try fields.flag(.replace) ?? false
         hasMore = try fields.flag(.more) ?? false
         isDryRun = try fields.flag(.dryRun) ?? false
@@ -137,5 +134,17 @@ extension CommandRequest {
     /// A command of a backup or a restore, whose outcome does not become a response.
     package init(ofJob command: Command) {
         self.init(commands: [command], answer: AnswerFormat(.versioned(.version)))
+    }
+}
+
+extension Fields {
+    fileprivate func backupSpaces() throws(Problem) -> [KeySpace] {
+        guard let name = try text(.space, { String(decoding: $0, as: UTF8.self) }) else {
+            return BackupHeader.allSpaces
+        }
+        guard let space = KeySpace(rawValue: name) else {
+            throw mistake(.invalidArgument, .space, "Must be raw or kv, or left out.")
+        }
+        return [space]
     }
 }

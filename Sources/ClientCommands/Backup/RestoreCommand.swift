@@ -35,6 +35,8 @@ struct RestoreCommand: AsyncParsableCommand {
     @Flag(help: "Overwrite and delete the keys that the range has now.") var replace = false
     @Option(help: ArgumentHelp("Only keys that begin with this text.", valueName: "prefix"))
     var prefix: String?
+    @Option(help: ArgumentHelp("Only the keys of this space.", valueName: "kv|raw"))
+    var space: String?
     @Flag(help: "Only count the differences between a full backup and the cluster.")
     var dryRun = false
     @Flag(help: "Keep the range closed, because another incremental backup follows.")
@@ -57,6 +59,9 @@ struct RestoreCommand: AsyncParsableCommand {
         }
         if dryRun, files.count > 1 { throw ValidationError("--dry-run takes one full backup.") }
         if dryRun, files.isEmpty { throw ValidationError("--dry-run needs a file.") }
+        if let space, space != "kv", space != "raw" {
+            throw ValidationError("--space is kv or raw.")
+        }
         if prefix?.isEmpty == true { throw ValidationError("--prefix is empty.") }
     }
 
@@ -109,7 +114,9 @@ struct RestoreCommand: AsyncParsableCommand {
             ("with_settings", withSettings), ("with_tokens", withTokens && isLast),
             ("ignore_clock", ignoreClock),
         ]
-        return flags.filter(\.1).map { "\($0.0)=true" } + [try form.parameter("prefix", prefix)]
+        return flags.filter(\.1).map { "\($0.0)=true" } + [
+            try form.parameter("prefix", prefix), space.map { "space=\($0)" } ?? "",
+        ]
     }
 
     private func summary(_ answer: AnswerObject) -> String {

@@ -14,8 +14,9 @@ package import Storage
 package import Transactions
 
 extension Limits {
-    /// Gaps in the history that a region records one by one. Older ones are joined.
-    package static let gapsPerRegion = 16
+    /// Gaps in the history that a region records one by one. Older ones are joined, which
+    /// also ends the history of the keys between them. A gap is dropped with the history.
+    package static let gapsPerRegion = 1_024
 }
 
 package struct RestoreRecord: Hashable, Sendable {

@@ -128,10 +128,14 @@ package struct RestoreRun: Sendable {
         guard let header = try input.header() else { return readBody() }
         restore = Restore()
         restore.id = request.id ?? .zero
-        (restore.spaces, restore.range) = (header.spaces, header.range.intersection(request.range))
+        restore.spaces = header.spaces.filter(request.spaces.contains)
+        restore.range = header.range.intersection(request.range)
         (restore.cluster, restore.version) = (header.cluster, header.version)
         (restore.isForeign, restore.mayWrite) = (header.cluster != cluster, request.replaces)
         guard !restore.range.isEmpty else { throw .prefixOutsideBackup }
+        guard !restore.spaces.isEmpty else {
+            throw Problem(.invalidArgument, "The backup lacks this key space. Leave out space.")
+        }
         if request.addsTokens, header.tokens == nil { throw .backupLacksTokens }
         guard request.isDryRun else { return ask(request.replaces ? .begin : .resume) }
         guard header.since == nil else { throw .dryRunOfIncrement }
@@ -145,7 +149,7 @@ package struct RestoreRun: Sendable {
     private mutating func load(at now: Instant) throws(Problem) {
         while callsInFlight < Limits.blocksInFlight, let block = try input.nextBlock() {
             let keys = block.range.intersection(restore.range)
-            guard !keys.isEmpty else { continue }
+            guard !keys.isEmpty, restore.spaces.contains(block.space) else { continue }
             restore.keyCount +=
                 block.content.count(before: keys.end) - block.content.count(before: keys.start)
             call(command(loading: block.content, into: keys, of: block.space))
@@ -352,7 +356,8 @@ extension Problem {
             self.init(.noLeader, "A region has no leader; GET /v1/stores shows the stores.")
         case .deadlineExceeded, .locked:
             self.init(.deadlineExceeded, "A region has not answered within the request timeout.")
-        case .diskFull: self.init(.diskFull, "A disk is full. Delete data or enlarge the disk.")
+        case .diskFull:
+            self.init(.diskFull, "A disk is full. Enlarge it, or delete keys outside the range.")
         default: self.init(refusal)
         }
     }
