@@ -73,6 +73,8 @@ package struct AnswerFormat: Hashable, Sendable {
     /// When the node received a request with an `Idempotency-Key`, for its `txn_id`; nil if the id
     /// must have the earlier form.
     package var receivedAt: WallTime?
+    /// See `TransactionIdentity.Subject.cluster`.
+    package var cluster: UInt32 = 0
 
     package init(_ lane: Lane) { self.lane = lane }
 }

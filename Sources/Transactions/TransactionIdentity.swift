@@ -26,6 +26,8 @@ package struct TransactionIdentity: Hashable, Sendable {
     package struct Subject: Hashable, Sendable {
         package var fingerprint: Fingerprint
         package var receivedAt: WallTime
+        /// Names the cluster in a `txn_id`; 0 if that does not. Only the gateway compares it.
+        package var cluster: UInt32 = 0
 
         package init(fingerprint: Fingerprint, receivedAt: WallTime) {
             self.fingerprint = fingerprint

@@ -76,7 +76,7 @@ func response(
                 : "The request may or may not have taken effect: \(reason). Send it again with the "
                     + "same Idempotency-Key, and it takes effect once; or ask with "
                     + "POST /v1/txns/{txn_id}.")
-        let question = identity.question(receivedAt: answer.receivedAt)
+        let question = identity.question(receivedAt: answer.receivedAt, cluster: answer.cluster)
         problem.transactionID = String(decoding: question.id, as: UTF8.self)
         problem.mayRepeat = true
         return Response(problem, requestID: requestID)

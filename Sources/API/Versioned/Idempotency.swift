@@ -97,13 +97,26 @@ extension CommandRequest {
         commands[0] = .transaction(transaction)
     }
 
-    /// Notes the time for the request's `txn_id`, unless a connected node would refuse such an id.
+    /// Notes the time and the cluster for the request's `txn_id`, unless a connected node would
+    /// refuse such an id.
+    /// - Returns: the problem if the request asks about an id of another cluster. History: (1) a
+    ///   payment commits, (2) its backup is restored elsewhere, without the outcome, (3) the client
+    ///   is told "not committed", and pays again.
     // Hot path: every request for keys, as far as the first conditions.
-    package mutating func date(_ now: WallTime, among levels: ClusterLevel) {
-        guard case .versioned = answer.lane, transaction?.identity != nil,
+    package mutating func date(
+        _ now: WallTime, in cluster: String, among levels: ClusterLevel
+    ) -> Problem? {
+        guard case .versioned = answer.lane, let identity = transaction?.identity,
             !levels.hasStore(below: .comparisons)
-        else { return }
+        else { return nil }
         answer.receivedAt = now
+        let own = cluster.utf8.reduce(1 as UInt32) { $0 &* 31 &+ UInt32($1) } | 1
+        if !levels.hasStore(below: .health) { answer.cluster = own }
+        guard let named = identity.subject?.cluster, named != 0, named != own else { return nil }
+        return Problem(
+            .outcomeExpired,
+            "The request went to another cluster, or to this one before its recovery. Its outcome "
+                + "is not known here; read its keys to find out.")
     }
 }
 
@@ -111,10 +124,10 @@ extension CommandRequest {
 
 /// The id under which a client asks for the outcome, in URL-safe base64. Frozen.
 ///
-///     anchor | name | [time of receipt | fingerprint] | checksum
+///     anchor | name | [time of receipt | fingerprint | [cluster]] | checksum
 ///
 /// The checksum keeps a mistyped id from writing a record. Programs below level 5 neither write nor
-/// accept the part in brackets.
+/// accept the part in brackets, and those below level 8 the cluster.
 extension TransactionIdentity {
     var id: Bytes {
         var record = Bytes()
@@ -124,17 +137,18 @@ extension TransactionIdentity {
             record.appendUInt64(subject.receivedAt.milliseconds)
             record.appendUInt64(subject.fingerprint.high)
             record.appendUInt64(subject.fingerprint.low)
+            if subject.cluster != 0 { record.appendUInt64(UInt64(subject.cluster)) }
         }
         record.appendUInt64(Fingerprint(of: record).low)
         return Base64.encodeForURL(record)
     }
 
     /// The question about this request, or the question itself.
-    func question(receivedAt: WallTime?) -> TransactionIdentity {
+    func question(receivedAt: WallTime?, cluster: UInt32) -> TransactionIdentity {
         guard let fingerprint else { return self }
-        return TransactionIdentity(
-            anchor: anchor, name: name,
-            subject: receivedAt.map { Subject(fingerprint: fingerprint, receivedAt: $0) })
+        var subject = receivedAt.map { Subject(fingerprint: fingerprint, receivedAt: $0) }
+        subject?.cluster = cluster
+        return TransactionIdentity(anchor: anchor, name: name, subject: subject)
     }
 
     init(id: ArraySlice<UInt8>) throws(Problem) {
@@ -149,6 +163,9 @@ extension TransactionIdentity {
                 let fingerprint = Fingerprint(
                     high: try cursor.readUInt64(), low: try cursor.readUInt64())
                 subject = Subject(fingerprint: fingerprint, receivedAt: receivedAt)
+            }
+            if cursor.remaining > MemoryLayout<UInt64>.size {
+                subject?.cluster = UInt32(truncatingIfNeeded: try cursor.readUInt64())
             }
             let checked = Bytes(cursor.bytes[..<cursor.offset])
             guard try cursor.readUInt64() == Fingerprint(of: checked).low,

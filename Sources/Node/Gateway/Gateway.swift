@@ -208,9 +208,9 @@ package struct Gateway {
         switch routed.result {
         case .failure(let problem): refuse(context, problem, at: now, into: &effects)
         case .success(.commands(var request)):
-            request.date(now.wall, among: routing.levels)
+            let foreign = request.date(now.wall, in: info.cluster, among: routing.levels)
             if routing.isActive { request.inspectEveryRegion() }
-            if let problem = health.problemOfOutsider ?? request.misreadVersion(at: now.wall) {
+            if let problem = health.problemOfOutsider ?? foreign ?? request.misreadVersion(at: now.wall) {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }
