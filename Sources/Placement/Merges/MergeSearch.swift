@@ -13,16 +13,15 @@ struct MergeSearch: Sendable {
     private let options: PlacementOptions
     /// The first key of the next portion of the map.
     private var cursor = Key.least
-    private var restsUntil: [GroupID: Instant] = [:]
+    private var refusedAt: [GroupID: Instant] = [:]
     /// The estimates at which regions have turned out too large, because they compress well.
     private var tooLargeAt: [GroupID: UInt64] = [:]
 
     init(options: PlacementOptions) { self.options = options }
 
-    mutating func leaveAlone(_ regions: [GroupID], _ settings: PlacementSettings, at now: Instant) {
-        if restsUntil.count >= Limits.refusalsRemembered { restsUntil = [:] }
-        let pauses = Int(settings.mergeAfterSeconds / Self.askingShare) + 1
-        for region in regions { restsUntil[region] = now + options.pauses(pauses) }
+    mutating func leaveAlone(_ regions: [GroupID], at now: Instant) {
+        if refusedAt.count >= Limits.refusalsRemembered { refusedAt = [:] }
+        for region in regions { refusedAt[region] = now }
     }
 
     /// The region is not frozen again until its estimate has halved.
@@ -36,11 +35,12 @@ struct MergeSearch: Sendable {
         _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves, at now: Instant
     ) -> [RegionDescriptor]? {
         let portion = map.entries(from: cursor, limit: Limits.recordsPerStep)
+        let rest = options.pauses(Int(chart.settings.mergeAfterSeconds / Self.askingShare) + 1)
         var (run, bytes) = ([RegionDescriptor](), 0 as UInt64)
         for entry in portion where run.count < Limits.regionsPerMerge {
             let (region, size) = (entry.record.region, entry.record.bytes)
             let isFit =
-                size <= options.mergeBytes && restsUntil[entry.id] ?? .origin <= now
+                size <= options.mergeBytes && refusedAt[entry.id].map { $0 + rest <= now } ?? true
                 && 2 * size <= tooLargeAt[entry.id] ?? .max
                 && Self.isSettled(entry, map, chart, moves)
             if !isFit || !region.hasAutomaticStart || bytes + size > options.mergeBytes {
@@ -60,7 +60,7 @@ struct MergeSearch: Sendable {
         at border: Key, _ map: ClusterMap, _ chart: StoreChart, _ moves: Moves
     ) -> (AdminAnswer, [RegionDescriptor]?) {
         let waiting = AdminAnswer.inProgress(
-            "Both need a leader, and a moment without a write, a lock or a move.")
+            "Both need a leader, and a moment without a write, a lock, a move or a restore.")
         guard map.isComplete, !map.isAnySplitUnreported,
             let right = map.entries(from: border, limit: 1).first
         else { return (waiting, nil) }

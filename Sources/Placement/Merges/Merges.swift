@@ -108,7 +108,7 @@ struct Merges: Sendable {
             for region in error.regions where error.obstacle == .tooLarge {
                 search.noteTooLarge(region, estimate: map[region]?.record.bytes ?? 0)
             }
-            search.leaveAlone(error.regions, chart.settings, at: now)
+            search.leaveAlone(error.regions, at: now)
             guard merge.quietFor == 0 else { return }
             let names = error.regions.map(\.description).joined(separator: " or ")
             let text = "Region \(names) \(error.obstacle.text)."
