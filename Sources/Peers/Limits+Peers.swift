@@ -11,6 +11,9 @@ extension Limits {
     package static let peerIdle = Duration.seconds(60)
     /// The interval of the search for such connections.
     package static let peerIdleCheck = Duration.seconds(10)
+    /// The further time for the lookup of a host name after a timeout. glibc waits 5 seconds for
+    /// each name server that is down, and the lookups of an event loop wait for each other.
+    package static let peerLookupTimeout = Duration.seconds(15)
     /// The starts in a `Lineage`: a quarter of a greeting. An older mark proves nothing.
     package static let startsRemembered = 32
     /// How long another process of a store must stay connected until the new one gives up. The

@@ -26,6 +26,9 @@ final class PeerClient {
     private var isSought = false
     /// Whether the other store has accepted this one on probation.
     private var hasAccepted = false
+    private var attemptedAt = Instant.origin
+    /// Whether an attempt has used up its time, which includes the lookup of the name.
+    private var hasTimedOut = false
     private var sentMark: Lineage.Mark?
     private var wantedUntil = Clocks.monotonic()
     /// The program level of the other store, from the greeting of this connection.
@@ -213,11 +216,16 @@ final class PeerClient {
         // The address that the store sent may be older than the certificates of the cluster.
         origin.scheme = tls == nil ? .http : .https
         var options = ClientOptions(version: .http2)
+        // An IPv6 address has colons, and an IPv4 address no letters.
+        let isName = origin.host.contains(where: \.isLetter) && !origin.host.contains(":")
         options.connectTimeout = Limits.peerConnectTimeout
+        if isName, hasTimedOut { options.connectTimeout += Limits.peerLookupTimeout }
+        attemptedAt = Clocks.monotonic()
         attempt.connect(to: origin, options: options, tls: tls)
     }
 
     func failed(_ error: any Error) {
+        if Clocks.monotonic() >= attemptedAt + Limits.peerConnectTimeout { hasTimedOut = true }
         guard let error = error as? ClientError else { return ended("\(error)") }
         if case .certificateRejected = error {
             hub.counters.refused[PeerFault.unauthenticated("").label, default: 0] += 1
@@ -241,7 +249,10 @@ final class PeerClient {
 
     func isCurrent(_ attempt: PeerAttempt) -> Bool { attempt === self.attempt }
 
-    func connected() { step(.connected) }
+    func connected() {
+        hasTimedOut = Clocks.monotonic() >= attemptedAt + Limits.peerConnectTimeout
+        step(.connected)
+    }
 
     func heard() { step(.heard) }
 

@@ -6,12 +6,14 @@
 /// loss then, because nothing is in flight.
 internal import Base
 internal import HTTP
+internal import Logging
 internal import NIOCore
 internal import Node
 internal import Peers
 internal import Placement
 internal import Raft
 internal import Replication
+internal import Storage
 
 extension PeerHub {
     /// Connects to the stores with which this one shares a region, and to those of region 1.
@@ -39,6 +41,18 @@ extension PeerHub {
         }
         guard idleCheck == nil else { return }
         idleCheck = every(Limits.peerIdleCheck) { $0.closeUnused(at: Clocks.monotonic()) }
+    }
+
+    /// Before the activation no state is sent around, but every store has it in its data.
+    func followStoredRate() {
+        do throws(StorageError) {
+            guard let state = try ClusterState.stored(in: settings.openView()) else { return }
+            snapshotPace.bytesPerSecond = state.settings.moveBytesPerSecond
+        } catch {
+            logger.error(
+                "the rate of moves cannot be read, so the last one stays",
+                metadata: ["event": "stores_unreadable", "error": "\(error)"])
+        }
     }
 
     private func refuseEarlierPrograms() {

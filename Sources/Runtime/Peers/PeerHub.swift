@@ -16,6 +16,7 @@ internal import NIOCore
 internal import NIOPosix
 internal import Node
 internal import Peers
+internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
@@ -182,6 +183,7 @@ final class PeerHub: @unchecked Sendable {
     /// The time at which the next chunk of a snapshot may be sent to any store.
     func pace(_ byteCount: Int) -> Instant {
         let now = Clocks.monotonic()
+        if addresses.cluster.state == nil { followStoredRate() }
         let goesAt = snapshotPace.take(byteCount, at: now)
         counters.snapshotPause += goesAt.since(now)
         return goesAt

@@ -35,9 +35,10 @@ extension RaftGroup {
         }
     }
 
-    /// The voters that are willing to lead and nearly up to date.
+    /// The voters that may take the leadership for balance: willing, and nearly up to date.
     func healthyVoters(at now: Instant) -> [Progress] {
-        responsiveVoters(at: now).filter {
+        guard !isSendingSnapshot(at: now) else { return [] }
+        return responsiveVoters(at: now).filter {
             $0.priority >= 0 && $0.match + Limits.entriesLackingOfVoter >= commit
         }
     }
@@ -46,6 +47,13 @@ extension RaftGroup {
     /// when it fell asleep.
     func activeFollowers(at now: Instant) -> [StoreID] {
         followers.filter { isAsleep || now < $0.heardAt + settings.electionTimeout }.map(\.id.store)
+    }
+
+    /// Whether a follower that answers gets a snapshot, which a new leader would begin anew.
+    func isSendingSnapshot(at now: Instant) -> Bool {
+        followers.contains {
+            $0.state == .awaitingSnapshot && now < $0.heardAt + settings.electionTimeout
+        }
     }
 
     var readyLearners: [ReplicaID] {
