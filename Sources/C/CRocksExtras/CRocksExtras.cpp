@@ -152,6 +152,10 @@ bool crocks_set_family_options(rocksdb_options_t *options) {
     auto *table = object->table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
     if (!table) return false;
     table->flush_block_policy_factory = std::make_shared<LargeValuesApartFactory>();
+    // By default every table is rewritten after 30 days, and so all of an import at once. The
+    // census of garbage finds the tables that are worth it.
+    object->ttl = 0;
+    object->periodic_compaction_seconds = 0;
     // A compaction adds tables of its upper level as long as this adds none of the lower level.
 #if ROCKSDB_MAJOR < 9
     // By default it does so without regard to their size.

@@ -6,6 +6,7 @@
 #include "CRocksExtras.h"
 
 #include <rocksdb/env.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,10 +21,16 @@ int crocks_lower_priority(int steps) {
     return failure;
 }
 
+static const int nice_at_start = getpriority(PRIO_PROCESS, 0);
+
 int crocks_start_compaction_threads(int count, int steps) {
     int failure = 0;
+    if (getpriority(PRIO_PROCESS, 0) != nice_at_start &&
+        setpriority(PRIO_PROCESS, 0, nice_at_start) != 0) {
+        failure = errno;
+    }
     std::thread([&] {
-        failure = crocks_lower_priority(steps);
+        if (int refusal = crocks_lower_priority(steps)) failure = refusal;
         rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(count, rocksdb::Env::LOW);
     }).join();
     return failure;

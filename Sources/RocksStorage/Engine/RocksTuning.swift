@@ -145,6 +145,11 @@ struct RocksTuning: ~Copyable {
             // entries in it, for its key and for its group.
             rocksdb_options_set_memtable_prefix_bloom_size_ratio(made, 0.03)
             rocksdb_options_set_memtable_whole_key_filtering(made, 1)
+        } else {
+            // Each flush adds a tiny table here. The default of 20 would throttle all writes while
+            // a long compaction of the large family has the thread.
+            rocksdb_options_set_level0_slowdown_writes_trigger(made, 200)
+            rocksdb_options_set_level0_stop_writes_trigger(made, 300)
         }
         // LZ4 on most levels: decompression costs less than the cache misses that it avoids. The
         // last level contains nine tenths of the data and is rewritten rarely, so it uses ZSTD.

@@ -14,11 +14,13 @@ package enum BackgroundPriority {
     /// - Returns: false if the system has refused, which only costs latency.
     package static func lowerThisThread() -> Bool { crocks_lower_priority(steps) == 0 }
 
-    /// Precedes the opening of the databases.
+    /// Precedes the opening of the databases and the start of the node's threads, on the same
+    /// thread. That thread gets the nice value of the process back, which libdispatch has reset.
     /// - Returns: false if the system has refused the lower priority.
     package static func startCompactionThreads(for options: RocksOptions) -> Bool {
         // RocksDB gives a quarter of the jobs to flushes.
         let count = max(1, options.backgroundJobs - max(1, options.backgroundJobs / 4))
-        return crocks_start_compaction_threads(Int32(count), steps) == 0
+        // One more is always free for the Raft log, whose writes would stall behind the data.
+        return crocks_start_compaction_threads(Int32(count + 1), steps) == 0
     }
 }
