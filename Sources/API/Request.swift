@@ -44,6 +44,7 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case contentEncoding = "content-encoding"
     case contentRange = "content-range"
     case contentType = "content-type"
+    case forwarded
     case host
     case idempotencyKey = "idempotency-key"
     case ifMatch = "if-match"
@@ -54,8 +55,11 @@ package enum HeaderName: String, CaseIterable, Hashable, Sendable {
     case requestTimeout = "request-timeout"
     case secFetchSite = "sec-fetch-site"
     case traceparent
+    case xForwardedFor = "x-forwarded-for"
     /// The name of `Idempotency-Key` at several payment services.
     case xIdempotencyKey = "x-idempotency-key"
+
+    fileprivate var isOfProxy: Bool { self == .forwarded || self == .xForwardedFor }
 
     /// Whether the field must not be repeated. The values of other repeated fields form a list (RFC
     /// 9110 §5.3), or only identify the request.
@@ -95,10 +99,13 @@ package struct RequestHeaders: Hashable, Sendable {
         return nil
     }
 
-    /// Whether the headers contain only fields about the format of the response.
+    /// Whether the headers contain only fields about the format of the response, or a proxy.
     var isPlain: Bool {
-        fields.allSatisfy { $0.name == .accept || $0.name == .acceptEncoding }
+        fields.allSatisfy { $0.name == .accept || $0.name == .acceptEncoding || $0.name.isOfProxy }
     }
+
+    /// Whether a proxy has passed the request on, so that the address is not that of the client.
+    package var isForwarded: Bool { fields.contains(where: \.name.isOfProxy) }
 
     /// The value of the first field with this name.
     package subscript(_ name: HeaderName) -> Bytes? {

@@ -174,6 +174,17 @@ extension Response {
         return .text(Bytes((lines + "ok\n").utf8), requestID: requestID)
     }
 
+    /// Has only the names of the checks. Its challenge says that a token would show more (RFC 9110
+    /// §11.6.1).
+    package static func concealedReadiness(_ checks: [HealthCheck], requestID: Bytes) -> Response {
+        let names = checks.map {
+            HealthCheck(name: $0.name, isPassing: $0.isPassing, detail: $0.name)
+        }
+        var response = readiness(names, verbose: false, requestID: requestID)
+        response.set(.challenge, challenges)
+        return response
+    }
+
     /// - Parameter exposition: the metrics in the requested format.
     package static func metrics(
         _ exposition: Bytes, _ format: ExpositionFormat, requestID: Bytes

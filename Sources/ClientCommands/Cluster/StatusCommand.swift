@@ -103,7 +103,7 @@ struct HealthcheckCommand: AsyncParsableCommand {
         }
         guard response.status != 200 else {
             // The node is ready and a restart would not help, but its cluster may have a problem.
-            let found = await server.clusterVerdict(node.options)?.diagnosis
+            let found = await server.clusterVerdict(node.options, after: response)?.diagnosis
             let fault = found.flatMap { $0.severity == .error ? $0 : nil }
             guard json else {
                 if let fault { report(fault, format: .text) }
@@ -121,7 +121,7 @@ struct HealthcheckCommand: AsyncParsableCommand {
         }
         throw ServerProblem(response).failure(
             of: server, json: json, status: .no,
-            cause: await server.clusterVerdict(node.options)?.causeOfUnreadiness)
+            cause: await server.clusterVerdict(node.options, after: response)?.causeOfUnreadiness)
     }
 }
 
@@ -137,14 +137,19 @@ extension ClusterVerdict {
 }
 
 extension Connection {
-    fileprivate func clusterVerdict(_ options: ConnectionOptions) async -> ClusterVerdict? {
-        await clusterView().map { ClusterVerdict($0, options) }
+    /// A challenge from `/readyz` says that `/v1/stores` would refuse, and audit that.
+    fileprivate func clusterVerdict(
+        _ options: ConnectionOptions, after probe: ClientResponse
+    ) async -> ClusterVerdict? {
+        guard probe["www-authenticate"] == nil else { return nil }
+        return await clusterView().map { ClusterVerdict($0, options) }
     }
 
     /// Returns nil if `/v1/stores` fails. The command then prints its result without a verdict.
     func clusterView() async -> ClusterView? {
         do throws(CommandFailure) {
-            let response = try await call("GET", Bytes("/v1/stores".utf8))
+            let response = try await call(
+                "GET", Bytes("/v1/stores".utf8), headers: ClusterView.headers)
             return try ClusterView(.init(bytes: response.body, origin: origin))
         } catch {
             return nil

@@ -100,6 +100,7 @@ package struct AuditNote: Hashable, Sendable {
     package var requestID: Bytes
     /// The name of the token that the request changes.
     package var subject: String?
+    package var isAdmitted = false
 
     package init(token: String?, address: String, method: Method, route: Route, requestID: Bytes) {
         (self.token, self.address, self.requestID) = (token, address, requestID)

@@ -193,8 +193,10 @@ package struct Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
+        var sender = request.sender
+        if routed.route == .token, request.headers.isForwarded { sender.isLoopback = false }
         let permitted = admit(
-            routed, context, from: request.sender, bodyBytes: request.body?.count ?? 0, at: now,
+            routed, context, from: sender, bodyBytes: request.body?.count ?? 0, at: now,
             into: &effects)
         guard let permitted else { return nil }
         return begin(permitted, at: now, into: &effects)
@@ -210,7 +212,9 @@ package struct Gateway {
         case .success(.commands(var request)):
             let foreign = request.date(now.wall, in: info.cluster, among: routing.levels)
             if routing.isActive { request.inspectEveryRegion() }
-            if let problem = health.problemOfOutsider ?? foreign ?? request.misreadVersion(at: now.wall) {
+            if let problem = health.problemOfOutsider ?? foreign
+                ?? request.misreadVersion(at: now.wall)
+            {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }

@@ -21,6 +21,8 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
 
     /// The status of a request whose client has left, as in the logs of nginx.
     private static let clientLeft = 499
+    /// The status of a restore in its first line: Processing.
+    private static let begun = 102
 
     /// - Parameter tokens: the store's copy from before the start.
     init(core: Int, loop: any EventLoop, services: Core.Services, tokens: TokenTable?) {
@@ -33,7 +35,10 @@ final class AccessHost: BodyScreen, @unchecked Sendable {
 
     func execute(_ effect: AccessEffect) {
         switch effect {
-        case .audit(let exchange, let note): notes[exchange] = note
+        case .audit(let exchange, let note):
+            notes[exchange] = note
+            // It may change keys for hours, and its node may not live to know the status.
+            if note.route == .restore, note.isAdmitted { write(note, status: Self.begun) }
         case .screen(let new): copy = new
         case .draw(let ticket):
             let (secret, peers) = (Secrets.draw(), Secrets.draw(prefix: "mlp_"))

@@ -65,6 +65,7 @@ extension Gateway {
             return
         }
         var note = context.note(from: sender)
+        note.isAdmitted = true
         if case .success(.tokens(.change(let change), _)) = permitted.routed.result {
             note.subject = change.name
         }

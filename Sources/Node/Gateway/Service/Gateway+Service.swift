@@ -22,13 +22,10 @@ extension Gateway {
         case .page(let request): return .page(request, requestID: requestID)
         case .liveness: return .liveness(requestID: requestID)
         case .readiness(let verbose):
-            var checks = health.checks(leader: routing.leader(of: .first))
-            if !access.allows(.monitor, to: context) {
-                checks = checks.map {
-                    HealthCheck(name: $0.name, isPassing: $0.isPassing, detail: $0.name)
-                }
-            }
-            return .readiness(checks, verbose: verbose, requestID: requestID)
+            let checks = health.checks(leader: routing.leader(of: .first))
+            return access.allows(.monitor, to: context)
+                ? .readiness(checks, verbose: verbose, requestID: requestID)
+                : .concealedReadiness(checks, requestID: requestID)
         case .problem(let code): return .explanation(of: code, requestID: requestID)
         case .backup, .commands, .watch, .metrics, .failpoints, .stores, .tokens:
             invariant(false, "\(context.route) is not answered by the gateway alone")
