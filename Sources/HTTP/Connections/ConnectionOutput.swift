@@ -292,6 +292,12 @@ extension Connection {
             }
         case .http1(let session):
             if front.isDraining, session.outlastsDrain { return cutOffStream() }
+            // A client that has left looks like one that has only closed its sending side.
+            if inputEnded, let since = state.drainingSince,
+                state.has(Limits.lingerTimeout, passedSince: since)
+            {
+                return close(.byClient)
+            }
             session.advance()
             checkWriteProgress()
             if session.closing != nil || session.wantsOutput || !session.events.isEmpty {
