@@ -1,0 +1,105 @@
+"""What a cluster says about its health is what happens when a node stops."""
+
+import random
+import subprocess
+
+import pytest
+from harness import MIB, PROGRAM, SMALL, clean_environment, patience, voters
+
+OPTIONS = [*SMALL, "--enable-failpoints"]
+
+
+def await_health(cluster, state, tolerated):
+    def view():
+        found = cluster.succeed("GET", "/v1/stores")
+        return (found["health"], found["tolerated_failures"]) == (state, tolerated) and found
+
+    return cluster.until(view, f"the health {state}")
+
+
+def hang(node, failpoint):
+    node.succeed("PUT", f"/v1/debug/failpoints/{failpoint}", {"actions": "pause"})
+
+
+def test_a_rolling_restart_waits_for_a_slow_snapshot(new_cluster):
+    # A leader keeps an eighth of this capacity as log for an absent store.
+    cluster = new_cluster(3, tokens=True, options=[*OPTIONS, "--capacity", "256MiB"])
+    first, second, third = cluster
+    cluster.command("stores", "--safe-to-stop", third.id, "--wait")
+    third.stop()
+    refusal = cluster.run("stores", "--safe-to-stop", "self", through=second)
+    assert refusal.returncode == 1
+    assert f"Store {third.id} does not answer" in refusal.stderr
+    for _ in range(10):
+        first.succeed("PUT", "/v1/raw/kv/large", random.randbytes(4 * MIB))
+
+    third.options += ["--failpoints", "snapshot.whole=pause;log.sync=pause"]
+    third.start()
+    third.is_serving = False
+    cluster.until(lambda: cluster.stores()[third.id]["reachable"], "a connection")
+    assert await_health(cluster, "degraded", 0)["stores"][2]["regions_behind"] == 1
+    assert first.send("GET", f"/v1/stores?safe_to_stop={second.id}").code == "store_needed"
+    assert first.send("GET", "/v1/stores?safe_to_stop=9").code == "store_not_found"
+    cluster.command("stores", "--safe-to-stop", third.id, "--wait")
+
+    words = ["stores", "--safe-to-stop", second.id, "--wait", "--url", first.url]
+    with subprocess.Popen(
+        [PROGRAM, *words, "--timeout", f"{patience(120):.0f}s", *cluster.token_options],
+        env=clean_environment(),
+    ) as waiting:
+        third.succeed("DELETE", "/v1/debug/failpoints")
+        assert waiting.wait() == 0
+    second.stop()
+    first.succeed("PUT", "/v1/raw/kv/after", b"1")
+
+
+def test_a_lost_majority_is_called_so(new_cluster):
+    cluster = new_cluster(5, replicas=3)
+    cluster.configure(balance=False)
+    cluster.until(lambda: not cluster.moves()["moves"], "the end of the moves")
+    await_health(cluster, "ok", 1)
+    lost = sorted(voters(cluster.region_of("a")))[:2]
+    for store in lost:
+        cluster.node(store).kill()
+    await_health(cluster, "unavailable", -1)
+    cluster.until(lambda: "without a majority" in cluster.run("stores").stderr, "the verdict")
+    assert cluster.region_of("a").get("leader_store_id") not in lost
+    metric = "martlet_placement_tolerated_failures"
+    cluster.until(lambda: cluster.leader().metric(metric, is_optional=True) == -1, "the metric")
+
+
+def test_a_frozen_store_does_not_count_for_a_sleeping_region(cluster):
+    await_health(cluster, "ok", 1)
+    leader = cluster.leader()
+    with next(node for node in cluster if node is not leader).frozen():
+        assert leader.get("/v1/stores")["tolerated_failures"] < 1
+
+
+def test_a_store_with_a_hung_disk_is_not_ready_and_is_replaced(new_cluster):
+    cluster = new_cluster(4, replicas=3, options=OPTIONS)
+    cluster.configure(balance=False, replace_after_seconds=5)
+    leader = cluster.leader()
+    hung = cluster.node(max(voters(cluster.region_of("a")) - {leader.id}))
+    hang(hung, "log.sync")
+    hung.is_serving = False
+
+    def is_noticed():
+        leader.send("PUT", "/v1/raw/kv/a?timeout_ms=1000", b"1")
+        return "does not end" in hung.send("GET", "/readyz").text
+
+    cluster.until(is_noticed, "the hung disk is noticed", pause=0.5)
+    cluster.wait_until_settled(without=[hung])
+    assert "disk_hung" in hung.log.read_text()
+
+
+@pytest.mark.parametrize("replicas", [2, 3])
+def test_too_few_replicas_get_a_warning(new_cluster, replicas):
+    result = new_cluster(1).run("settings", "--replicas", replicas)
+    assert (result.returncode, "no store may fail" in result.stderr) == (0, replicas < 3)
+
+
+def test_a_released_command_sees_no_sign_of_an_activation(new_cluster):
+    cluster = new_cluster(1)
+    await_health(cluster, "ok", 0)
+    bare = ["curl", "--silent", "--fail", "-H", "Accept:", cluster[0].url + "/v1/stores"]
+    assert b"tolerated_failures" not in subprocess.check_output(bare, env=clean_environment())

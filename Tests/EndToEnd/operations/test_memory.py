@@ -1,0 +1,102 @@
+"""A thousand clients that ask for the largest values and do not read them."""
+
+import contextlib
+import re
+import resource
+import socket
+import struct
+from pathlib import Path
+
+import pytest
+from harness import MIB, WAIT_SECONDS, until
+
+CLIENTS = 1000
+KEYS = 24
+PEAK_BYTES = 1024 * MIB
+
+
+@pytest.fixture
+def connect():
+    """A function that sends bytes on a new connection, and reads nothing."""
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    with contextlib.ExitStack() as sockets:
+
+        def connect(node, request):
+            client = sockets.enter_context(socket.socket())
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16 << 10)
+            client.settimeout(WAIT_SECONDS)
+            client.connect(("127.0.0.1", node.port))
+            client.sendall(request)
+            return client
+
+        yield connect
+
+
+def http1(path):
+    return f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode()
+
+
+def http2_without_window(path):
+    def frame(kind, flags, stream, payload):
+        return struct.pack(">IBI", len(payload) << 8 | kind, flags, stream) + payload
+
+    fields = b"\x82\x86\x01\x09localhost\x04" + bytes([len(path)]) + path.encode()
+    settings = frame(4, 0, 0, struct.pack(">HI", 4, 0)) + frame(4, 1, 0, b"")
+    return b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + settings + frame(1, 5, 1, fields)
+
+
+def peak_bytes(node):
+    status = Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) << 10
+
+
+def fill(node, count):
+    """Returns the version before each put."""
+    versions = [node.get("/v1/changes?wait_seconds=0")["version"]]
+    for number in range(count):
+        value = bytes([97 + number]) * (4 * MIB)
+        versions.append(node.succeed("PUT", f"/v1/kv/k{number}", value)["version"])
+    return versions
+
+
+@pytest.mark.parametrize("route", ["changes?wait_seconds=300&", "watch?"])
+def test_clients_that_wait_for_a_commit_share_it(start, connect, route):
+    node = start()
+    (version,) = fill(node, 0)
+    clients = [connect(node, http1(f"/v1/{route}since={version}")) for _ in range(CLIENTS)]
+    until(lambda: node.metric("martlet_watches_open") == CLIENTS, "the watches")
+    fill(node, 1)
+    for client in clients:
+        with client.makefile("rb") as response:
+            assert response.read(2000).endswith(b"a" * 100)
+    assert peak_bytes(node) < PEAK_BYTES // 2
+
+
+SLOW_CLIENTS = {
+    "http2": lambda number, _: http2_without_window(f"/v1/kv/k{number % KEYS}"),
+    "initial": lambda number, _: http1(f"/v1/watch?initial=true&prefix=k{number % KEYS}"),
+    "watch": lambda number, since: http1(f"/v1/watch?since={since}&end=l{number}"),
+    "poll": lambda number, since: http1(f"/v1/changes?since={since}&end=l{number}"),
+    "scan": lambda *_: http1("/v1/scan?stream=true"),
+    "backup": lambda *_: http1("/v1/backup"),
+}
+
+
+@pytest.mark.parametrize("kind", SLOW_CLIENTS)
+def test_slow_readers_give_way(start, connect, kind):
+    node = start()
+    versions = fill(node, KEYS)
+    for number in range(CLIENTS):
+        connect(node, SLOW_CLIENTS[kind](number, versions[number % KEYS]))
+
+    def has_room():
+        assert node.send("GET", "/metrics").status == 200
+        if kind in ("scan", "backup"):
+            path = "/v1/scan?stream=true&prefix=z" if kind == "scan" else "/v1/backup?prefix=z"
+            return node.send("GET", path).status == 200
+        has_dropped = node.metric("martlet_http_timeouts_total", "write") > 0
+        return has_dropped and node.send("GET", "/v1/kv/k0").status == 200
+
+    until(has_room, "room for another client", pause=0.2)
+    assert peak_bytes(node) < PEAK_BYTES
