@@ -2,6 +2,7 @@
 import { shown, toHex, toPlainText, toText } from "./bytes.js";
 import { html } from "./dom.js";
 import { size } from "./format.js";
+import { indented, isDocument } from "./json.js";
 import { empty, note } from "./parts.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
@@ -10,22 +11,10 @@ import { empty, note } from "./parts.js";
 /** A value is shown up to the first size, on request up to the second; more would block the tab. */
 export const PREVIEW_BYTES = 4096;
 export const DISPLAY_BYTES_MAX = 128 * 1024;
-/** Deeper levels of JSON are not indented further, or the text would grow quadratically. */
-const INDENT_LEVELS_MAX = 16;
 /** The comparison takes the product of the numbers of differing lines. */
 const COMPARED_PAIRS_MAX = 1000000;
 const CONTEXT_LINES = 3;
 const CHANGED_LINES_MAX = 400;
-const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|\[\s*\]|\{\s*\}|[{}[\],:]|[^\s{}[\],:"]+/g;
-
-/** @param {string} text */
-function isJSON(text) {
-  try {
-    return /^\s*[[{]/.test(text) && Boolean(JSON.parse(text));
-  } catch {
-    return false;
-  }
-}
 
 /**
  * The forms that suit a value, the best first.
@@ -34,26 +23,8 @@ function isJSON(text) {
 export function formsOf(value) {
   const text = toPlainText(value);
   if (text === null) return ["hex"];
-  return value.length <= DISPLAY_BYTES_MAX && isJSON(text) ? ["json", "text", "hex"]
+  return value.length <= DISPLAY_BYTES_MAX && isDocument(text) ? ["json", "text", "hex"]
     : ["text", "hex"];
-}
-
-/**
- * The tokens of valid JSON, with line breaks and indentation between them. The tokens stay as they
- * were written: `JSON.parse` would round large numbers and drop repeated names.
- * @param {string} text
- */
-function indented(text) {
-  let depth = 0;
-  const lineBreak = () => `\n${"  ".repeat(Math.min(depth, INDENT_LEVELS_MAX))}`;
-  return (text.match(JSON_TOKEN) ?? []).map((token) => {
-    if (token === "{" || token === "[") depth += 1;
-    if (token === "}" || token === "]") {
-      depth -= 1;
-      return lineBreak() + token;
-    }
-    return token === ":" ? ": " : /^[{[,]$/.test(token) ? token + lineBreak() : token;
-  });
 }
 
 /** @param {Bytes} value */

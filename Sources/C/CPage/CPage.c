@@ -40,6 +40,9 @@ static const unsigned char heat_js[] = {
 static const unsigned char index_html[] = {
 #embed "../../Page/index.html"
 };
+static const unsigned char json_js[] = {
+#embed "../../Page/json.js"
+};
 static const unsigned char key_js[] = {
 #embed "../../Page/key.js"
 };
@@ -96,6 +99,7 @@ static const struct cpage_file files[] = {
     {"format.js", format_js, sizeof format_js},
     {"heat.js", heat_js, sizeof heat_js},
     {"index.html", index_html, sizeof index_html},
+    {"json.js", json_js, sizeof json_js},
     {"key.js", key_js, sizeof key_js},
     {"keys.js", keys_js, sizeof keys_js},
     {"main.js", main_js, sizeof main_js},

@@ -108,6 +108,38 @@ def test_an_edit_keeps_the_expiry_and_the_changes_of_others(page, node):
     assert "expires_at" in node.get("/v1/entry?key=edit/a")
 
 
+def test_the_editor_formats_json_and_warns_before_it_is_broken(page, node):
+    stored = b'{"n":12345678901234567890.10,"n":"a, \\u0062"}'
+    formatted = '{\n  "n": 12345678901234567890.10,\n  "n": "a, \\u0062"\n}'
+    content = "return document.querySelector('textarea').value"
+    put(node, "json/a", stored)
+    page.open(f"{node.url}/ui/#/keys?prefix=json/&key=json/a")
+    page.click("button", "Edit")
+    assert page.run(content) == formatted
+    for text, warning in [("[]", "no longer a JSON object"), ('{"n":6', "no longer JSON")]:
+        page.type("textarea", text)
+        page.click("button", "Save")
+        page.wait("dialog .notice", warning)
+        # The confirmation does not apply to the next text.
+        page.click("[name=anyway]")
+    page.type("textarea", stored.decode())
+    page.click("button", "Format JSON")
+    assert page.run(content) == formatted
+    page.click("button", "Save")
+    page.wait("dialog", [])
+    assert value_of(node, "json/a") == stored
+
+    page.click("button", "New key")
+    page.type("[name=key]", "json/b")
+    page.type("textarea", "{ a")
+    page.click("button", "Save")
+    page.wait("dialog .notice", "This is not JSON")
+    assert value_of(node, "json/b") is None
+    page.click("[name=anyway]")
+    page.click("button", "Save")
+    page.wait(VALUE, ["{ a"])
+
+
 def test_raw_keys_are_created_edited_and_deleted(page, node):
     put(node, "lines", "a\r\n", "raw/")
     page.open(f"{node.url}/ui/#/keys")
