@@ -25,6 +25,7 @@ import { capitalised, counted, named, size } from "./format.js";
 const DISK_SHARE_LOW = 0.1;
 /** More changes of one kind between two reports are combined into one event. */
 const CHANGES_LISTED_MAX = 3;
+const UNKNOWN_MARGIN = "It is not known how many stores may fail.";
 
 /** @param {Store[]} stores */
 function idsOf(stores) {
@@ -38,18 +39,22 @@ function sentenceAbout(stores, singular, plural) {
 }
 
 /**
- * How many more voters may fail in the weakest region; negative if it has no majority.
+ * How many more voters may fail in the weakest region; negative if it has no majority, and
+ * undefined if that is not known.
  * @param {Cluster} cluster
  */
-function spareVoters({ stores, regions, placement }) {
+export function spareVoters({ stores, regions, placement }) {
   const reachable = new Set(idsOf(stores.filter((store) => store.reachable)));
   const first = placement.placement_active ? stores.filter((store) => store.system_voter) : stores;
   const groups = [first, ...regions.map((region) => region.replicas)];
-  return groups.reduce((least, members) => {
+  const spare = groups.reduce((least, members) => {
     const voters = members.filter((member) => member.role !== "learner");
     const alive = voters.filter((voter) => reachable.has(voter.store_id)).length;
     return voters.length ? Math.min(least, alive - Math.floor(voters.length / 2) - 1) : least;
   }, placement.tolerated_failures ?? Infinity);
+  // With placement, the lists of this node can show an outage, but cannot rule one out.
+  const isUnknown = placement.placement_active && placement.tolerated_failures === undefined;
+  return isUnknown && spare >= 0 ? undefined : spare;
 }
 
 /** @param {Cluster} cluster @returns {Verdict | undefined} */
@@ -61,7 +66,17 @@ function outage(cluster) {
     return { level: "bad", text: "This store is not in the cluster.", next: outsider.detail };
   }
   const away = stores.filter((store) => !store.reachable);
-  if (spareVoters(cluster) < 0 && away.length) {
+  if ((cluster.placement.tolerated_failures ?? 0) < 0) {
+    return {
+      level: "bad",
+      text: "At least one region has no majority.",
+      next: "Requests for its keys fail. " + (away.length
+        ? `Start ${named("store", idsOf(away))}, or repair the network. ` +
+          "If the data is lost, run martlet recover --help."
+        : "All stores are reachable now; if this lasts, read the logs of the nodes."),
+    };
+  }
+  if ((spareVoters(cluster) ?? 0) < 0 && away.length) {
     return {
       level: "bad",
       text: `No majority: this node cannot reach ${named("store", idsOf(away))}.`,
@@ -100,11 +115,12 @@ function warning(cluster) {
   const away = stores.filter((store) => !store.reachable);
   if (away.length) {
     const spare = spareVoters(cluster);
-    const risk = spare > 0 ? `${counted(spare, "more store")} may fail` : "no other store may fail";
+    const risk = spare === undefined ? UNKNOWN_MARGIN : "A majority remains, and " +
+      `${spare > 0 ? counted(spare, "more store") : "no other store"} may fail.`;
     const addresses = away.map((store) => store.address).filter(Boolean).join(", ");
     return {
       text: sentenceAbout(away, "is unreachable.", "are unreachable."),
-      next: `A majority remains, and ${risk}. Check ${addresses || "the network"}.`,
+      next: `${risk} Check ${addresses || "the network"}.`,
     };
   }
   const full = stores.filter((store) => store.disk_full);
@@ -154,10 +170,11 @@ export function verdictOn(cluster) {
   const { placement_active: isPlaced, moves } = cluster.placement;
   const risk = isPlaced ? "No store may fail."
     : "Some regions are still being copied: keep all nodes running.";
-  const margin = (spare > 0 ? `${counted(spare, "store")} may fail without an outage.` : risk) +
-    (moves ? ` ${counted(moves, "move")} in progress.` : "");
+  const margin = spare === undefined ? UNKNOWN_MARGIN
+    : spare > 0 ? `${counted(spare, "store")} may fail without an outage.` : risk;
+  const moving = moves ? ` ${counted(moves, "move")} in progress.` : "";
   const text = `All ${count} stores are healthy.`;
-  return { level: "good", text, next: `Every region has a leader. ${margin}` };
+  return { level: "good", text, next: `Every region has a leader. ${margin}${moving}` };
 }
 
 /** @param {Store[]} before @param {Store[]} after */

@@ -54,6 +54,24 @@ def test_the_verdict_follows_failures(page, cluster):
     page.wait("#events", "This node restarted")
 
 
+def test_the_verdict_promises_only_what_the_planner_knows(page, node):
+    page.open(f"{node.url}/ui/")
+    script = """
+        const [tolerated, away] = arguments;
+        const stores = ["1", "2", "3", "4"].map((id) =>
+            ({store_id: id, reachable: id !== away, system_voter: id !== "4"}));
+        const placement = {placement_active: true, tolerated_failures: tolerated ?? undefined};
+        return import("./cluster.js").then(({verdictOn}) => Object.values(verdictOn(
+            {status: {checks: [], store: {}}, stores, regions: [], placement})).join(" "));
+    """
+    for away in ("4", None):
+        assert page.run(script, -1, away).startswith("bad At least one region has no majority")
+        unknown = page.run(script, None, away)
+        assert "not known how many" in unknown and "majority remains" not in unknown
+    assert "No store may fail" in page.run(script, 0, None)
+    assert "1 more store may fail" in page.run(script, 1, "4")
+
+
 def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
     (node,) = cluster = new_cluster(1)
     cluster.split("<b>", "kv")
