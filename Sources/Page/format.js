@@ -30,6 +30,14 @@ export function size(bytes) {
   return `${short(bytes / 1024 ** power)} ${units[power]}`;
 }
 
+/**
+ * The estimated size of regions. A store also reports 0 for a few keys, and before it has measured.
+ * @param {number} bytes
+ */
+export function estimate(bytes) {
+  return bytes ? size(bytes) : "–";
+}
+
 /** @param {number} seconds */
 export function latency(seconds) {
   return seconds < 0.9995 ? `${short(seconds * 1000)} ms` : `${short(seconds)} s`;

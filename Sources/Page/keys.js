@@ -91,8 +91,11 @@ class Folder {
         await request("POST", "v1/sizes", {}, { space: this.#space, ranges });
       if (this.#measured !== wanted) return;
       this.#sizes = new Map(prefixes.map((prefix, index) => [prefix, sizes[index].bytes]));
+      // Small ranges count uncompressed, so the parts can exceed the estimate of the whole.
+      const [whole, ...parts] = this.#sizes.values();
+      const total = Math.max(whole, parts.reduce((sum, bytes) => sum + bytes, 0));
       this.#sizesRemark = partial ? "Some regions could not be measured."
-        : `About ${size(sizes[0].bytes)} on disk, with old versions and deleted keys.`;
+        : `About ${size(total)}, with old versions and deleted keys.`;
     } catch {
       // The list reports why the node fails. A token may also lack the right to the whole folder.
       if (this.#measured === wanted) this.#sizesRemark = "The sizes are not available.";

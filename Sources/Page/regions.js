@@ -3,7 +3,7 @@ import { addressOf, addressOfKey } from "./address.js";
 import { messageOf, request } from "./api.js";
 import { field, shown, typed } from "./bytes.js";
 import { html, redraw } from "./dom.js";
-import { capitalised, counted, named, short, size } from "./format.js";
+import { capitalised, counted, estimate, named, short, size } from "./format.js";
 import { HeatMap, MEASURES, bound } from "./heat.js";
 import { bar, button, card, choice, empty, note, notice, state, table } from "./parts.js";
 
@@ -135,7 +135,7 @@ export class Regions {
         return bar((value ?? 0) / most, value === undefined ? "–" : text(value));
       };
     };
-    const columns = [bars("bytes", size), bars("reads", short), bars("writes", short)];
+    const columns = [bars("bytes", estimate), bars("reads", short), bars("writes", short)];
     const away = new Set(stores.filter((store) => !store.reachable).map((store) => store.store_id));
     const [key, order] = [typed(this.#search), this.#order];
     const found = regions.filter((region) => !key || contains(region, key));
@@ -154,6 +154,7 @@ export class Regions {
     const titles = ["Region", "From", "Before", "Leader", "Members", "Size", "Reads/s", "Writes/s"];
     return card("regions", counted(regions.length, "region"), this.#tools(),
       rows.length ? table(titles, rows) : empty("No such region is known."),
+      note("Sizes are estimates. A region without one is very small, or not measured yet."),
       pages > 1 && html("div", { class: "pager" },
         button("Previous", () => this.#turn(page - 1), { disabled: page === 0 }),
         `Page ${page + 1} of ${pages}`,

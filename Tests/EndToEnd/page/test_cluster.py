@@ -17,7 +17,7 @@ MANY_REGIONS = """
         const regions = Array.from({length: 1000}, (_, index) => ({
             region_id: String(first + index + 1), leader_store_id: "1", term: 1, commit_index: 1,
             start: key(first + index), start_space: "kv", end: key(first + index + 1),
-            end_space: "kv", replicas: [{store_id: "1", role: "leader"}],
+            end_space: "kv", bytes: 0, replicas: [{store_id: "1", role: "leader"}],
         }));
         return Response.json({regions, next_cursor: first < 9000 ? `${first + 1000}` : undefined});
     };
@@ -153,6 +153,7 @@ def test_ten_thousand_regions_are_paged(page, node):
     page.wait(f"{ROWS}:first-child b", ["51"])
     page.type("#regions input", "k09876x")
     page.wait(f"{ROWS} b", ["9877"])
+    assert page.texts(f"{ROWS} .bar")[0] == "–", "an estimate of 0 does not mean empty"
 
 
 @contextlib.contextmanager

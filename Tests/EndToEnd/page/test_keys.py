@@ -48,6 +48,21 @@ def test_folders_are_paged_filtered_and_followed(page, node):
     page.wait(LIST, "000")
 
 
+def test_a_folder_is_not_smaller_than_its_parts(page, node):
+    for key in ("sized/a/1", "sized/b/1"):
+        put(node, key, "")
+    page.open(f"{node.url}/ui/")
+    # A node answers like this once it has compressed the keys into a table.
+    page.run("""
+        const original = window.fetch;
+        window.fetch = async (url, options) => url.pathname.endsWith("/v1/sizes")
+            ? Response.json({sizes: [{bytes: 400}, {bytes: 300}, {bytes: 200}]})
+            : original(url, options);
+        location.hash = "#/keys?prefix=sized/";
+    """)
+    page.wait("#total", "About 500 B")
+
+
 def test_keys_and_values_stay_text(page, node):
     markup = "<img src=x onerror=document.title=1><script>document.title=1<\\script>"
     names = {
