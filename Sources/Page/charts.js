@@ -1,7 +1,7 @@
 // Line charts of the monitor's points. All charts share one period and one cursor.
 import { html, redraw, svg } from "./dom.js";
 import { clock, latency, short, size } from "./format.js";
-import { choice } from "./parts.js";
+import { choice, note } from "./parts.js";
 
 /** @typedef {import("./metrics.js").Point} Point */
 /** @typedef {{name: string, label: string, tone: string}} Line */
@@ -52,7 +52,8 @@ function runsOf(points, name, stepMs, isPeak) {
     if (value === null) continue;
     const run = runs[runs.length - 1];
     const last = run?.[run.length - 1];
-    if (last?.to !== from) runs.push([{ from, to, value }]);
+    const isFirstMeasured = points[0].isSinceStart && from === points[0].to;
+    if (last?.to !== from || isFirstMeasured) runs.push([{ from, to, value }]);
     else if (Math.floor(last.to / stepMs) !== Math.floor(to / stepMs)) {
       run.push({ from, to, value });
     } else {
@@ -91,11 +92,13 @@ function plot({ title, unit, lines }, points, start, end) {
   });
   const grid = [0, HEIGHT / 2, HEIGHT].map((level) => `M0 ${level}H${WIDTH}`).join("");
   const mark = cursor === undefined ? "" : `M${cursor * WIDTH} 0V${HEIGHT}`;
+  const opened = points[0]?.isSinceStart ? points[0].to : start;
   const picture = svg("svg", {
     viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", role: "img",
     "aria-label": `${title} since ${clock(start)}`,
     onpointermove: moveCursor, onpointerleave: moveCursor,
   }, svg("path", { class: "grid", d: grid }), shapes.reverse(),
+  svg("rect", { class: "veil", y: -2, height: HEIGHT + 4, width: x(opened) }),
   svg("path", { class: "cursor", d: mark }));
   return html("div", { class: "plot" }, html("span", { class: "top" }, format(top)), picture);
 }
@@ -110,7 +113,7 @@ function moveCursor(event) {
 /** @param {string} title @param {Chart[]} list @param {import("./monitor.js").Monitor} monitor */
 export function charts(title, list, monitor) {
   const end = monitor.failure ? Date.now() : monitor.seenAt;
-  const seen = end - (monitor.points[0]?.from ?? end);
+  const seen = end - (monitor.points.find((point) => !point.isSinceStart)?.from ?? end);
   const start = end - Math.min(periodMs, Math.max(SPAN_MIN_MS, seen));
   const points = monitor.points.filter((point) => point.to > start);
   const time = start + (cursor ?? 1) * (end - start);
@@ -129,7 +132,9 @@ export function charts(title, list, monitor) {
         html("span", {}, clock(start)), html("span", {}, clock(time))));
   });
   const periods = choice("Longest period", PERIODS, periodMs, (chosen) => (periodMs = chosen));
+  const remark = points[0]?.isSinceStart &&
+    "Pale lines are averages from the node's start until this page opened.";
   return html("section", {},
-    html("div", { class: "head" }, html("h2", {}, title), periods),
+    html("div", { class: "head" }, html("h2", {}, title), note(remark), periods),
     html("div", { class: "charts" }, figures));
 }

@@ -147,6 +147,6 @@ element("icon").setAttribute("href",
   `data:image/svg+xml,${encodeURIComponent(new XMLSerializer().serializeToString(bird()))}`);
 navigate();
 // The loops are separate, so that a view that waits for a leader does not delay the verdict.
-repeat(() => monitor.poll().then(redraw))();
-repeat(() => monitor.pollLoad().then(redraw))();
+// The load is requested only after a first report.
+repeat(() => monitor.poll().then(redraw))().then(repeat(() => monitor.pollLoad().then(redraw)));
 setTimeout(repeat(() => loadView(false)), INTERVAL_MS);

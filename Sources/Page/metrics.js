@@ -5,8 +5,9 @@
 /** @typedef {(labels: Record<string, string>) => boolean} Filter */
 /**
  * The averages from `from` until `to`, in milliseconds since 1970. A latency is null if nothing was
- * measured.
- * @typedef {{from: number, to: number, values: Record<string, number | null>}} Point
+ * measured. The first point of a page covers the whole time since the node started.
+ * @typedef {{from: number, to: number, values: Record<string, number | null>,
+ *   isSinceStart?: boolean}} Point
  */
 
 /** The routes that inspect the cluster. They are left out, or the page would chart itself. */

@@ -137,6 +137,11 @@ export class Monitor {
       this.points.push(pointBetween(this.scrape, scrape, this.seenAt, now));
     }
     this.points = this.points.filter((point) => point.to > now - HISTORY_MS && point.to <= now);
+    if (!this.points.length) {
+      // All counters were 0 at the start, so one scrape is enough for their averages since then.
+      const start = now - 1000 * Math.max(1, cluster.status.uptime_seconds);
+      this.points.push({ ...pointBetween(new Map(), scrape, start, now), isSinceStart: true });
+    }
     if (before?.regions !== cluster.regions) {
       this.#sizes = new Map(cluster.regions.map((region) => [region.region_id, region.bytes ?? 0]));
     }
@@ -150,7 +155,7 @@ export class Monitor {
     try {
       sessionStorage.setItem(HISTORY_ITEM, JSON.stringify(history));
     } catch {
-      // Without storage, the next page begins with empty charts.
+      // Without storage, the next page begins new charts.
     }
   }
 

@@ -1,9 +1,10 @@
-// The first view: the load of this node, the stores, and recent events.
+// The first view: the totals of the cluster, its stores and events, and the load of this node.
 import { charts } from "./charts.js";
+import { spareVoters } from "./cluster.js";
 import { html } from "./dom.js";
-import { capitalised, clock, duration, size, whole } from "./format.js";
+import { capitalised, clock, duration, estimate, named, short, size, whole } from "./format.js";
 import { total } from "./metrics.js";
-import { bar, card, empty, facts, icon, state, table } from "./parts.js";
+import { bar, card, empty, facts, icon, note, state, table } from "./parts.js";
 
 /** @typedef {import("./monitor.js").Monitor} Monitor */
 /** @typedef {import("./cluster.js").Cluster} Cluster */
@@ -25,6 +26,30 @@ const CHARTS = [
     { name: "cores", label: "of one core", tone: "first" }] },
   { title: "Memory", unit: "bytes", lines: [{ name: "memory", label: "resident", tone: "first" }] },
 ];
+
+/** @param {Cluster} cluster @param {Monitor} monitor */
+function totals(cluster, { load, loadFailure, failure }) {
+  if (failure) return empty("The totals are not known while this node does not respond.");
+  const { stores, regions, placement } = cluster;
+  const spare = spareVoters(cluster);
+  const bytes = regions.reduce((sum, region) => sum + (region.bytes ?? 0), 0);
+  /** @param {"reads" | "writes"} name */
+  const rate = (name) => (load
+    ? `${short(load.regions.reduce((sum, each) => sum + each[name], 0) / load.seconds)}/s` : "–");
+  const missing = load?.missing_stores ?? [];
+  return [
+    facts([
+      ["Reachable stores", `${stores.filter((each) => each.reachable).length} of ${stores.length}`],
+      ["Stores that may fail",
+        spare === undefined ? "Unknown" : spare < 0 ? "No majority" : whole(spare)],
+      ["Regions", placement.partial ? "Unknown" : whole(placement.regions ?? regions.length)],
+      ["Size of one copy", placement.partial ? "Unknown" : estimate(bytes)],
+      ["Reads", rate("reads")], ["Writes", rate("writes")],
+    ]),
+    loadFailure && note(loadFailure),
+    missing.length > 0 && note(`The load of ${named("store", missing)} is not included.`),
+  ];
+}
 
 /** @param {import("./cluster.js").Store} store */
 function stateOf(store) {
@@ -55,8 +80,8 @@ function storeTable({ status, stores, regions, placement }, isOutdated) {
       isOutdated ? state("neutral", "Unknown") : stateOf(store),
       html("code", {}, store.address), ...labels.map(() => store.labels?.join(", ")),
       isUnknown ? "–" : whole(held),
-      ...[store.bytes, store.free_bytes].slice(0, sizes.length)
-        .map((bytes) => (bytes === undefined ? "–" : size(bytes))),
+      ...[estimate(store.bytes ?? 0), store.free_bytes === undefined ? "–" : size(store.free_bytes)]
+        .slice(0, sizes.length),
       isUnknown ? "–" : bar(share || 0, whole(led)),
     ];
   }));
@@ -86,12 +111,12 @@ export class Overview {
   /** @param {Monitor} monitor @param {Cluster} cluster */
   draw(monitor, cluster) {
     return [
-      charts("This node", CHARTS, monitor),
+      card("totals", "Cluster", null, totals(cluster, monitor)),
       html("div", { class: "columns" },
-        html("div", { class: "stack" },
-          card("stores", "Stores", null, storeTable(cluster, Boolean(monitor.failure))),
-          card("node", `Store ${cluster.status.store_id}`, null, nodeFacts(cluster, monitor))),
+        card("stores", "Stores", null, storeTable(cluster, Boolean(monitor.failure))),
         card("events", "Events", null, eventList(monitor))),
+      charts("This node", CHARTS, monitor),
+      card("node", `Store ${cluster.status.store_id}`, null, nodeFacts(cluster, monitor)),
     ];
   }
 }

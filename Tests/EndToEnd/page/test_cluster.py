@@ -28,6 +28,7 @@ def test_the_verdict_follows_failures(page, cluster):
     first = cluster[0]
     page.open(f"{first.url}/ui/")
     page.wait("#stores .state", ["Up"] * 3)
+    page.wait("#totals dd", lambda texts: texts[:3] == ["3 of 3", "1", "1"])
     # The machine's disk may really be slow or nearly full.
     page.wait(VERDICT, lambda texts: texts[0].startswith(("All 3 stores are healthy", "The disk")))
 
@@ -39,6 +40,7 @@ def test_the_verdict_follows_failures(page, cluster):
 
     cluster[1].kill()
     page.wait(VERDICT, "No majority: this node cannot reach stores 2 and 3")
+    page.wait("#totals dd", lambda texts: texts[:2] == ["1 of 3", "No majority"])
     page.send("/refresh", {})
     page.wait("#events", "Store 3 became unreachable")
     page.click("nav a", "Regions")
@@ -83,7 +85,9 @@ def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
         return texts and texts[0] not in ("–", "0", "0/s")
 
     page.wait("[data-line=writes] dd", shows_load)
-    assert page.texts("[data-line=reads] dd") == ["0/s"], "the page charts its own polling"
+    page.wait("#totals .facts div:last-child dd", shows_load)
+    # The page does not chart its own polling.
+    page.wait("[data-line=reads] dd", ["0/s"])
     page.click("nav a", "Regions")
     page.wait("#heat li", ["first key", "kv<b>", "kvm"])
     page.wait(f"{ROWS}:nth-child(2) td:last-child", shows_load)
@@ -99,6 +103,22 @@ def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
     # The same key in the raw space is in the first region.
     page.type("#regions input", "hot")
     page.wait(f"{ROWS} td:nth-child(2)", ["first key", "kv<b>"])
+
+
+def test_the_charts_have_lines_after_the_first_poll(page, node):
+    node.succeed("PUT", "/v1/entry", {"key": "charted", "value": ""})
+    page.open(f"{node.url}/ui/")
+    script = """
+        sessionStorage.clear();
+        const monitor = new (await import("./monitor.js")).Monitor();
+        await monitor.poll();
+        const view = document.createElement("div");
+        view.append(...new (await import("./overview.js")).Overview()
+            .draw(monitor, monitor.cluster));
+        return [...view.querySelectorAll(".line")].map((line) => line.getAttribute("d"));
+    """
+    lines = page.run(f"return (async () => {{ {script} }})()")
+    assert len(lines) == 10 and all(lines)
 
 
 def test_a_region_that_is_gone_was_merged(page, node):
