@@ -85,7 +85,7 @@ function valueFields(stored) {
     if (!doubt || consent.checked) return bytes;
     question.hidden = false;
     throw new Error(
-      `${doubt} Queries of its folder would fail. Correct it, or choose “Save it anyway”.`);
+      `${doubt} Programs that read it may fail. Correct it, or choose “Save it anyway”.`);
   };
   const tools = html("div", { class: "head" }, button("Format JSON", format), question);
   return { form, read, editor: [labelled("Value", area), tools, remark] };
