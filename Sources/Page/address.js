@@ -3,7 +3,7 @@
 import { fromPercent, toPercent } from "./bytes.js";
 
 /** @typedef {import("./bytes.js").Bytes} Bytes */
-/** @typedef {{space: import("./api.js").Space, prefix: Bytes, key: Bytes}} Place */
+/** @typedef {{space: import("./api.js").Space, prefix: Bytes, key: Bytes, as?: string}} Place */
 
 /** @param {string} hash @returns {{view: string, place: Place}} */
 export function parseAddress(hash) {
@@ -12,13 +12,13 @@ export function parseAddress(hash) {
   const space = parameter("space") === "raw" ? "raw" : "kv";
   return {
     view: hash.match(/^#\/(\w*)/)?.[1] ?? "",
-    place: { space, prefix: parameter("prefix"), key: parameter("key") },
+    place: { space, prefix: parameter("prefix"), key: parameter("key"), as: parameter("as") },
   };
 }
 
 /** @param {Place} place */
-export function addressOf({ space, prefix, key }) {
-  const parameters = Object.entries({ space, prefix, key }).filter(([, value]) => value);
+export function addressOf({ space, prefix, key, as = "" }) {
+  const parameters = Object.entries({ space, prefix, key, as }).filter(([, value]) => value);
   return `#/keys?${parameters.map(([name, value]) => `${name}=${toPercent(value)}`).join("&")}`;
 }
 

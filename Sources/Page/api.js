@@ -1,12 +1,13 @@
 // Requests to the public API of the node that served the page. Addresses are relative, so that the
 // page also works behind a path prefix.
+import { field } from "./bytes.js";
 
 /** @typedef {Record<string, string | number | boolean | undefined>} Query */
 /** @typedef {"kv" | "raw"} Space */
 
 /** The node gives up on a read after this time, for example while the key is locked. */
 export const READ_TIMEOUT_MS = 5000;
-/** The page gives up later than the node, whose error says more. A write has 30 seconds there. */
+/** The page gives up later than the node, whose error says more. A POST has 30 seconds there. */
 const READ_ABORT_MS = 10000;
 const WRITE_ABORT_MS = 35000;
 
@@ -38,10 +39,11 @@ export function setToken(secret) {
 
 /** An error response, or the lack of a response. */
 export class Problem extends Error {
-  /** @param {string} code @param {string} detail */
-  constructor(code, detail) {
+  /** @param {string} code @param {string} detail @param {string} key The key at fault, if any. */
+  constructor(code, detail, key = "") {
     super(detail);
     this.code = code;
+    this.key = key;
   }
 }
 
@@ -58,8 +60,8 @@ export function hasCode(error, code) {
 /** @param {Response} response @param {string} text */
 function problemOf(response, text) {
   if (response.headers.get("Content-Type") === "application/problem+json") {
-    const { code, detail } = JSON.parse(text);
-    return new Problem(code, detail);
+    const problem = JSON.parse(text);
+    return new Problem(problem.code, problem.detail, field(problem, "key"));
   }
   const detail = `The response has status ${response.status}. Check the proxy before the node.`;
   return new Problem("not_from_node", detail);
@@ -87,7 +89,8 @@ export async function requestText(method, path, query = {}, body = undefined, fi
     });
     text = await response.text();
   } catch {
-    const next = isRead ? "Check that it runs." : "The change may have happened: read it again.";
+    const next = isRead || path === "v1/query" ? "Check that it runs."
+      : "The change may have happened: read it again.";
     throw new Problem("no_response", `The node does not respond. ${next}`);
   } finally {
     clearTimeout(timer);

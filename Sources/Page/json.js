@@ -56,3 +56,31 @@ export function indented(text) {
     return token === ":" ? ": " : /^[{[,]$/.test(token) ? token + lineBreak() : token;
   });
 }
+
+/**
+ * The texts of the elements of an array, or of the names and values of an object in turn.
+ * @param {string} text
+ */
+export function partsOf(text) {
+  const parts = [];
+  let [depth, start] = [0, 0];
+  for (const { 0: token, index = 0 } of text.matchAll(TOKEN)) {
+    if (depth === 1 && ",:]}".includes(token)) parts.push(text.slice(start, index).trim());
+    if (token === "{" || token === "[") depth += 1;
+    if (depth === 1 && ",:[{".includes(token)) start = index + 1;
+    if (token === "}" || token === "]") depth -= 1;
+  }
+  return parts;
+}
+
+/**
+ * The text of each member of an object. The last of equal names counts, as in a query.
+ * @param {string} text
+ */
+export function membersOf(text) {
+  const parts = partsOf(text);
+  /** @type {Map<string, string>} */
+  const members = new Map();
+  for (let i = 0; i < parts.length; i += 2) members.set(JSON.parse(parts[i]), parts[i + 1]);
+  return members;
+}

@@ -7,6 +7,7 @@ import { openEditor } from "./edit.js";
 import { clock, counted, size } from "./format.js";
 import { KeyView } from "./key.js";
 import { button, choice, empty, icon, note, notice } from "./parts.js";
+import { Table } from "./table.js";
 import { openUndo } from "./undo.js";
 
 /** @typedef {import("./address.js").Place} Place */
@@ -175,6 +176,7 @@ export class Keys {
   /** @type {Place} */
   #place;
   #folder;
+  #table;
   /** @type {KeyView | undefined} */
   #key;
 
@@ -182,22 +184,30 @@ export class Keys {
   constructor(place) {
     this.#place = place;
     this.#folder = new Folder(place);
+    this.#table = new Table(place.prefix);
     this.go(place);
   }
 
   /**
-   * The list keeps its page and filter while keys of the folder are opened.
+   * The list and the table keep their pages and filters while keys of the folder are opened.
    * @param {Place} place
    */
   go(place) {
     const { space, prefix } = this.#place;
-    if (place.space !== space || place.prefix !== prefix) this.#folder = new Folder(place);
+    if (place.space !== space || place.prefix !== prefix) {
+      [this.#folder, this.#table] = [new Folder(place), new Table(place.prefix)];
+    }
     this.#key = place.key ? new KeyView(place.space, place.key) : undefined;
     this.#place = place;
   }
 
+  get #isTable() {
+    return this.#place.space === "kv" && this.#place.as === "table";
+  }
+
   /** @param {boolean} isRequested */
   async load(isRequested) {
+    if (this.#isTable) return this.#table.load(isRequested);
     await Promise.all([this.#folder.load(isRequested).then(redraw), this.#key?.load(isRequested)]);
   }
 
@@ -219,9 +229,13 @@ export class Keys {
           }),
           html("nav", { class: "crumbs", "aria-label": "Folders" }, crumbs)),
         html("div", { class: "tools" },
+          space === "kv" && choice("Layout", [["", "List"], ["table", "Table"]],
+            this.#isTable ? "table" : "",
+            (as) => (location.hash = addressOf({ space, prefix, key: "", as }))),
           space === "kv" && button("Undo changes…", () => openUndo({ prefix })),
           button("New key", () => openEditor(space, prefix), { class: "primary" }))),
-      html("div", { class: key ? "browser open" : "browser" }, this.#folder.draw(key),
+      this.#isTable ? this.#table.draw() : html("div", { class: key ? "browser open" : "browser" },
+        this.#folder.draw(key),
         this.#key?.draw() ?? html("div", { class: "card hint" }, empty(space === "kv"
           ? "Choose a key to see its value and its history."
           : "Choose a key to see its value. Raw keys have no history."))),

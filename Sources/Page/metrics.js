@@ -74,6 +74,11 @@ export function quantile(buckets, share) {
 }
 
 /** @type {Filter} */
+function isRead({ method, route }) {
+  return method === "GET" || method === "HEAD" || route === "/v1/query";
+}
+
+/** @type {Filter} */
 function isForKeys({ route }) {
   return route.startsWith("/v1/") && !INSPECTION.test(route) && !LASTING.test(route);
 }
@@ -95,8 +100,8 @@ export function pointBetween(before, after, from, to) {
   const times = increases(before, after, "martlet_http_request_duration_seconds_bucket", isForKeys);
   const syncs = increases(before, after, "martlet_wal_fsync_duration_seconds_bucket", () => true);
   const values = {
-    reads: requests(({ method }) => method === "GET" || method === "HEAD"),
-    writes: requests(({ method }) => method !== "GET" && method !== "HEAD"),
+    reads: requests(isRead),
+    writes: requests((labels) => !isRead(labels)),
     failed: requests(({ code }) => code >= "500" || code === "429"),
     refused: requests(({ code }) => code[0] === "4" && code !== "429" && !EXPECTED.includes(code)),
     p50: quantile(times, 0.5),

@@ -67,11 +67,17 @@ static const unsigned char page_css[] = {
 static const unsigned char parts_js[] = {
 #embed "../../Page/parts.js"
 };
+static const unsigned char query_js[] = {
+#embed "../../Page/query.js"
+};
 static const unsigned char regions_js[] = {
 #embed "../../Page/regions.js"
 };
 static const unsigned char signin_js[] = {
 #embed "../../Page/signin.js"
+};
+static const unsigned char table_js[] = {
+#embed "../../Page/table.js"
 };
 static const unsigned char token_js[] = {
 #embed "../../Page/token.js"
@@ -108,8 +114,10 @@ static const struct cpage_file files[] = {
     {"overview.js", overview_js, sizeof overview_js},
     {"page.css", page_css, sizeof page_css},
     {"parts.js", parts_js, sizeof parts_js},
+    {"query.js", query_js, sizeof query_js},
     {"regions.js", regions_js, sizeof regions_js},
     {"signin.js", signin_js, sizeof signin_js},
+    {"table.js", table_js, sizeof table_js},
     {"token.js", token_js, sizeof token_js},
     {"transactions.js", transactions_js, sizeof transactions_js},
     {"undo.js", undo_js, sizeof undo_js},

@@ -213,10 +213,12 @@ def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
 
 def test_every_view_fits_a_phone_in_the_dark(page, node):
     key = "wide" * 100
-    assert node.send("PUT", "/v1/entry", {"key": key, "value": key}).status == 200
+    value = f'{{"{key[:200]}":"{key}"}}'
+    assert node.send("PUT", "/v1/entry", {"key": key, "value": value}).status == 200
     views = {
         "": "#stores",
         f"keys?key={key}": "#key pre",
+        "keys?prefix=wide&as=table": "#table td",
         "regions": ROWS,
         "transactions": "#history",
         "access": "#tokens .notice",

@@ -1,0 +1,99 @@
+"""A folder of JSON values as a table: its columns, clauses, pages and curl command."""
+
+import json
+import subprocess
+
+from harness import WAIT_SECONDS, clean_environment
+
+CELLS = "#table td"
+KEYS = "#table td:first-child"
+
+
+def fill(node, prefix, values):
+    puts = [{"op": "put", "key": f"{prefix}{n:03}", "value": v} for n, v in enumerate(values)]
+    node.succeed("POST", "/v1/txn", {"then": puts})
+
+
+def apply(page, button, **fields):
+    page.click("#table button", button)
+    script = """
+        for (const [name, value] of Object.entries(arguments[0])) {
+            const input = document.querySelector(`dialog [name=${name}]`);
+            input.value = value;
+            input.dispatchEvent(new Event("change"));
+        }
+    """
+    page.run(script, fields)
+    page.click("dialog button", "Apply")
+    page.wait("dialog", [])
+
+
+def rows_from_curl(page):
+    [command] = page.texts("#command")
+    environment = clean_environment() | {"no_proxy": "127.0.0.1"}
+    output = subprocess.check_output(["sh", "-c", command], env=environment, timeout=WAIT_SECONDS)
+    return json.loads(output, parse_int=str, parse_float=str)["rows"]
+
+
+def test_rows_are_filtered_grouped_and_summed_with_every_digit(page, node):
+    # Only a value after the sample has decimal places.
+    values = [f'{{"via":"air","count":{n},"amount":1}}' for n in range(101)]
+    fill(node, "sums/", [*values, '{"via":"rail","amount":12345678901234567890.25}'])
+    page.open(f"{node.url}/ui/#/keys?prefix=sums/")
+    page.click("button", "Table")
+    page.wait(KEYS, [f"sums/{n:03}" for n in range(100)])
+    page.click("#table button", "Next")
+    last = ["sums/101", "rail", "NULL", "12345678901234567890.25"]
+    page.wait(CELLS, ["sums/100", "air", "100", "1", *last])
+
+    apply(page, "Sum…", column="amount")
+    page.wait(CELLS, ["102", "12345678901234567991.25"])
+    apply(page, "Group…", column="count")
+    page.click("#table button", "Next")
+    page.wait(CELLS, ["100", "1", "1.00", "NULL", "1", last[3]])
+    page.click(".clause", "group by count")
+    apply(page, "Group…", column="via")
+    apply(page, "Filter…", column="amount", op="gt", value="12345678901234567890.24")
+    page.wait(CELLS, ["rail", "1", last[3]])
+    assert rows_from_curl(page) == [{"via": "rail", "count": "1", "sum_amount": last[3]}]
+
+
+def test_names_and_values_stay_text_in_the_table_and_in_its_command(page, node):
+    name, text = "<img src=x>'$HOME,é", "<b>\"}]'`echo a`\\"
+    row = {name: text, "__proto__": {"a": [1, {}]}, "": True}
+    fill(node, "it's/", [json.dumps(row | {"_key": 1}), "{}"])
+    page.open(f"{node.url}/ui/#/keys?prefix=it's/&as=table")
+    apply(page, "Filter…", column=name, value=text)
+    page.wait(CELLS, ["it's/000", text, '{"a":[1,{}]}', "true"])
+    assert page.texts("#table th code") == ["_key", *row]
+    assert page.texts("main img, main b") == []
+    page.wait("#table .note", "Some members are left out")
+    assert [found[name] for found in rows_from_curl(page)] == [text]
+
+
+def test_a_value_that_does_not_fit_is_named_and_never_skipped_silently(page, node):
+    fill(node, "mixed/", ['{"n":1e2}', '{"n":"7"}', '{"n":25e-1}'])
+    page.open(f"{node.url}/ui/#/keys?prefix=mixed/&as=table")
+    page.wait(f"{CELLS}:last-child", ["1e2", '"7"', "25e-1"])
+    apply(page, "Sum…")
+    page.wait("#table .notice", "mixed/001")
+    page.click("#table a", "Open the key")
+    page.wait("#key .value", '"7"')
+    page.send("/back", {})
+    page.wait("#table .notice", "mixed/001")
+    # This number has more places than any in the sample, and still has to count.
+    fill(node, "mixed/late", ['{"n":0.001}'])
+    page.click("button", "Read such values as NULL")
+    page.wait(CELLS, ["4", "102.501000000000000000"])
+    page.wait(".clause", "are NULL")
+
+
+def test_a_filter_passes_regions_without_a_match_and_finds_a_binary_key(page, new_cluster):
+    (node,) = cluster = new_cluster(1)
+    cluster.split("far/5", "kv")
+    fill(node, "far/", ['{"a":1}'] * 100)
+    assert node.send("PUT", "/v1/kv/far/%FF", b'{"late":"2026-01-02"}').status == 200
+    page.open(f"{node.url}/ui/#/keys?prefix=far/&as=table")
+    apply(page, "Column…", column="late", type="date")
+    apply(page, "Filter…", column="late", op="not_null")
+    page.wait(CELLS, ["far/\\xff", "NULL", "2026-01-02"])
