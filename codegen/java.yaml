@@ -11,3 +11,5 @@ additionalProperties:
   enumUnknownDefaultCase: true
   # Beside each method with positional parameters, one that takes them by name: rawScan has 19.
   useSingleRequestParameter: true
+  # A list that is not set stays absent. An empty `select` would return rows without columns.
+  containerDefaultToNull: true

@@ -1,3 +1,4 @@
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import java.util.ArrayList;
 import java.util.List;
 import org.martlet.client.ApiClient;
@@ -32,6 +33,8 @@ public class Transfer {
     public static void main(String[] arguments) throws Exception {
         ApiClient client = new ApiClient();
         client.updateBaseUri(arguments[0]);
+        client.setObjectMapper(
+            client.getObjectMapper().enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS));
         KvApi kv = new KvApi(client);
         TransactionsApi transactions = new TransactionsApi(client);
         var accounts = KvApi.APIScanKeysRequest.newBuilder().prefix("java/").limit(1).build();
@@ -48,6 +51,14 @@ public class Transfer {
 
         same(pages(kv, before), List.of("java/ada=100", "java/bob=0"));
         same(pages(kv, kv.scanKeys(accounts)), List.of("java/ada=70", "java/bob=30"));
+
+        String digits = "12345678901234567890.1";
+        KvOp row = new KvOp().op(RawOpKind.PUT).key("rows/1").value("{\"n\":" + digits + "}");
+        transactions.runTxn(request(new Txn().addThenItem(row)));
+        TableQuery query = new TableQuery().prefix("rows/")
+            .addColumnsItem(new QueryColumn().name("n").type("decimal"));
+        var page = kv.runQuery(KvApi.APIRunQueryRequest.newBuilder().tableQuery(query).build());
+        same(page.getRows().get(0).get("n").toString(), digits);
         System.out.println("transferred");
     }
 }
