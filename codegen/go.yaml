@@ -5,6 +5,10 @@ generatorName: go
 # NewStore is also the name of the function that creates a Store.
 modelNameMappings:
   NewStore: StoreToAdd
+# The cells of a query stay JSON, because interface{} would round their numbers to float64.
+typeMappings:
+  AnyType: json.RawMessage
+languageSpecificPrimitives: [json.RawMessage]
 additionalProperties:
   packageName: martlet
   disallowAdditionalPropertiesIfNotPresent: false

@@ -1,9 +1,10 @@
 # openapi-generator-cli generate -i openapi.yaml -g python -c codegen/python.yaml -o out
-# A value is sent as bytes: the client takes a string for the name of a file. Its models drop misspelt
-# names, conditions too, unless told otherwise: see README.md.
+# A value is sent as bytes: the client takes a string for the name of a file.
 generatorName: python
+# The templates refuse unknown fields in requests, and keep the digits in the rows of a query.
+templateDir: codegen/python
 additionalProperties:
   packageName: martlet_client
   projectName: martlet-client
-  # from_dict() sends names that it does not know, and the node refuses them.
+  # Responses may have unknown fields, so that the client works with later servers.
   disallowAdditionalPropertiesIfNotPresent: false

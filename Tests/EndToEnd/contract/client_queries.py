@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """Queries and ranges with the generated Python client: client_queries.py FOLDER URL"""
+from decimal import Decimal
+
 from client_versioned import fails, kv, same
 from martlet_client import models
 
@@ -24,4 +26,7 @@ lines = kv.stream_query(prefix="orders/", columns="n:decimal(3,1)", where=["n.gt
 same(bytes(lines), b'{"n":1.5}\n')
 parts = kv.divide_range(prefix="orders/", count=2).ranges
 same((parts[0].start, parts[0].end, parts[1].end), ("orders/", parts[1].start, "orders0"))
+for digits in ("9007199254740993", "12345678901234567890.1"):
+    kv.put_entry(models.KvWrite(key="orders/0", value=f'{{"n":{digits}}}'))
+    same(query("decimal").rows[0]["n"], Decimal(digits))
 print("queries")

@@ -44,7 +44,7 @@ def test_every_operation_with_hostile_keys(recorded, start, client):
 
         assert last_line("client.py").endswith("service")
         assert last_line("client_versioned.py").endswith("undo")
-        for part in ("regions", "backups", "queries"):
+        for part in ("regions", "backups", "queries", "spelling"):
             assert last_line(f"client_{part}.py") == part
         start("--join", url)
         assert last_line("client_placement.py") == "placement"
@@ -74,6 +74,10 @@ def test_a_transfer_in_go(recorded, client, tmp_path):
     with recorded() as url:
         command = [system("go", "golang-go"), "run", HERE / "go/transfer.go", url]
         assert succeed(*command, cwd=client, **offline).stdout == "transferred\n"
+    misspelt = tmp_path / "misspelt.go"
+    misspelt.write_text((HERE / "go/transfer.go").read_text().replace("Compare:", "Compares:"))
+    with pytest.raises(AssertionError, match="unknown field '?Compares"):
+        succeed(command[0], "build", misspelt, cwd=client, **offline)
 
 
 @pytest.mark.tools

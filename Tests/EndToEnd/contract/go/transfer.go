@@ -1,4 +1,4 @@
-// A transfer, a scan, a raw key and a refusal, by the client that openapi-generator makes.
+// A transfer, a scan, a query, a raw key and a refusal, by the client that openapi-generator makes.
 package main
 
 import (
@@ -61,6 +61,15 @@ func main() {
 	same(run(transfer), false)
 	same(pages(before), []string{"go/ada=100", "go/bob=0"})
 	same(pages(must(accounts.Execute())), []string{"go/ada=70", "go/bob=30"})
+
+	digits := "12345678901234567890.1"
+	run(martlet.Txn{Then: []martlet.KvOp{put("rows/1", `{"n":`+digits+`}`)}})
+	query := martlet.TableQuery{
+		Prefix:  martlet.PtrString("rows/"),
+		Columns: []martlet.QueryColumn{{Name: "n", Type: "decimal"}},
+	}
+	rows := must(client.KVAPI.RunQuery(ctx).TableQuery(query).Execute()).Rows
+	same(string(rows[0]["n"]), digits)
 
 	key := "a/../b +é"
 	write := martlet.RawWrite{Key: &key, Value: &key}

@@ -1,4 +1,4 @@
-// A transfer, a scan, a raw key and a refusal, by the client that openapi-generator makes.
+// A transfer, a scan, a query, a raw key and refusals, by the client that openapi-generator makes.
 // The test copies this file beside the generated sources.
 import { Configuration, KvOp, KvPage, KVApi, RawApi, ResponseError, TransactionsApi } from ".";
 
@@ -17,6 +17,33 @@ async function pages(kv: KVApi, page: KvPage): Promise<string[]> {
     const found = page.entries.map((entry) => `${entry.key}=${entry.value}`);
     if (page.nextCursor === undefined) return found;
     return found.concat(await pages(kv, await kv.scanKeys({ cursor: page.nextCursor })));
+}
+
+/** Each mistake is in a variable, where TypeScript by itself accepts an unknown field. */
+async function misspell(kv: KVApi, transactions: TransactionsApi) {
+    const refused = async (name: string, call: Promise<unknown>) => same(
+        await call.then(() => "sent", (error) => error.message.split(".")[0]),
+        `The field ${name} is unknown`);
+    const txn = { compares: [{ key: "a", value: "1" }], then: [put("a", "2")] };
+    // @ts-expect-error
+    await refused("compares", transactions.runTxn({ txn }));
+    const then = [{ ...put("a", "2"), ttl_seconds: 5 }];
+    // @ts-expect-error
+    await refused("ttl_seconds", transactions.runTxnRaw({ txn: { then } }));
+    const deletion = { key: "a", if_version: "1" };
+    // @ts-expect-error
+    await refused("if_version", kv.withMiddleware().deleteEntry(deletion));
+}
+
+async function query(kv: KVApi) {
+    const value = '{"n":[9007199254740993,0.10000000000000000001,1e999,-2.50,"\\"1e999"]}';
+    const { version } = await kv.putEntry({ kvWrite: { key: "rows/1", value } });
+    const columns = [{ name: "n", type: "json" }];
+    const { rows, scanned } =
+        await kv.runQuery({ tableQuery: { prefix: "rows/", columns, select: ["n", "_version"] } });
+    const n = ["9007199254740993", "0.10000000000000000001", "1e999", -2.5, '"1e999'];
+    same(rows, [{ n, _version: version }]);
+    same(scanned, 1);
 }
 
 async function main() {
@@ -46,6 +73,8 @@ async function main() {
         async (error: ResponseError) => (await error.response.json()).code,
     );
     same(code, "key_not_found");
+    await misspell(kv, transactions);
+    await query(kv);
     console.log("transferred");
 }
 
