@@ -6,9 +6,9 @@ import { capitalised, counted, named, size } from "./format.js";
  * @typedef {{store_id: string, address: string, role: string, reachable: boolean,
  *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
  *   regions?: number, leaders?: number, bytes?: number, free_bytes?: number,
- *   labels?: string[]}} Store
+ *   labels?: string[], regions_behind?: number}} Store
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
- *   regions_lacking_replicas?: number, tolerated_failures?: number}} Placement
+ *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string}} Placement
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
  *   system?: boolean, term: number, commit_index: number, applied_index: number, bytes?: number,
  *   replicas: {store_id: string, role: string}[]}} Region
@@ -53,7 +53,8 @@ export function spareVoters({ stores, regions, placement }) {
     return voters.length ? Math.min(least, alive - Math.floor(voters.length / 2) - 1) : least;
   }, placement.tolerated_failures ?? Infinity);
   // With placement, the lists of this node can show an outage, but cannot rule one out.
-  const isUnknown = placement.placement_active && placement.tolerated_failures === undefined;
+  const isUnknown = placement.health === "unknown" ||
+    placement.placement_active && placement.tolerated_failures === undefined;
   return isUnknown && spare >= 0 ? undefined : spare;
 }
 
@@ -66,7 +67,8 @@ function outage(cluster) {
     return { level: "bad", text: "This store is not in the cluster.", next: outsider.detail };
   }
   const away = stores.filter((store) => !store.reachable);
-  if ((cluster.placement.tolerated_failures ?? 0) < 0) {
+  const { placement_active: isPlaced, tolerated_failures: tolerated = 0 } = cluster.placement;
+  if (tolerated < 0 && (isPlaced || !away.length)) {
     return {
       level: "bad",
       text: "At least one region has no majority.",
@@ -143,6 +145,11 @@ function warning(cluster) {
   if (learners.length) {
     const next = "A store votes once it has all data. Keep the other nodes running until then.";
     return { text: sentenceAbout(learners, "is joining.", "are joining."), next };
+  }
+  const behind = stores.filter((store) => store.regions_behind);
+  if (behind.length) {
+    const text = sentenceAbout(behind, "has not caught up.", "have not caught up.");
+    return { text, next: "Stop no other node. If this lasts, read the log there." };
   }
   const lacking = cluster.placement.regions_lacking_replicas;
   if (lacking) {
