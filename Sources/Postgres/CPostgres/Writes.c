@@ -22,6 +22,9 @@ typedef struct {
     uint64_t *hashes;
     ModifyTableState *node;
     AttrNumber handle_column;
+    // What produces the rows of an UPDATE or DELETE, and the last of them that was locked.
+    ExecProcNodeMtd next_candidate;
+    int64_t claimed;
     // The paths in which ON CONFLICT looks for a conflict.
     int *arbiters, arbiter_count;
     // The rows after which COPY commits, and how many it has written since.
@@ -73,6 +76,22 @@ static MartletFreshness lock_row(Writer *writer, int64_t *handle, LOCKMODE mode,
     return freshness;
 }
 
+// Returns false if the statement skips the row.
+static bool is_writable(MartletFreshness freshness) {
+    if (freshness == ROW_CHANGED_BY_LATER_COMMAND)
+        ereport(ERROR, errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
+                errmsg("the row was already modified by an operation triggered by this command"),
+                errhint("Use an AFTER trigger to propagate changes to other rows."));
+    return freshness == ROW_UNCHANGED || freshness == ROW_CHANGED;
+}
+
+// A trigger or an expression may have changed the row since it was locked.
+static bool is_still_writable(Writer *writer, int64_t handle) {
+    MartletFreshness freshness;
+    require(martlet_row_refresh(writer->ref, &handle, false, &freshness));
+    return is_writable(freshness);
+}
+
 // Prepares a change, and locks the unique keys that it takes or frees.
 static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
     int count;
@@ -110,6 +129,7 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
     ExecMaterializeSlot(slot);
     compute_generated(target, slot, estate, CMD_INSERT);
     check_row(target, slot, estate);
+    if (!is_still_writable(writer, handle)) return NULL;
     prepare(writer, slot, handle);
     require(martlet_writer_apply(writer->ref));
     return slot;
@@ -163,70 +183,63 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
     return slot;
 }
 
-static bool has_row_triggers(ResultRelInfo *target, CmdType command) {
-    TriggerDesc *triggers = target->ri_TrigDesc;
-    if (!triggers) return false;
-    return command == CMD_INSERT   ? triggers->trig_insert_after_row
-           : command == CMD_UPDATE ? triggers->trig_update_before_row ||
-               triggers->trig_update_after_row
-                                   : triggers->trig_delete_before_row ||
-                                       triggers->trig_delete_after_row;
-}
-
-// Locks the row of an UPDATE or DELETE. Returns false if the statement skips it. If the row has
-// changed, *slot becomes what an UPDATE makes of the new row.
-static bool claim_row(Writer *writer, ResultRelInfo *target, EState *estate, int64_t *handle,
-                      TupleTableSlot **slot) {
-    switch (lock_row(writer, handle, ExclusiveLock, LockWaitBlock)) {
-    case ROW_UNCHANGED: return true;
-    case ROW_DELETED:
-    case ROW_CHANGED_BY_THIS_COMMAND: return false;
-    case ROW_CHANGED_BY_LATER_COMMAND:
-        ereport(ERROR, errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
-                errmsg("the row was already modified by an operation triggered by this command"),
-                errhint("Use an AFTER trigger to propagate changes to other rows."));
-    case ROW_CHANGED: break;
-    }
-    // PostgreSQL has already chosen the old row for the triggers.
-    if (has_row_triggers(target, writer->node->operation))
-        ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-                errmsg("could not serialize access due to concurrent update"),
-                errhint("Repeat the transaction."));
-    EPQState *recheck = &writer->node->mt_epqstate;
-    Relation relation = target->ri_RelationDesc;
-    TupleTableSlot *newest = EvalPlanQualSlot(recheck, relation, target->ri_RangeTableIndex);
-    read_row(writer, *handle, newest);
-    if (slot) ExecCopySlot(target->ri_oldTupleSlot, newest);
-    // The first recheck creates an executor inside the current context, which has to last.
-    MemoryContext row_context = MemoryContextSwitchTo(estate->es_query_cxt);
-    TupleTableSlot *result = EvalPlanQual(recheck, relation, target->ri_RangeTableIndex, newest);
-    MemoryContextSwitchTo(row_context);
-    if (TupIsNull(result)) return false;
-    if (slot) {
-        *slot = ExecGetUpdateNewTuple(target, result, target->ri_oldTupleSlot);
-        ExecMaterializeSlot(*slot);
-        compute_generated(target, *slot, estate, CMD_UPDATE);
-    }
-    return true;
-}
-
 static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,
-                                  TupleTableSlot *plan_slot) {
+                                  TupleTableSlot *plan_slot UNUSED) {
     Writer *writer = target->ri_FdwState;
-    bool is_update = writer->node->operation == CMD_UPDATE, is_null;
-    Datum ctid = ExecGetJunkAttribute(plan_slot, writer->handle_column, &is_null);
-    if (is_null) elog(ERROR, "the row has no handle");
-    int64_t handle = handle_of(ctid);
+    bool is_update = writer->node->operation == CMD_UPDATE;
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
-    bool is_claimed = claim_row(writer, target, estate, &handle, is_update ? &slot : NULL);
-    if (is_claimed) {
-        if (is_update) check_row(target, slot, estate);
-        if (!is_update && target->ri_projectReturning) read_row(writer, handle, slot);
-        prepare(writer, is_update ? slot : NULL, handle);
+    if (is_update) check_row(target, slot, estate);
+    bool is_written = is_still_writable(writer, writer->claimed);
+    if (is_written) {
+        if (!is_update && target->ri_projectReturning) read_row(writer, writer->claimed, slot);
+        prepare(writer, is_update ? slot : NULL, writer->claimed);
         require(martlet_writer_apply(writer->ref));
     }
     MemoryContextSwitchTo(outer);
-    return is_claimed ? slot : NULL;
+    return is_written ? slot : NULL;
+}
+
+static Writer *writer_above(PlanState *source) {
+    ListCell *cell;
+    foreach (cell, source->state->es_opened_result_relations) {
+        ResultRelInfo *target = lfirst(cell);
+        Writer *writer = target->ri_FdwState;
+        if (writer && target->ri_FdwRoutine->ExecForeignUpdate == change_row &&
+            outerPlanState(writer->node) == source)
+            return writer;
+    }
+    elog(ERROR, "the plan has no writer");
+}
+
+// Evaluates the statement again on the newest version of the claimed row.
+static TupleTableSlot *recheck_claimed(Writer *writer, TupleTableSlot *candidate) {
+    EPQState *recheck = &writer->node->mt_epqstate;
+    Relation relation = writer->node->resultRelInfo->ri_RelationDesc;
+    Index index = writer->node->resultRelInfo->ri_RangeTableIndex;
+    TupleTableSlot *newest = EvalPlanQualSlot(recheck, relation, index);
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(writer->node->ps.state));
+    read_row(writer, writer->claimed, newest);
+    MemoryContextSwitchTo(outer);
+    EvalPlanQualSetSlot(recheck, candidate);
+    return EvalPlanQual(recheck, relation, index, newest);
+}
+
+// Replaces the plan below an UPDATE or DELETE, and returns only rows that are locked and current.
+// PostgreSQL has no callback between that plan and the BEFORE triggers.
+static TupleTableSlot *claim_next_row(PlanState *source) {
+    Writer *writer = writer_above(source);
+    for (;;) {
+        TupleTableSlot *slot = writer->next_candidate(source);
+        if (TupIsNull(slot)) return slot;
+        bool is_null;
+        Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
+        if (is_null) elog(ERROR, "the row has no handle");
+        writer->claimed = handle_of(ctid);
+        MartletFreshness freshness =
+            lock_row(writer, &writer->claimed, ExclusiveLock, LockWaitBlock);
+        if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
+        if (is_writable(freshness) && !TupIsNull(slot)) return slot;
+    }
 }
 
 static void add_handle_column(PlannerInfo *root, Index index, RangeTblEntry *entry UNUSED,
@@ -249,14 +262,19 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *ar
     Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
     writer->node = node;
-    if (node->operation != CMD_INSERT)
-        writer->handle_column =
-            ExecFindJunkAttributeInTlist(outerPlanState(node)->plan->targetlist, "ctid");
+    if (node->operation != CMD_INSERT) {
+        PlanState *source = outerPlanState(node);
+        writer->handle_column = ExecFindJunkAttributeInTlist(source->plan->targetlist, "ctid");
+        writer->next_candidate = source->ExecProcNodeReal;
+        ExecSetExecProcNode(source, claim_next_row);
+    }
     writer->arbiters = palloc(sizeof(int) * list_length(arbiters));
     ListCell *cell;
     foreach (cell, arbiters) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
-    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
-        (has_row_triggers(target, CMD_INSERT) || has_row_triggers(target, CMD_UPDATE)))
+    TriggerDesc *triggers = target->ri_TrigDesc;
+    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE && triggers &&
+        (triggers->trig_insert_after_row || triggers->trig_update_before_row ||
+         triggers->trig_update_after_row))
         refuse("ON CONFLICT DO UPDATE on a table with row triggers",
                "Use UPDATE, and INSERT if it has changed no row.");
 }

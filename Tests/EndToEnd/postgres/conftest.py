@@ -40,6 +40,14 @@ def sql(schema):
 
 
 @pytest.fixture
+def peer(sql, schema):
+    """A second session of the same server as `sql`."""
+    with Session() as session:
+        session.run(f"SET search_path = {schema}")
+        yield session
+
+
+@pytest.fixture
 def other(schema, second_server):
     """A session of a second server that has attached the same schema."""
     with second_server.attached(schema, os.environ["MARTLET_URL"]) as session:

@@ -4,7 +4,7 @@ import ctypes
 import os
 import select
 
-from harness import patience, send
+from harness import patience, send, until
 
 # Seconds after which a wait counts as a hang. No passing test waits for them.
 PATIENCE = patience(600)
@@ -104,6 +104,13 @@ class Session:
             select.select([libpq.PQsocket(self._connection)], [], [], seconds)
             libpq.PQconsumeInput(self._connection)
         return not libpq.PQisBusy(self._connection)
+
+    def blocks(self, other, statement):
+        """Sends a statement in another session. Returns whether it waits for a lock."""
+        other.send(statement)
+        blockers = f"SELECT pg_blocking_pids({other.pid})"
+        until(lambda: other.has_result() or self.value(blockers) != "{}")
+        return not other.has_result()
 
     def outcome(self, statement=None):
         """The rows or the SQLSTATE of a statement, by default of the one that was sent."""

@@ -27,3 +27,20 @@ ALTER TABLE stock DISABLE TRIGGER record;
 DELETE FROM stock WHERE id = 4;
 SELECT what FROM log ORDER BY number;
 TABLE stock;
+-- A join offers one row three times.
+CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO log (what) VALUES ('before ' || TG_OP);
+    IF NEW.amount = 99 THEN UPDATE stock SET amount = 0; END IF;
+    RETURN coalesce(NEW, OLD);
+END $$;
+CREATE TRIGGER note BEFORE UPDATE OR DELETE ON stock FOR EACH ROW EXECUTE FUNCTION note();
+UPDATE stock SET amount = 99;
+UPDATE stock SET amount = amount + 1 FROM generate_series(1, 3) RETURNING amount;
+DELETE FROM stock USING generate_series(1, 3);
+SELECT what FROM log WHERE what LIKE 'before%' ORDER BY number;
+-- The SET expression of an upsert changes the same row.
+CREATE TABLE pair (id int PRIMARY KEY, u int UNIQUE);
+INSERT INTO pair VALUES (1, 1);
+WITH changed AS (UPDATE pair SET u = 5 RETURNING u) INSERT INTO pair VALUES (1, 0)
+    ON CONFLICT (id) DO UPDATE SET u = (SELECT u + 2 FROM changed);
+TABLE pair;

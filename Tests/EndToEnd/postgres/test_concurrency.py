@@ -1,0 +1,32 @@
+"""Row locks and snapshots of concurrent sessions."""
+
+import pytest
+
+
+@pytest.fixture(autouse=True)
+def tables(sql):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (n int UNIQUE)")
+    sql.run("INSERT INTO t SELECT generate_series(1, 200), 0")
+
+
+@pytest.mark.parametrize("time", ["BEFORE", "AFTER"])
+@pytest.mark.parametrize(
+    ("statement", "seen"),
+    [
+        ("DELETE FROM t WHERE id = 1", "{0}"),
+        ("UPDATE t SET n = n + 1 WHERE id = 1", "{0,1}"),
+        ("UPDATE t SET n = n + 1 WHERE id = 1 AND n = 0", "{0}"),
+        ("UPDATE t SET n = n + i FROM generate_series(1, 1) i WHERE id = i", "{0,1}"),
+    ],
+)
+def test_trigger_sees_the_row_after_the_wait(sql, peer, time, statement, seen):
+    sql.run(
+        "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql "
+        "AS 'BEGIN INSERT INTO log VALUES (OLD.n); RETURN coalesce(NEW, OLD); END'; "
+        f"CREATE TRIGGER note {time} UPDATE OR DELETE ON t FOR EACH ROW EXECUTE FUNCTION note()"
+    )
+    sql.run(f"BEGIN; {statement}")
+    assert sql.blocks(peer, statement)
+    sql.run("COMMIT")
+    peer.receive()
+    assert sql.value("SELECT array_agg(n ORDER BY n) FROM log") == seen
