@@ -172,7 +172,7 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
     for (MartletRow row;; ResetExprContext(context)) {
         CHECK_FOR_INTERRUPTS();
         require(martlet_scan_next(state->scan, &row));
-        if (early_lock && !row.cells) unlock_last_key(early_lock);
+        if (early_lock && !row.cells) keep_key_locks(count_key_locks() - 1);
         if (early_lock && row.cells) state->statement->early_lock = early_lock;
         early_lock = 0;
         if (!row.cells) return ExecClearTuple(slot);

@@ -5,17 +5,27 @@
 #include "catalog/catalog.h"
 #include "storage/lock.h"
 
-// The lock table of PostgreSQL has room for 64 locks per connection by default. Further keys are
-// not locked, and a conflict on them fails the commit instead of waiting.
-#define KEY_LOCKS_MAX 64
+// The lock table of PostgreSQL has room for 64 locks per connection by default. A further write
+// keeps its lock only if it had to wait. Otherwise a later conflict on its key fails a commit.
+#define WRITE_LOCKS_MAX 64
+// FOR UPDATE and FOR SHARE keep every lock, but leave half of that table to other sessions.
+#define KEY_LOCKS_MAX (WRITE_LOCKS_MAX + max_locks_per_xact * MaxBackends / 2)
 // Tells these locks from the advisory locks of applications, which have 1 or 2 in this field.
 #define KEY_LOCK_CLASS 0x4D54
+
+typedef struct {
+    uint64 hash;
+    LOCKMODE mode;
+    // Its rollback releases the lock.
+    SubTransactionId subtransaction;
+    // How many of the locks up to this one were taken by writes.
+    int write_count;
+} HeldLock;
 
 static ExecutorStart_hook_type next_executor_start;
 static Statement *statements;
 static int64 last_statement;
-// The subtransaction in which each lock was taken. Its rollback releases the lock.
-static SubTransactionId key_locks[KEY_LOCKS_MAX];
+static HeldLock *key_locks;
 static int key_lock_count;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
 
@@ -57,24 +67,45 @@ static LOCKTAG tag_of(uint64 hash) {
     return tag;
 }
 
-KeyLock lock_key(uint64 hash, LOCKMODE mode, bool waits) {
+KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits) {
     LOCKTAG tag = tag_of(hash);
+    bool is_write = clause == LCS_NONE;
+    LOCKMODE mode = is_write || clause > LCS_FORSHARE ? ExclusiveLock : ShareLock;
     if (LockHeldByMe(&tag, mode)) return KEY_LOCKED;
-    if (key_lock_count == KEY_LOCKS_MAX) return KEY_OVER_BUDGET;
-    if (LockAcquire(&tag, mode, false, !waits) == LOCKACQUIRE_NOT_AVAIL) return KEY_BUSY;
-    key_locks[key_lock_count++] = GetCurrentSubTransactionId();
+    if (!key_locks)
+        key_locks = MemoryContextAlloc(TopMemoryContext, sizeof(HeldLock) * KEY_LOCKS_MAX);
+    int writes = key_lock_count ? key_locks[key_lock_count - 1].write_count : 0;
+    bool is_full = key_lock_count == KEY_LOCKS_MAX;
+    if (is_full && !is_write)
+        ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+                errmsg("the transaction locks more than %d rows", KEY_LOCKS_MAX),
+                errhint("Lock fewer rows, or raise max_locks_per_transaction."));
+    bool is_busy = LockAcquire(&tag, mode, false, true) == LOCKACQUIRE_NOT_AVAIL;
+    if (is_busy && !waits) return KEY_BUSY;
+    if (is_busy) LockAcquire(&tag, mode, false, false);
+    if (is_full || (is_write && writes >= WRITE_LOCKS_MAX && !is_busy)) {
+        LockRelease(&tag, mode, false);
+        return KEY_OVER_BUDGET;
+    }
+    key_locks[key_lock_count++] =
+        (HeldLock){hash, mode, GetCurrentSubTransactionId(), writes + is_write};
     return KEY_LOCKED;
 }
 
 uint64 lock_key_early(uint64 hash) {
-    LOCKTAG tag = tag_of(hash);
-    if (hash == 0 || LockHeldByMe(&tag, ExclusiveLock)) return 0;
-    return lock_key(hash, ExclusiveLock, false) == KEY_LOCKED ? hash : 0;
+    int before = key_lock_count;
+    if (hash) lock_key(hash, LCS_NONE, false);
+    return key_lock_count > before ? hash : 0;
 }
 
-void unlock_last_key(uint64 hash) {
-    LOCKTAG tag = tag_of(hash);
-    if (LockRelease(&tag, ExclusiveLock, false)) key_lock_count--;
+int count_key_locks(void) { return key_lock_count; }
+
+void keep_key_locks(int count) {
+    while (key_lock_count > count) {
+        HeldLock *lock = &key_locks[--key_lock_count];
+        LOCKTAG tag = tag_of(lock->hash);
+        LockRelease(&tag, lock->mode, false);
+    }
 }
 
 // History: (1) a transaction writes a local table and one in Martlet; (2) Martlet commits; (3) the
@@ -141,7 +172,8 @@ static void end_subtransaction(SubXactEvent event, SubTransactionId id,
                                SubTransactionId parent UNUSED, void *argument UNUSED) {
     if (event != SUBXACT_EVENT_ABORT_SUB) return;
     martlet_roll_back_subtransaction(id);
-    while (key_lock_count > 0 && key_locks[key_lock_count - 1] >= id) key_lock_count--;
+    while (key_lock_count > 0 && key_locks[key_lock_count - 1].subtransaction >= id)
+        key_lock_count--;
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;
     for (Statement *open = statements; open; open = open->next) {
         if (open->subtransaction >= id) open->snapshot = NULL;

@@ -59,11 +59,11 @@ static void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
 }
 
 // A row that is skipped because it is locked counts as deleted.
-static MartletFreshness lock_row(Writer *writer, int64_t *handle, LOCKMODE mode,
+static MartletFreshness lock_row(Writer *writer, int64_t *handle, LockClauseStrength clause,
                                  LockWaitPolicy policy) {
     uint64_t hash;
     require(martlet_row_hash(writer->ref, *handle, &hash));
-    KeyLock lock = lock_key(hash, mode, policy == LockWaitBlock);
+    KeyLock lock = lock_key(hash, clause, policy == LockWaitBlock);
     if (lock == KEY_BUSY && policy == LockWaitSkip) return ROW_DELETED;
     if (lock == KEY_BUSY)
         ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
@@ -97,7 +97,7 @@ static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
     int count;
     require(martlet_writer_prepare(writer->ref, slot ? cells_of(writer->table, slot) : NULL, handle,
                                    writer->hashes, &count));
-    for (int i = 0; i < count; i++) lock_key(writer->hashes[i], ExclusiveLock, true);
+    for (int i = 0; i < count; i++) lock_key(writer->hashes[i], LCS_NONE, true);
 }
 
 // PostgreSQL leaves the constraints of a foreign table to its server.
@@ -137,6 +137,7 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
 
 static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *estate,
                               TupleTableSlot *slot) {
+    int earlier_locks = count_key_locks();
     for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {
         int64_t handle;
         prepare(writer, slot, NO_HANDLE);
@@ -146,8 +147,11 @@ static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *est
             require(martlet_writer_apply(writer->ref));
             return slot;
         }
-        if (!target->ri_onConflict) return NULL;
-        MartletFreshness freshness = lock_row(writer, &handle, ExclusiveLock, LockWaitBlock);
+        if (!target->ri_onConflict) {
+            keep_key_locks(earlier_locks);
+            return NULL;
+        }
+        MartletFreshness freshness = lock_row(writer, &handle, LCS_NONE, LockWaitBlock);
         if (freshness == ROW_UNCHANGED)
             return update_conflict(writer, target, estate, slot, handle);
         if (freshness != ROW_CHANGED && freshness != ROW_DELETED)
@@ -235,8 +239,7 @@ static TupleTableSlot *claim_next_row(PlanState *source) {
         Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
         if (is_null) elog(ERROR, "the row has no handle");
         writer->claimed = handle_of(ctid);
-        MartletFreshness freshness =
-            lock_row(writer, &writer->claimed, ExclusiveLock, LockWaitBlock);
+        MartletFreshness freshness = lock_row(writer, &writer->claimed, LCS_NONE, LockWaitBlock);
         if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
         if (is_writable(freshness) && !TupIsNull(slot)) return slot;
     }
@@ -309,8 +312,7 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     Writer *writer = mark->ermExtra;
     bool is_shared = mark->markType == ROW_MARK_SHARE;
     int64_t handle = handle_of(ctid);
-    MartletFreshness freshness =
-        lock_row(writer, &handle, is_shared ? ShareLock : ExclusiveLock, mark->waitPolicy);
+    MartletFreshness freshness = lock_row(writer, &handle, mark->strength, mark->waitPolicy);
     ExecClearTuple(slot);
     *is_changed = freshness == ROW_CHANGED;
     if (freshness != ROW_UNCHANGED && freshness != ROW_CHANGED) return;

@@ -30,3 +30,29 @@ def test_trigger_sees_the_row_after_the_wait(sql, peer, time, statement, seen):
     sql.run("COMMIT")
     peer.receive()
     assert sql.value("SELECT array_agg(n ORDER BY n) FROM log") == seen
+
+
+def test_every_selected_row_is_locked(sql, peer):
+    take = "SELECT id FROM t ORDER BY id LIMIT 100 FOR UPDATE SKIP LOCKED"
+    first = sql.run(f"BEGIN; INSERT INTO log SELECT generate_series(1, 70); {take}")
+    assert len({*first, *peer.run(take)}) == 200
+
+
+def test_large_write_waits_for_a_locked_row(sql, peer):
+    sql.run("BEGIN; UPDATE t SET n = 1 WHERE id = 200")
+    assert sql.blocks(peer, "UPDATE t SET n = n + 1")
+    sql.run("COMMIT")
+    peer.receive()
+    assert sql.value("SELECT sum(n) FROM t") == "201"
+
+
+@pytest.mark.long
+def test_too_many_locks_are_refused(sql):
+    sql.run("INSERT INTO t SELECT generate_series(201, 5000)")
+    assert "max_locks_per_transaction" in sql.error("SELECT FROM t FOR UPDATE").hint
+
+
+def test_insert_that_does_nothing_keeps_no_lock(sql, peer):
+    ensure = "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING"
+    sql.run(f"BEGIN; {ensure}")
+    assert not sql.blocks(peer, ensure)

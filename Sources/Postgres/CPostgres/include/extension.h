@@ -110,10 +110,13 @@ typedef enum { KEY_LOCKED, KEY_BUSY, KEY_OVER_BUDGET } KeyLock;
 
 void install_transaction_hooks(void);
 Statement *statement_of(EState *estate);
-KeyLock lock_key(uint64 hash, LOCKMODE mode, bool waits);
+// The clause of a write is LCS_NONE.
+KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits);
 // Returns the hash if the lock is new and needed no wait, and otherwise 0.
 uint64 lock_key_early(uint64 hash);
-void unlock_last_key(uint64 hash);
+int count_key_locks(void);
+// Releases all locks on keys but the oldest ones.
+void keep_key_locks(int count);
 void note_local_write(Oid relation);
 // The same for a table that the statement is about to create.
 void note_local_rows(void);
