@@ -144,6 +144,12 @@ package final class RowWriter {
             return
         }
         let (key, path, cells) = checks[failure]
+        // History: (1) two servers lock a counter and read the same number; (2) one commits a row
+        // with that key; (3) the other reports a duplicate, which its client does not repeat.
+        try transaction.confirm(
+            transaction.buffer.comparisons.filter {
+                $0.expectation != .absent && transaction.tables[$0.key] == nil
+            })
         if transaction.isolation == .serializable {
             // No serial order explains a duplicate that the snapshot does not contain.
             let result = try transaction.askNewest([], [.get(key)], of: table).results[0]

@@ -13,15 +13,13 @@ private struct CommitPlan {
 
     init(_ buffer: WriteBuffer) {
         writes = buffer.changes(in: .all, before: .max)
-        var (compared, held, prefixes) = (Set<Comparison>(), Set<Key>(), Set<Key>())
+        comparisons = buffer.comparisons
+        var (held, prefixes) = (Set<Key>(), Set<Key>())
         for entry in buffer.entries {
             switch entry {
-            case .write: break
+            case .write, .expect: break
             case .clear(let prefix): prefixes.insert(prefix)
             case .watch(let prefix): watched.insert(KeyRange(prefix: prefix))
-            case .expect(let key, let expectation):
-                let comparison = Comparison(key: key, expectation: expectation)
-                if compared.insert(comparison).inserted { comparisons.append(comparison) }
             case .hold(let key, let value):
                 guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
                 writes.append((key, value))
@@ -100,9 +98,7 @@ extension SQLTransaction {
             unversioned.contains($0.key)
                 || (tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0))
         }
-        if !unconfirmed.isEmpty, let failure = try askNewest(unconfirmed, [], of: nil).failure {
-            throw conflict(on: [unconfirmed[failure].key])
-        }
+        try confirm(unconfirmed)
         let version = if let firstVersion { firstVersion } else { try fix(view()) }
         let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
             .subtracting(plan.writes.map(\.key))
@@ -122,6 +118,16 @@ extension SQLTransaction {
         }
         guard try Cluster.body(of: reply).version != nil else {
             throw .unexpectedResponse("a commit without a version")
+        }
+    }
+
+    /// Throws a conflict unless the comparisons are true now.
+    func confirm(_ comparisons: [Comparison]) throws(SQLError) {
+        for start in stride(from: 0, to: comparisons.count, by: Limits.sqlUnversionedReads) {
+            let part = Array(comparisons[start...].prefix(Limits.sqlUnversionedReads))
+            if let failure = try askNewest(part, [], of: nil).failure {
+                throw conflict(on: [part[failure].key])
+            }
         }
     }
 

@@ -54,6 +54,16 @@ package struct WriteBuffer: Sendable {
     package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty }
     var entries: [Entry] { log.map(\.entry) }
 
+    /// The expectations, without repetitions.
+    var comparisons: [Comparison] {
+        var seen = Set<Comparison>()
+        return log.compactMap {
+            guard case .expect(let key, let expectation) = $0.entry else { return nil }
+            let comparison = Comparison(key: key, expectation: expectation)
+            return seen.insert(comparison).inserted ? comparison : nil
+        }
+    }
+
     package mutating func append(_ entry: Entry, at stamp: Stamp) throws(SQLError) {
         guard bytes + Self.size(of: entry) <= Limits.sqlBufferBytes else {
             throw Self.tooLarge("holds more than \(Limits.sqlBufferBytes >> 20) MiB of changes")

@@ -56,3 +56,13 @@ def test_insert_that_does_nothing_keeps_no_lock(sql, peer):
     ensure = "INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING"
     sql.run(f"BEGIN; {ensure}")
     assert not sql.blocks(peer, ensure)
+
+
+@pytest.mark.parametrize(
+    "take", ["SELECT n FROM t WHERE id = 1 FOR UPDATE", "UPDATE t SET n = n + 1 WHERE id = 1"]
+)
+def test_duplicate_after_a_lost_lock_can_be_repeated(sql, other, take):
+    sql.run(f"BEGIN; {take}")
+    other.run(f"{take}; INSERT INTO log VALUES (1)")
+    assert sql.error("INSERT INTO log VALUES (1)").state == "40001"
+    assert sql.error(f"ROLLBACK; {take}; INSERT INTO log VALUES (1)").state == "23505"
