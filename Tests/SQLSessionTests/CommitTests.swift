@@ -103,15 +103,14 @@ struct CommitTests {
         #expect(request.list("read_ranges") == ranges)
     }
 
-    @Test func aWatchedTableIsValidatedFromTheFirstVersion() throws {
-        let nodes = ScriptedTransport([.succeeded(at: 8), .succeeded(at: 9), .succeeded()])
+    @Test func aWatchedTableIsValidatedFromItsOwnVersion() throws {
+        let nodes = ScriptedTransport([.succeeded(at: 9), .succeeded(), .succeeded()])
         let transaction = try nodes.begin()
-        for _ in 0..<2 { try transaction.fix(transaction.view()) }
-        try transaction.buffer.append(.watch(Key(utf8: "a/")), at: Stamp())
+        try transaction.buffer.append(.watch(Key(utf8: "a/"), since: 8), at: Stamp())
         try transaction.buffer.append(.write(Key([0xFF]), [0xFE]), at: Stamp())
         try transaction.commit()
         let request = try #require(nodes.requests.last)
-        #expect(request.string("read_version") == "8")
+        #expect(nodes.requests.map { $0.string("read_version") } == [nil, "8", "9"])
         #expect(request.list("read_ranges") == ["start=a/ end=a0"])
         #expect(request.list("ops") == ["op=put key_base64=/w== value_base64=/g=="])
     }

@@ -22,9 +22,8 @@ struct KnownDescriptions {
 
 extension SQLTransaction {
     func canReadLatest(_ key: Key, of table: Table) -> Bool {
-        isolation == .readCommitted && unversioned.count < Limits.sqlUnversionedReads
-            && key.bytes.count <= Limits.keyBytes && buffer.change(of: key) == nil
-            && !hasDefined(table)
+        isolation == .readCommitted && key.bytes.count <= Limits.keyBytes
+            && buffer.change(of: key) == nil && !hasDefined(table)
     }
 
     /// History: (1) the description is read; (2) another server renames a column in all rows;
@@ -34,7 +33,6 @@ extension SQLTransaction {
     func latest(_ key: Key, of table: Table, isWritten: Bool) throws(SQLError) -> StoredRow? {
         let replies = try entries([table.descriptionKey, key])
         let described = try version(of: table, in: replies[0])
-        unversioned.insert(key)
         guard let row = try Self.row(in: replies[1]) else { return nil }
         let written = max(described, row.version ?? .max)
         if written > cluster.seenVersion, !isWritten {

@@ -18,8 +18,8 @@ extension Limits {
     static let sqlKeptResultBytes = 64 << 10
     /// Lookups that are sent before the first response is awaited.
     static let sqlLookupsAtOnce = 64
-    /// Rows that a transaction reads without a version. Its commit may confirm them in one request.
-    static let sqlUnversionedReads = 1_000
+    /// Expectations that are confirmed with one request.
+    static let sqlComparisonsAtOnce = 1_000
     /// New keys whose uniqueness is checked with one request.
     static let sqlUniqueChecksAtOnce = 500
     /// Rows of a table that is indexed inside a transaction: half of what that may write.

@@ -9,7 +9,8 @@ private struct CommitPlan {
     var clears: [Key] = []
     var writes: [(key: Key, value: Bytes?)] = []
     var comparisons: [Comparison] = []
-    var watched: Set<KeyRange> = []
+    /// The version from which each prefix has to be unchanged.
+    var watched: [Key: UInt64] = [:]
 
     init(_ buffer: WriteBuffer) {
         writes = buffer.changes(in: .all, before: .max)
@@ -19,7 +20,7 @@ private struct CommitPlan {
             switch entry {
             case .write, .expect: break
             case .clear(let prefix): prefixes.insert(prefix)
-            case .watch(let prefix): watched.insert(KeyRange(prefix: prefix))
+            case .watch(let prefix, let version): watched[prefix] = watched[prefix] ?? version
             case .hold(let key, let value):
                 guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
                 writes.append((key, value))
@@ -58,8 +59,10 @@ extension SQLTransaction {
                 plan.comparisons.count <= Limits.operationsPerBatch
             {
                 try commitByComparison(plan, guards)
+            } else if isolation == .readCommitted {
+                try commitAtNewVersion(plan, guards)
             } else {
-                try commitAtFirstVersion(plan, guards)
+                try commitAtSnapshot(plan, guards)
             }
         }
         reset()
@@ -81,9 +84,23 @@ extension SQLTransaction {
         try commitByComparison(plan, GuardChoice())
     }
 
-    private func commitAtFirstVersion(_ original: CommitPlan, _ guards: GuardChoice)
-        throws(SQLError)
-    {
+    /// A commit has one read version, and an early one would turn writes that the transaction has
+    /// seen into conflicts. So everything is first confirmed up to a new version.
+    private func commitAtNewVersion(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+        let version = try fix(view())
+        try confirm(plan.comparisons)
+        for (prefix, start) in plan.watched.sorted(by: { $0.key < $1.key }) {
+            // Only a commit checks a range, and it needs a write: that of a key that never exists.
+            var probe = CommitPlan(WriteBuffer())
+            let schema = Bytes(prefix.bytes.prefix { $0 != ascii("/") })
+            probe.writes = [(Key(schema + "/.probes/".utf8 + cluster.transport.uniqueName()), nil)]
+            probe.watched = [prefix: start]
+            try commit(probe, at: start, guards)
+        }
+        try commit(plan, at: version, guards)
+    }
+
+    private func commitAtSnapshot(_ original: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.
@@ -93,16 +110,20 @@ extension SQLTransaction {
                 .featureNotSupported, "the transaction restarts a sequence that it has used",
                 hint: "Restart or create the sequence in a transaction of its own.")
         }
-        // Every other expectation stems from a read at the first version or later.
+        // Every other expectation stems from a read at the snapshot or later.
         let unconfirmed = plan.comparisons.filter {
-            unversioned.contains($0.key)
-                || (tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0))
+            tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0)
         }
         try confirm(unconfirmed)
-        let version = if let firstVersion { firstVersion } else { try fix(view()) }
+        try commit(plan, at: try fix(view()), guards)
+    }
+
+    private func commit(
+        _ plan: CommitPlan, at version: UInt64, _ guards: GuardChoice
+    ) throws(SQLError) {
         let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
             .subtracting(plan.writes.map(\.key))
-        let ranges = reads.ranges.union(plan.watched).sorted {
+        let ranges = reads.ranges.union(plan.watched.keys.map { KeyRange(prefix: $0) }).sorted {
             ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
         }
         let reply = try sendOnce("/v1/commit") { json in
@@ -123,8 +144,8 @@ extension SQLTransaction {
 
     /// Throws a conflict unless the comparisons are true now.
     func confirm(_ comparisons: [Comparison]) throws(SQLError) {
-        for start in stride(from: 0, to: comparisons.count, by: Limits.sqlUnversionedReads) {
-            let part = Array(comparisons[start...].prefix(Limits.sqlUnversionedReads))
+        for start in stride(from: 0, to: comparisons.count, by: Limits.sqlComparisonsAtOnce) {
+            let part = Array(comparisons[start...].prefix(Limits.sqlComparisonsAtOnce))
             if let failure = try askNewest(part, [], of: nil).failure {
                 throw conflict(on: [part[failure].key])
             }

@@ -22,8 +22,6 @@ package final class SQLTransaction {
     package let cluster: Cluster
     package let isolation: Isolation
     package var buffer = WriteBuffer()
-    /// The lowest version that was read. Everything read is valid if unchanged since then.
-    private(set) var firstVersion: UInt64?
     private(set) var reads = ReadSet()
     /// The tables in use, by the keys of their descriptions.
     private(set) var tables: [Key: Table] = [:]
@@ -31,8 +29,6 @@ package final class SQLTransaction {
     private(set) var confirmed: Set<Comparison> = []
     /// The counters of sequences that were changed at once, outside the buffer.
     var changedCounters: Set<Key> = []
-    /// The keys that were read without a version, and so perhaps before `firstVersion`.
-    var unversioned: Set<Key> = []
     private var snapshot = ReadView()
 
     package init(cluster: Cluster, isolation: Isolation) {
@@ -46,7 +42,7 @@ package final class SQLTransaction {
     /// Forgets everything, after a commit.
     func reset() {
         (buffer, reads, snapshot) = (WriteBuffer(), ReadSet(), ReadView())
-        (firstVersion, confirmed, changedCounters, unversioned) = (nil, [], [], [])
+        (confirmed, changedCounters) = ([], [])
     }
 
     /// Makes the commit depend on the description of a table, so that a server with an old one
@@ -71,7 +67,6 @@ package final class SQLTransaction {
             throw .unexpectedResponse("no version")
         }
         view.version = version
-        note(version)
         return version
     }
 
@@ -196,7 +191,6 @@ package final class SQLTransaction {
         }
         var verdict = try Verdict(
             try cluster.send(call), comparisons: all.count, reads: reads.count)
-        note(verdict.version)
         if let checked {
             guard verdict.failure != 0 else { throw .stale(checked) }
             confirmed.insert(checked.comparison)
@@ -211,8 +205,6 @@ package final class SQLTransaction {
     func noteRead(_ read: Read, of table: Table) {
         if isolation == .serializable { reads.insert(read, of: table) }
     }
-
-    private func note(_ version: UInt64) { firstVersion = min(firstVersion ?? version, version) }
 
     /// The rows that the buffer has, and the positions of the keys that only the cluster knows. A
     /// key that is too long has no value.

@@ -15,6 +15,7 @@ extension SchemaChange {
         var new = table.description
         if index.constraint == .primary, try isEmpty(table.rowPrefix, of: table) {
             try watchRows(of: table)
+            guard try isEmpty(table.rowPrefix, of: table) else { throw .conflict(on: nil) }
             (new.key, new.keyName) = (index.columns, index.name)
             return try publish(new, replacing: table)
         }

@@ -111,9 +111,10 @@ package struct SchemaChange {
         return new.text == emptied.text ? emptied : try publish(new, replacing: emptied)
     }
 
-    /// Makes the commit fail if another transaction writes a row of the table.
+    /// Makes the commit fail if another transaction writes a row of the table from now on.
     package func watchRows(of table: Table) throws(SQLError) {
-        if !transaction.buffer.isCleared(table.rowPrefix) { try append(.watch(table.rowPrefix)) }
+        guard !transaction.buffer.isCleared(table.rowPrefix) else { return }
+        try append(.watch(table.rowPrefix, since: try transaction.fix(transaction.view())))
     }
 
     // MARK: Steps

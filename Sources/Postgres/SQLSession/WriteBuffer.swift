@@ -32,8 +32,8 @@ package struct WriteBuffer: Sendable {
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
         /// this write, two servers could both lock the row and both commit.
         case hold(Key, Bytes)
-        /// Requires that no key with a prefix has changed since the transaction's first read.
-        case watch(Key)
+        /// Requires that no key with a prefix has changed since a version.
+        case watch(Key, since: UInt64)
     }
 
     /// The last change of a key by this transaction.
@@ -142,7 +142,7 @@ package struct WriteBuffer: Sendable {
         case .write(let key, let value?), .hold(let key, let value),
             .expect(let key, .value(let value)):
             Limits.sqlBytesPerEntry + key.bytes.count + value.count
-        case .write(let key, nil), .clear(let key), .watch(let key), .expect(let key, _):
+        case .write(let key, nil), .clear(let key), .watch(let key, _), .expect(let key, _):
             Limits.sqlBytesPerEntry + key.bytes.count
         }
     }

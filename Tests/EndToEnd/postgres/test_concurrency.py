@@ -66,3 +66,14 @@ def test_duplicate_after_a_lost_lock_can_be_repeated(sql, other, take):
     other.run(f"{take}; INSERT INTO log VALUES (1)")
     assert sql.error("INSERT INTO log VALUES (1)").state == "40001"
     assert sql.error(f"ROLLBACK; {take}; INSERT INTO log VALUES (1)").state == "23505"
+
+
+@pytest.mark.parametrize("first", ["TABLE log", "CREATE INDEX ON log (n)"])
+def test_migration_conflicts_only_with_later_writes(sql, other, first):
+    sql.run(f"BEGIN; {first}; CREATE INDEX ON t (n)")
+    other.run("UPDATE t SET n = 1 WHERE id = 1")
+    assert sql.error("COMMIT").state == "40001"
+    sql.run(f"BEGIN; {first}")
+    other.run("UPDATE t SET n = 2 WHERE id = 1")
+    sql.run("CREATE INDEX ON t (n); UPDATE t SET n = 3 WHERE id = 1; COMMIT")
+    assert sql.run("SELECT martlet.check('t')") == []
