@@ -27,8 +27,8 @@ typedef struct {
     int64_t claimed;
     // The paths in which ON CONFLICT looks for a conflict.
     int *arbiters, arbiter_count;
-    // The rows after which COPY commits, and how many it has written since.
-    int batch_size, batch_fill;
+    // The rows after which COPY commits, and how many it has written.
+    int64 batch_size, copied;
 } Writer;
 
 void set_handle(TupleTableSlot *slot, int64 handle) { ItemPointerSet(&slot->tts_tid, handle, 1); }
@@ -178,10 +178,9 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
         prepare(writer, slot, NO_HANDLE);
         require(martlet_writer_apply(writer->ref));
     }
-    if (writer->batch_size > 0 && ++writer->batch_fill == writer->batch_size) {
+    if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) {
         refuse_after_local_write();
         require(martlet_writer_finish(writer->ref, true));
-        writer->batch_fill = 0;
     }
     MemoryContextSwitchTo(outer);
     return slot;
@@ -295,7 +294,8 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
 static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
     Writer *writer = target->ri_FdwState;
     if (!writer) return;
-    require(martlet_writer_finish(writer->ref, false));
+    // The last part is committed too, so that a further COPY does not depend on it.
+    require(martlet_writer_finish(writer->ref, writer->copied > writer->batch_size));
     martlet_close(writer->ref);
 }
 

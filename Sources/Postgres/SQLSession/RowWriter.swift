@@ -42,6 +42,8 @@ package final class RowWriter {
     /// The keys of the prepared change that `findConflict` has found free.
     private var free: Set<Key> = []
     private var reliesOnDescription = false
+    /// The position in the buffer at which the writes of this command begin.
+    private var start: Int
     /// Generated keys are a unique name and a number, so they keep the order of insertion.
     private lazy var keyStem = transaction.cluster.transport.uniqueName()
     private var generatedKeys: UInt64 = 0
@@ -51,6 +53,7 @@ package final class RowWriter {
         self.table = table
         self.transaction = transaction
         self.command = command
+        start = transaction.buffer.count
     }
 
     /// Prepares an insertion, an update, or without cells a deletion.
@@ -191,10 +194,11 @@ package final class RowWriter {
         try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
     }
 
-    /// Commits what has been written so far, for a `COPY` in parts.
+    /// Commits what this command and its triggers have written, for a `COPY` in parts.
     package func commitPart() throws(SQLError) {
         try checkUniqueness()
-        try transaction.commit()
+        try transaction.commitEntries(from: start)
+        start = transaction.buffer.count
         reliesOnDescription = false
     }
 

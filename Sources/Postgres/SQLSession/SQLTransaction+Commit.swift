@@ -68,6 +68,33 @@ extension SQLTransaction {
         reset()
     }
 
+    /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
+    func commitEntries(from start: Int) throws(SQLError) {
+        let part = try buffer.filter { position, _ in position >= start }
+        var earlier = try buffer.filter { position, _ in position < start }
+        let refusal = SQLError(
+            .featureNotSupported,
+            "COPY cannot commit in parts, because it depends on earlier changes of its transaction",
+            hint: "Commit before the COPY, or set martlet.batch_rows to 0.")
+        for table in tables.values where part.hasWrites(under: table.rowPrefix) {
+            guard !hasDefined(table), !earlier.hasWrites(under: table.rowPrefix) else {
+                throw refusal
+            }
+            // Loaders such as pgbench truncate a table that is empty, which changes nothing.
+            for prefix in [table.rowPrefix, table.indexesPrefix] where earlier.isCleared(prefix) {
+                guard try count(KeyRange(prefix: prefix), of: table, in: view()) == 0 else {
+                    throw refusal
+                }
+                earlier = try earlier.filter { $1 != .clear(prefix) }
+            }
+        }
+        let written = part.changes(in: .all, before: .max)
+        guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { throw refusal }
+        buffer = part
+        defer { buffer = earlier }
+        try commit()
+    }
+
     private func commitByComparison(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
         let comparisons = plan.comparisons.map(guards.replace)
         let reply = try sendOnce("/v1/txn") { json in

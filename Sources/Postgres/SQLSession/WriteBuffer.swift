@@ -23,7 +23,7 @@ package enum Expectation: Hashable, Sendable {
 }
 
 package struct WriteBuffer: Sendable {
-    package enum Entry: Sendable {
+    package enum Entry: Equatable, Sendable {
         /// Writes a value, or deletes the key.
         case write(Key, Bytes?)
         /// Deletes all keys with a prefix.
@@ -100,6 +100,17 @@ package struct WriteBuffer: Sendable {
         }
     }
 
+    var count: Int { log.count }
+
+    /// The entries for which a condition on them and their position is true.
+    func filter(_ isIncluded: (Int, Entry) -> Bool) throws(SQLError) -> WriteBuffer {
+        var result = WriteBuffer()
+        for (position, (entry, stamp)) in log.enumerated() where isIncluded(position, entry) {
+            try result.append(entry, at: stamp)
+        }
+        return result
+    }
+
     /// nil if no command before the given one has changed the key.
     package func change(of key: Key, before command: UInt32 = .max) -> Change? {
         let write = writes[key]?.last { log[$0].stamp.command < command }
@@ -115,6 +126,12 @@ package struct WriteBuffer: Sendable {
     {
         sortedKeys[firstIndex(notBefore: range.start)...].prefix(while: range.contains)
             .compactMap { key in change(of: key, before: command).map { (key, $0.value) } }
+    }
+
+    func hasWrites(under prefix: Key) -> Bool {
+        changes(in: KeyRange(prefix: prefix), before: .max).contains {
+            $0.value != nil || !isCleared($0.key)
+        }
     }
 
     /// Whether the stored keys with this prefix are deleted.

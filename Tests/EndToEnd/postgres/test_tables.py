@@ -71,6 +71,18 @@ def test_copy_commits_in_parts(sql):
     assert sql.value("SELECT count(*) FROM t") == str(LARGE)
 
 
+def test_copy_in_parts_commits_no_earlier_statement(sql):
+    sql.run("CREATE TABLE a (id int); CREATE TABLE t (id int); INSERT INTO a VALUES (1)")
+    sql.run("SET martlet.batch_rows = 2")
+    copy, sizes = "COPY t FROM PROGRAM 'seq 3'", "SELECT (SELECT count(*) FROM a), count(*) FROM t"
+    sql.run(f"BEGIN; TRUNCATE t; INSERT INTO a VALUES (2); {copy}; {copy}; COMMIT")
+    assert sql.run(sizes) == [("2", "6")]
+    sql.run(f"BEGIN; DELETE FROM a; {copy}; ROLLBACK")
+    for earlier in ["DELETE FROM t", "TRUNCATE t", "CREATE INDEX ON t (id)"]:
+        assert sql.error(f"{earlier}; {copy}").state == "0A000"
+    assert sql.run(sizes) == [("2", "9")]
+
+
 def test_write_through_http_is_found_and_repaired(sql, schema):
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE); INSERT INTO t VALUES (1, 1)")
     request("PUT", f"/v1/kv/{schema}/t/{ROW}", '{"id":1,"v":2}')
