@@ -114,6 +114,10 @@ void *martlet_host_allocate(size_t size) {
     return MemoryContextAllocExtended(CurrentMemoryContext, size, MCXT_ALLOC_NO_OOM);
 }
 
+bool martlet_host_allows_file(size_t size) {
+    return temp_file_limit < 0 || size / 1024 <= (size_t)temp_file_limit;
+}
+
 bool martlet_host_is_interrupted(void) {
     return (QueryCancelPending || ProcDiePending) && INTERRUPTS_CAN_BE_PROCESSED();
 }

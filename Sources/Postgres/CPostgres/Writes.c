@@ -31,10 +31,14 @@ typedef struct {
     int64 batch_size, copied;
 } Writer;
 
-void set_handle(TupleTableSlot *slot, int64 handle) { ItemPointerSet(&slot->tts_tid, handle, 1); }
+// The offset of a ctid must not be 0, so it has room for 15 bits.
+void set_handle(TupleTableSlot *slot, int64 handle) {
+    ItemPointerSet(&slot->tts_tid, handle >> 15, (handle & 0x7FFF) + 1);
+}
 
 static int64 handle_of(Datum ctid) {
-    return ItemPointerGetBlockNumberNoCheck((ItemPointer)DatumGetPointer(ctid));
+    ItemPointer pointer = (ItemPointer)DatumGetPointer(ctid);
+    return ((int64)ItemPointerGetBlockNumberNoCheck(pointer) << 15) + pointer->ip_posid - 1;
 }
 
 static Writer *open_writer(Relation relation, EState *estate, CommandId command) {

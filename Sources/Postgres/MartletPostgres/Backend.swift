@@ -10,7 +10,7 @@ final class Backend {
     /// What the executors with one PostgreSQL snapshot share.
     final class Statement {
         let view: ReadView
-        var handles = RowHandles()
+        let handles = RowHandles()
         var scans: [Int64: Scan] = [:]
         var writers: [Int64: RowWriter] = [:]
 

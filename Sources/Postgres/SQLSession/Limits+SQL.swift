@@ -4,10 +4,12 @@ package import Base
 extension Limits {
     /// Keys that one SQL transaction writes, index entries included: its commit is one request.
     package static let sqlKeysPerTransaction = operationsPerBatch
-    /// Bytes of the write buffer, and of the rows that one statement has read in order to change
-    /// them. Swift ends the process when memory runs out, and PostgreSQL then ends all sessions.
+    /// Bytes of the write buffer. Swift ends the process when memory runs out, and PostgreSQL then
+    /// ends all sessions.
     static let sqlBufferBytes = 256 << 20
-    /// Bytes that an entry of such a buffer needs beside its key and value.
+    /// Bytes in memory of the rows that a statement may change. Further rows go to a file.
+    package static let sqlCandidateBytes = 4 << 20
+    /// Bytes that an entry of the write buffer needs beside its key and value.
     static let sqlBytesPerEntry = 128
     /// Entries of the first page of a scan. Each further page is four times as large, so a query
     /// that stops early reads little and a full scan needs few requests.

@@ -243,32 +243,3 @@ package final class RowWriter {
         return Key(key)
     }
 }
-
-/// The rows that a statement has read in order to change or lock them. PostgreSQL passes only a
-/// number from the scan to the change.
-package struct RowHandles: Sendable {
-    private var rows: [StoredRow] = []
-    private var bytes = 0
-
-    package init() {}
-
-    package mutating func add(_ row: StoredRow) throws(SQLError) -> Int {
-        bytes += row.key.bytes.count + row.value.count + Limits.sqlBytesPerEntry
-        guard bytes <= Limits.sqlBufferBytes else {
-            throw SQLError(
-                .programLimitExceeded,
-                "the statement reads more than \(Limits.sqlBufferBytes >> 20) MiB of rows "
-                    + "that it may change or lock",
-                hint: "Add a condition that selects fewer rows of the table.")
-        }
-        rows.append(row)
-        return rows.count - 1
-    }
-
-    package func row(_ handle: Int) throws(SQLError) -> StoredRow {
-        guard rows.indices.contains(handle) else {
-            throw SQLError(.internalError, "the statement has not read row \(handle)")
-        }
-        return rows[handle]
-    }
-}

@@ -83,6 +83,14 @@ def test_copy_in_parts_commits_no_earlier_statement(sql):
     assert sql.run(sizes) == [("2", "9")]
 
 
+def test_candidates_of_an_update_go_to_a_file(sql):
+    sql.run("CREATE TABLE t (id int PRIMARY KEY, body text)")
+    sql.run("INSERT INTO t SELECT i, repeat(chr(64 + i), 500000) FROM generate_series(1, 10) i")
+    take = "SELECT left(body, 1) FROM t ORDER BY id % 8, id LIMIT 4 FOR UPDATE"
+    assert sql.run(take) == [("H",), ("A",), ("I",), ("B",)]
+    assert sql.error(f"SET temp_file_limit = '1MB'; {take}").state == "53400"
+
+
 def test_write_through_http_is_found_and_repaired(sql, schema):
     sql.run("CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE); INSERT INTO t VALUES (1, 1)")
     request("PUT", f"/v1/kv/{schema}/t/{ROW}", '{"id":1,"v":2}')

@@ -149,6 +149,7 @@ typedef struct {
 
 // What Swift asks of PostgreSQL.
 void *NULLABLE martlet_host_allocate(size_t size);
+bool martlet_host_allows_file(size_t size);
 bool martlet_host_is_interrupted(void);
 int martlet_host_timeout_milliseconds(void);
 int martlet_host_isolation(void); // 0: read committed, 1: repeatable read, 2: serializable
