@@ -258,10 +258,23 @@ static List *outer_candidates(PlannerInfo *root, RelOptInfo *rel) {
     return sets;
 }
 
+// PostgreSQL asks for the old row of an UPDATE as a `record`. A scan returns its whole row only
+// once, so a join that also uses the row with the table's type would fail.
+static void name_row_type(List *expressions, RelOptInfo *rel, Oid table) {
+    ListCell *cell;
+    foreach (cell, expressions) {
+        Var *var = lfirst(cell);
+        if (IsA(var, Var) && (Index)var->varno == rel->relid && var->varattno == 0)
+            var->vartype = get_rel_type_id(table);
+    }
+}
+
 static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
     Relation relation = table_open(oid, NoLock);
     Table *table = rel->fdw_private = open_table(relation);
     table_close(relation, NoLock);
+    name_row_type(rel->reltarget->exprs, rel, oid);
+    name_row_type(get_tlist_exprs(root->processed_tlist, true), rel, oid);
     if (rel->tuples <= 0) rel->tuples = DEFAULT_ROWS;
     set_baserel_size_estimates(root, rel);
     for (int number = 0; number < table->description.path_count; number++) {

@@ -44,3 +44,8 @@ INSERT INTO pair VALUES (1, 1);
 WITH changed AS (UPDATE pair SET u = 5 RETURNING u) INSERT INTO pair VALUES (1, 0)
     ON CONFLICT (id) DO UPDATE SET u = (SELECT u + 2 FROM changed);
 TABLE pair;
+-- A join uses the whole row of the target.
+UPDATE pair SET u = v.u FROM (VALUES (1, 8), (2, 9)) v (id, u)
+    WHERE (to_jsonb(pair) ->> 'id')::int = v.id RETURNING pair;
+INSERT INTO stock VALUES (1, 1);
+DELETE FROM stock USING pair WHERE (to_jsonb(stock) ->> 'id')::int = pair.id RETURNING stock;
