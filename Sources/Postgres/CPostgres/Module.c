@@ -84,6 +84,18 @@ Datum martlet_require_hooks(PG_FUNCTION_ARGS UNUSED) {
     PG_RETURN_VOID();
 }
 
+static bool may_select(MartletTexts names) {
+    Oid table = get_relname_relid(names.texts[1], get_namespace_oid(names.texts[0], true));
+    if (!OidIsValid(table)) return false;
+    if (pg_class_aclcheck(table, GetUserId(), ACL_SELECT) == ACLCHECK_OK) return true;
+    for (int i = 2; i < names.count; i++) {
+        AttrNumber column = get_attnum(table, names.texts[i]);
+        if (!column || pg_attribute_aclcheck(table, column, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+            return false;
+    }
+    return true;
+}
+
 void require(bool succeeded) {
     if (succeeded) return;
     MartletError error;
@@ -94,6 +106,7 @@ void require(bool succeeded) {
     // a commit has failed whose outcome is unknown.
     if (code == ERRCODE_QUERY_CANCELED) CHECK_FOR_INTERRUPTS();
     if (code == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) QueryCancelPending = false;
+    if (error.shown.count > 0 && !may_select(error.shown)) error.detail = NULL;
     if (error.stale_schema && error.stale_table)
         refresh_in_background(error.stale_schema, error.stale_table);
     ereport(ERROR, errcode(code),

@@ -68,6 +68,15 @@ final class Backend {
 
     func table(_ number: Int64) throws(SQLError) -> Attached { try Self.found(tables[number]) }
 
+    /// The schema, the table and the columns whose values are part of a key, as far as known.
+    func names(in key: Key) -> [Bytes] {
+        for (_, (table, _)) in tables.sorted(by: { $0.key > $1.key }) {
+            guard let columns = table.columns(in: key) else { continue }
+            return [table.schema, table.description.name] + columns
+        }
+        return []
+    }
+
     /// The transaction, which begins with its first use.
     func transaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
         if let current {

@@ -9,11 +9,13 @@ func lastError(_ result: UnsafeMutablePointer<MartletError>) {
     // Without memory a text stays null, and the C layer reports that instead.
     func text(_ bytes: Bytes?) -> UnsafePointer<CChar>? { bytes.flatMap { try? exported($0) } }
     func string(_ value: String?) -> UnsafePointer<CChar>? { text(value.map { Bytes($0.utf8) }) }
+    // Without memory for the names, the detail is left out.
+    let shown = try? exported(error?.shownKey.map(Backend.shared.names) ?? [])
     result.pointee = MartletError(
         state: string(error?.state.rawValue), message: string(error?.message),
-        detail: string(error?.detail), hint: string(error?.hint),
+        detail: shown == nil ? nil : string(error?.detail), hint: string(error?.hint),
         constraint: text(error?.constraint), stale_schema: text(error?.staleTable?.schema),
-        stale_table: text(error?.staleTable?.description.name))
+        stale_table: text(error?.staleTable?.description.name), shown: shown ?? MartletTexts())
 }
 
 @_cdecl("martlet_check_urls")

@@ -36,10 +36,13 @@ package struct SQLError: Error, Sendable {
     package var hint: String?
     /// The name of the violated constraint.
     package var constraint: Bytes?
+    /// The key whose values the detail shows, or the prefix of its path.
+    package var shownKey: Key?
     /// The table whose description has changed in the cluster, and has to be loaded again.
     package var staleTable: Table?
 
-    package init(_ state: State, _ message: String, detail: String? = nil, hint: String? = nil) {
+    package init(_ state: State, _ message: String, detail: String? = nil, hint: String? = nil, showing key: Key? = nil) {
+        shownKey = key
         self.state = state
         self.message = message
         self.detail = detail
@@ -50,7 +53,7 @@ package struct SQLError: Error, Sendable {
         SQLError(
             .serializationFailure, "could not serialize access due to concurrent update",
             detail: key.map { "Another transaction has changed the key \(quoted($0.bytes))." },
-            hint: "Repeat the transaction.")
+            hint: "Repeat the transaction.", showing: key)
     }
 
     static func stale(_ table: Table) -> SQLError {

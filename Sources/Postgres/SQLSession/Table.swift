@@ -101,6 +101,15 @@ package final class Table: Sendable {
         entry(in: index, of: try decode(row, columns: index.columns), rowKey: row.key)
     }
 
+    /// The columns whose values are part of a key; nil for a key of another table.
+    package func columns(in key: Key) -> [Bytes]? {
+        paths.first { key.bytes.starts(with: $0.prefix.bytes) }.map { path in
+            (path.columns + (path.isUnique ? [] : paths[0].columns)).map {
+                description.columns[$0].name
+            }
+        }
+    }
+
     // MARK: Rows
 
     /// The cells of all columns, of which only the given ones and the key are filled.
@@ -167,7 +176,8 @@ package final class Table: Sendable {
         }
         var error = SQLError(
             .uniqueViolation, "duplicate key value violates unique constraint \(quoted(path.name))",
-            detail: "Key (\(list(columns.map(\.0.name))))=(\(list(values))) already exists.")
+            detail: "Key (\(list(columns.map(\.0.name))))=(\(list(values))) already exists.",
+            showing: path.prefix)
         error.constraint = path.name
         return error
     }

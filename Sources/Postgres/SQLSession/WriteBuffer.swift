@@ -172,7 +172,8 @@ package struct WriteBuffer: Sendable {
             .programLimitExceeded, "a row or its key is too large",
             detail: "The key begins with \(quoted(Bytes(key.bytes.prefix(100)))).",
             hint: "A row has at most \(Limits.valueBytes) bytes as JSON, and a key or index entry "
-                + "\(Limits.keyBytes). Shorten the values, or index a hash of them.")
+                + "\(Limits.keyBytes). Shorten the values, or index a hash of them.",
+            showing: key)
     }
 
     static let tooManyKeys = tooLarge(

@@ -136,3 +136,17 @@ def test_privileges_of_roles(sql, schema):
         f"ALTER SERVER {schema} OPTIONS (ADD token_file '{private_folder()}/token')",
     ]:
         assert sql.outcome(statement) == "42501", statement
+
+
+def test_errors_show_only_columns_that_the_role_may_select(sql, schema):
+    sql.run(
+        "CREATE TABLE staff (id int PRIMARY KEY, team text, salary int, UNIQUE (salary, team)); "
+        f"INSERT INTO staff VALUES (1, 'a', 91000), (2, 'b', 91000); CREATE ROLE {schema}; "
+        f"GRANT USAGE ON SCHEMA {schema} TO {schema}; "
+        f"GRANT SELECT (id, team), UPDATE ON staff TO {schema}"
+    )
+    for team in ["'a'", "repeat('a', 5000)"]:
+        update = f"UPDATE staff SET team = {team}"
+        assert "91000" in str(sql.error(update))
+        assert "91000" not in str(sql.error(f"SET ROLE {schema}; {update}"))
+    assert "(id)=(1)" in str(sql.error(f"SET ROLE {schema}; UPDATE staff SET id = 1"))

@@ -31,10 +31,17 @@ typedef struct {
 } MartletCell;
 
 typedef struct {
+    const char *const NULLABLE *NULLABLE texts;
+    int count;
+} MartletTexts;
+
+typedef struct {
     const char *NULLABLE state, *NULLABLE message, *NULLABLE detail, *NULLABLE hint;
     const char *NULLABLE constraint;
     // The table that has another description in the cluster.
     const char *NULLABLE stale_schema, *NULLABLE stale_table;
+    // The schema, the table and the columns whose values the detail shows, or nothing.
+    MartletTexts shown;
 } MartletError;
 
 // The options of an attached schema. A missing one is empty.
@@ -139,11 +146,6 @@ typedef struct {
     bool is_unique;
     MartletConstraint constraint;
 } MartletChange;
-
-typedef struct {
-    const char *const NULLABLE *NULLABLE texts;
-    int count;
-} MartletTexts;
 
 #define NO_HANDLE (-1)
 
