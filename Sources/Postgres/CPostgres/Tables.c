@@ -104,6 +104,8 @@ Table *read_table(Oid relation) {
 }
 
 Table *open_table(Relation relation) {
+    if (has_imported_snapshot)
+        refuse("SET TRANSACTION SNAPSHOT", "Read in one transaction. Run pg_dump without --jobs.");
     Table *table = read_table(RelationGetRelid(relation));
     TupleDesc tuple = RelationGetDescr(relation);
     int count = 0;

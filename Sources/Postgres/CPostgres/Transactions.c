@@ -2,6 +2,7 @@
 // reads, and the locks on keys.
 #include "extension.h"
 
+#include "access/parallel.h"
 #include "catalog/catalog.h"
 #include "storage/lock.h"
 
@@ -28,6 +29,8 @@ static int64 last_statement;
 static HeldLock *key_locks;
 static int key_lock_count;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
+static bool has_run_query;
+bool has_imported_snapshot;
 
 static void release_statement(void *argument) {
     Statement *statement = argument;
@@ -132,7 +135,26 @@ void note_local_write(Oid relation) {
     note_local_rows();
 }
 
+// The first query of a transaction chooses its snapshot, even if it reads no table in Martlet. A
+// session without an attached schema in its search path does not depend on a cluster in this way.
+static void take_snapshot(const PlannedStmt *plan) {
+    if (has_run_query || !IsolationUsesXactSnapshot() || !IsTransactionBlock() ||
+        IsParallelWorker())
+        return;
+    has_run_query = true;
+    ListCell *cell;
+    foreach (cell, plan->relationOids)
+        if (is_martlet_table(lfirst_oid(cell))) return;
+    foreach (cell, fetch_search_path(false)) {
+        const MartletCluster *cluster = schema_cluster(lfirst_oid(cell));
+        if (!cluster) continue;
+        require(martlet_take_snapshot(cluster));
+        return;
+    }
+}
+
 static void start_executor(QueryDesc *query, int flags) {
+    take_snapshot(query->plannedstmt);
     if (!(flags & EXEC_FLAG_EXPLAIN_ONLY)) {
         ListCell *cell;
         foreach (cell, query->plannedstmt->resultRelations) {
@@ -162,6 +184,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     default:
         martlet_end_transaction();
         key_lock_count = 0;
+        has_run_query = has_imported_snapshot = false;
         first_local_write = InvalidSubTransactionId;
         // An executor that has failed may be freed later, when its snapshot's address is reused.
         for (Statement *open = statements; open; open = open->next) open->snapshot = NULL;

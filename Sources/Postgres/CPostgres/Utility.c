@@ -134,6 +134,11 @@ static void refuse_unsupported(Node *statement) {
                    "Create a new one. Copy rows with INSERT ... SELECT.");
         break;
     }
+    case T_VariableSetStmt: {
+        VariableSetStmt *set = (VariableSetStmt *)statement;
+        has_imported_snapshot |= set->name && strcmp(set->name, "TRANSACTION SNAPSHOT") == 0;
+        break;
+    }
     case T_LockStmt: {
         ListCell *cell;
         foreach (cell, ((LockStmt *)statement)->relations)

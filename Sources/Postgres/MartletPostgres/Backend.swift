@@ -37,6 +37,8 @@ final class Backend {
     var sequences = Sequences()
     var statements: [Int64: Statement] = [:]
     private(set) var current: (access: ClusterAccess, transaction: SQLTransaction)?
+    /// A transaction that has only its snapshot. The session may still choose another cluster.
+    var early: (access: ClusterAccess, transaction: SQLTransaction)?
     private let sockets = Sockets()
     private var cluster: (access: ClusterAccess, nodes: Cluster)?
     private var tables: [Int64: Attached] = [:]
@@ -89,7 +91,8 @@ final class Backend {
         }
         if sequenceAccess != access { sequences.forget() }
         sequenceAccess = access
-        let transaction = try separateTransaction(on: access)
+        let begun = early?.access == access ? early?.transaction : nil
+        let transaction = if let begun { begun } else { try separateTransaction(on: access) }
         current = (access, transaction)
         return transaction
     }
@@ -127,7 +130,7 @@ final class Backend {
     }
 
     func endTransaction() {
-        (current, statements, lastError) = (nil, [:], nil)
+        (current, early, statements, lastError) = (nil, nil, [:], nil)
         if tables.count > Self.cachedTablesMax { (tables, tableNumbers) = ([:], [:]) }
     }
 

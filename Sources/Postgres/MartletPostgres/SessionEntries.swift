@@ -39,6 +39,15 @@ func rollBack(_ subtransaction: UInt32) {
     Backend.shared.current?.transaction.buffer.rollBack(subtransaction: subtransaction)
 }
 
+@_cdecl("martlet_take_snapshot")
+func takeSnapshot(_ cluster: UnsafePointer<MartletCluster>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let transaction = try backend.separateTransaction(on: ClusterAccess(cluster))
+        try transaction.fix(transaction.view())
+        backend.early = (ClusterAccess(cluster), transaction)
+    }
+}
+
 @_cdecl("martlet_fix_statement")
 func fixStatement(_ statement: Int64, _ table: Int64) -> Bool {
     succeeds { backend throws(SQLError) in

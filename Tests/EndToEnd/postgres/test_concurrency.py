@@ -77,3 +77,17 @@ def test_migration_conflicts_only_with_later_writes(sql, other, first):
     other.run("UPDATE t SET n = 2 WHERE id = 1")
     sql.run("CREATE INDEX ON t (n); UPDATE t SET n = 3 WHERE id = 1; COMMIT")
     assert sql.run("SELECT martlet.check('t')") == []
+
+
+def test_snapshot_begins_with_the_first_query(sql, peer):
+    sql.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+    peer.run("INSERT INTO log VALUES (1)")
+    assert sql.run("TABLE log") == []
+
+
+def test_imported_snapshot_is_refused(sql, peer):
+    name = sql.value("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT pg_export_snapshot()")
+    peer.run(f"BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '{name}'")
+    assert peer.run("SELECT FROM pg_class LIMIT 1")
+    assert peer.error("TABLE log").state == "0A000"
+    assert peer.run("ROLLBACK; TABLE log") == []

@@ -164,6 +164,7 @@ bool martlet_has_writes(void);
 bool martlet_commit(void);
 void martlet_end_transaction(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
+bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
 void martlet_end_statement(int64_t statement);
 

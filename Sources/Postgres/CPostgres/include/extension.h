@@ -108,6 +108,7 @@ typedef struct Statement {
 
 typedef enum { KEY_LOCKED, KEY_BUSY, KEY_OVER_BUDGET } KeyLock;
 
+extern bool has_imported_snapshot;
 void install_transaction_hooks(void);
 Statement *statement_of(EState *estate);
 // The clause of a write is LCS_NONE.
