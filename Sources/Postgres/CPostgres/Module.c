@@ -8,6 +8,7 @@
 #include "commands/defrem.h"
 #include "commands/extension.h"
 #include "utils/guc.h"
+#include "utils/resowner.h"
 
 PG_MODULE_MAGIC;
 
@@ -65,7 +66,9 @@ Datum martlet_validator(PG_FUNCTION_ARGS) {
             require(martlet_check_urls(defGetString(option)));
         else if (catalog == ForeignServerRelationId && is_file)
             check_file(option, defGetString(option));
-        else if (catalog != ForeignTableRelationId || strcmp(option->defname, "description") != 0)
+        else if (catalog != ForeignTableRelationId ||
+                 (strcmp(option->defname, "description") != 0 &&
+                  strcmp(option->defname, "problem") != 0))
             ereport(ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
                     errmsg("invalid option \"%s\"", option->defname),
                     errhint("Use CALL martlet.attach(schema, url)."));
@@ -114,6 +117,29 @@ void require(bool succeeded) {
             error.detail && *error.detail ? errdetail_internal("%s", error.detail) : 0,
             error.hint ? errhint("%s", error.hint) : 0,
             error.constraint ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, error.constraint) : 0);
+}
+
+ErrorData *try_step(void (*step)(void *), void *argument) {
+    MemoryContext context = CurrentMemoryContext;
+    ResourceOwner owner = CurrentResourceOwner;
+    ErrorData *volatile error = NULL;
+    BeginInternalSubTransaction(NULL);
+    PG_TRY();
+    {
+        step(argument);
+        ReleaseCurrentSubTransaction();
+    }
+    PG_CATCH();
+    {
+        MemoryContextSwitchTo(context);
+        error = CopyErrorData();
+        FlushErrorState();
+        RollbackAndReleaseCurrentSubTransaction();
+    }
+    PG_END_TRY();
+    MemoryContextSwitchTo(context);
+    CurrentResourceOwner = owner;
+    return error;
 }
 
 void refuse(const char *what, const char *hint) {

@@ -140,6 +140,17 @@ Datum martlet_fragment(PG_FUNCTION_ARGS) {
     PG_RETURN_TEXT_P(cstring_to_text(psprintf(is_type ? "%s\n" : "(%s\n)", source)));
 }
 
+static void refresh_table(void *argument) {
+    Oid relation = *(Oid *)argument;
+    if (is_martlet_table(relation)) refresh(get_rel_namespace(relation), relation);
+}
+
+static bool is_temporary(int code) {
+    int category = ERRCODE_TO_CATEGORY(code);
+    return category == ERRCODE_CONNECTION_EXCEPTION || category == ERRCODE_TRANSACTION_ROLLBACK ||
+           category == ERRCODE_OPERATOR_INTERVENTION || code == ERRCODE_LOCK_NOT_AVAILABLE;
+}
+
 PGDLLEXPORT void martlet_refresh_worker(Datum argument);
 void martlet_refresh_worker(Datum argument) {
     Oid relation = DatumGetObjectId(argument), database;
@@ -154,7 +165,11 @@ void martlet_refresh_worker(Datum argument) {
     StartTransactionCommand();
     LockRelationOid(relation, AccessExclusiveLock);
     PushActiveSnapshot(GetTransactionSnapshot());
-    if (is_martlet_table(relation)) refresh(get_rel_namespace(relation), relation);
+    ErrorData *error = try_step(refresh_table, &relation);
+    if (error && is_temporary(error->sqlerrcode)) ReThrowError(error);
+    if (error)
+        store_problem(relation, error->detail ? psprintf("%s: %s", error->message, error->detail)
+                                              : error->message);
     PopActiveSnapshot();
     CommitTransactionCommand();
 }
@@ -197,4 +212,9 @@ void refresh_in_background(const char *schema, const char *table) {
         }
     }
     table_close(relation, NoLock);
+    if (is_martlet_table(oid) && *stored_problem(oid))
+        ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                errmsg("this server cannot load the new definition of table \"%s\"", table),
+                errdetail_internal("%s", stored_problem(oid)),
+                errhint("Remove the cause on this server, then run CALL martlet.refresh()."));
 }

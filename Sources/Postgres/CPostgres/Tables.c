@@ -1,5 +1,5 @@
 // The local catalog. An attached schema has a foreign server of the same name. Each table is a
-// foreign table whose only option is a copy of its description, which is thereby as transactional
+// foreign table whose options have a copy of its description, which is thereby as transactional
 // as its columns.
 #include "extension.h"
 
@@ -66,10 +66,16 @@ const char *stored_description(Oid relation) {
     return option_named(GetForeignTable(relation)->options, "description");
 }
 
+const char *stored_problem(Oid relation) {
+    return option_named(GetForeignTable(relation)->options, "problem");
+}
+
 // The caller holds an AccessExclusiveLock. ALTER FOREIGN TABLE would refuse a table that is open.
-void store_description(Oid relation, const char *text) {
-    Datum option = CStringGetTextDatum(psprintf("description=%s", text));
-    Datum options = PointerGetDatum(construct_array(&option, 1, TEXTOID, -1, false, TYPALIGN_INT));
+static void store_options(Oid relation, const char *text, const char *problem) {
+    Datum list[] = {CStringGetTextDatum(psprintf("description=%s", text)),
+                    CStringGetTextDatum(psprintf("problem=%s", problem))};
+    Datum options =
+        PointerGetDatum(construct_array(list, *problem ? 2 : 1, TEXTOID, -1, false, TYPALIGN_INT));
     int column = Anum_pg_foreign_table_ftoptions;
     bool is_null = false;
     Relation catalog = table_open(ForeignTableRelationId, RowExclusiveLock);
@@ -82,6 +88,14 @@ void store_description(Oid relation, const char *text) {
     // Prepared statements contain the numbers of indexes.
     CacheInvalidateRelcacheByRelid(relation);
     CommandCounterIncrement();
+}
+
+void store_problem(Oid relation, const char *problem) {
+    store_options(relation, stored_description(relation), problem);
+}
+
+void store_description(Oid relation, const char *text) {
+    store_options(relation, text, "");
     copy_key_constraints(relation);
 }
 

@@ -65,6 +65,17 @@ def test_constraints_follow_the_changes_of_another_server(sql, other):
         assert other.run(listed) == sql.run(listed) != []
 
 
+@pytest.mark.parametrize("change", ["ALTER TABLE t ALTER v TYPE text", "ALTER TABLE t DROP v"])
+def test_view_that_prevents_a_reload_is_named(sql, other, change):
+    sql.run("CREATE TABLE t (id int, v varchar(3))")
+    other.run("CALL martlet.refresh(current_schema); CREATE VIEW names AS SELECT v FROM t")
+    sql.run(change)
+    until(lambda: other.outcome("TABLE t") == "55000")
+    assert "names depends on" in str(other.error("TABLE t"))
+    other.run("DROP VIEW names")
+    until(lambda: other.outcome("TABLE t") == [])
+
+
 def test_duplicates_between_servers(sql, other):
     sql.run("CREATE TABLE t (id serial PRIMARY KEY, v int UNIQUE)")
     other.run("CALL martlet.refresh(current_schema)")

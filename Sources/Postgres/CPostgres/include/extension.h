@@ -38,6 +38,8 @@ extern bool pushes_down;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);
+// Runs a function in a subtransaction, and returns its error or NULL.
+ErrorData *try_step(void (*step)(void *), void *argument);
 
 // Values.c. The order is that of `encoding_names`.
 typedef enum {
@@ -90,6 +92,9 @@ bool is_martlet_table(Oid relation);
 List *tables_in_schema(Oid schema);
 const char *stored_description(Oid relation);
 void store_description(Oid relation, const char *text);
+// Why the newest description could not be loaded, or an empty text. A new description resets it.
+const char *stored_problem(Oid relation);
+void store_problem(Oid relation, const char *problem);
 // Without columns, for a table whose catalog entry is being changed.
 Table *read_table(Oid relation);
 Table *open_table(Relation relation);
@@ -185,6 +190,7 @@ bool handle_copy(const Command *command, CopyStmt *statement);
 
 // Refresh.c
 extern bool is_importing;
+// Raises an error if the last attempt has failed for a lasting reason.
 void refresh_in_background(const char *schema, const char *table);
 
 #pragma GCC visibility pop
