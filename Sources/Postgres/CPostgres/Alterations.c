@@ -33,8 +33,9 @@ static void add_column(const Alteration *alteration, AlterTableCmd *action) {
     change_columns(alteration, action);
     AttrNumber number = get_attnum(alteration->relation, column->colname);
     Relation relation = table_open(alteration->relation, NoLock);
-    // A serial column has no constraint in the statement, and a domain may have a default.
-    bool is_plain = column->constraints == NIL && !build_column_default(relation, number);
+    // A serial column has no constraint in the statement, and a domain may have a default or checks.
+    bool is_plain = column->constraints == NIL && !build_column_default(relation, number) &&
+                    get_typtype(get_atttype(alteration->relation, number)) != TYPTYPE_DOMAIN;
     table_close(relation, NoLock);
     if (!is_plain) revisit_rows(alteration->relation, number);
     ListCell *cell;

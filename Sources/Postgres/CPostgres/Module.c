@@ -29,6 +29,7 @@ void _PG_init(void) {
     install_transaction_hooks();
     install_query_hooks();
     install_utility_hook();
+    install_dependency_hook();
 }
 
 PG_FUNCTION_INFO_V1(martlet_handler);

@@ -74,13 +74,34 @@ static void import_table(Oid schema, const char *name, const char *text) {
     SetUserIdAndSecContext(user, context);
 }
 
-// Tables that are up to date are not locked.
-static bool is_current(Oid relation, const char *text) {
-    if (!is_martlet_table(relation) || strcmp(stored_description(relation), text) != 0)
-        return false;
-    // DROP TYPE ... CASCADE and the like remove columns, defaults or checks only locally.
+static bool describes(const char *text, Oid relation) {
     const char *catalog = catalog_of(relation);
     return strstr(text, pnstrdup(catalog + 1, strlen(catalog) - 2)) != NULL;
+}
+
+// Tables that are up to date are not locked.
+static bool is_current(Oid relation, const char *text) {
+    return is_martlet_table(relation) && strcmp(stored_description(relation), text) == 0 &&
+           describes(text, relation);
+}
+
+void share_catalog(Oid relation) {
+    LockRelationOid(relation, AccessExclusiveLock);
+    if (!is_martlet_table(relation) || describes(stored_description(relation), relation)) return;
+    Oid schema = get_rel_namespace(relation);
+    const MartletCluster *cluster = schema_cluster(schema);
+    MartletTexts texts;
+    require(martlet_list_tables(cluster, get_namespace_name(schema), &texts));
+    for (int i = 0; i < texts.count; i++) {
+        MartletDescription table;
+        require(martlet_describe(cluster, get_namespace_name(schema), texts.texts[i], &table));
+        if (strcmp(table.name, get_rel_name(relation)) != 0 || !describes(texts.texts[i], relation))
+            continue;
+        // Another server has already made the same change.
+        import_table(schema, table.name, texts.texts[i]);
+        return;
+    }
+    adopt_columns(relation, NULL, NULL);
 }
 
 // Refreshes one table, or all if `only` is InvalidOid.

@@ -12,10 +12,24 @@ static bool is_inside;
 
 bool is_inside_utility_hook(void) { return is_inside; }
 
+static Oid martlet_table_named(RangeVar *name) {
+    Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
+    return OidIsValid(relation) && is_martlet_table(relation) ? relation : InvalidOid;
+}
+
 static void pass_on(const Command *command, PlannedStmt *planned, bool is_read_only) {
+    Node *statement = planned->utilityStmt;
+    Oid handled = martlet_table_named(
+        IsA(statement, AlterTableStmt) ? ((AlterTableStmt *)statement)->relation
+        : IsA(statement, RenameStmt)   ? ((RenameStmt *)statement)->relation
+                                       : NULL);
+    Effects noted = {.statement = statement, .memory = CurrentMemoryContext};
+    effects = &noted;
     (next_utility ? next_utility : standard_ProcessUtility)(
         planned, command->text, is_read_only, command->context, command->parameters,
         command->environment, command->destination, command->completion);
+    effects = NULL;
+    apply_effects(&noted, handled);
 }
 
 void run_locally(const Command *command, void *statement) {
@@ -23,11 +37,6 @@ void run_locally(const Command *command, void *statement) {
     planned.utilityStmt = statement;
     pass_on(command, &planned, true);
     CommandCounterIncrement();
-}
-
-static Oid martlet_table_named(RangeVar *name) {
-    Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
-    return OidIsValid(relation) && is_martlet_table(relation) ? relation : InvalidOid;
 }
 
 Oid lock_martlet_table(RangeVar *name) {
@@ -200,6 +209,8 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
     Node *statement = planned->utilityStmt;
     const bool was_inside = is_inside, could_commit = may_commit;
     const bool was_declaring = is_declaring_cursor;
+    Effects *const outer_effects = effects;
+    effects = NULL;
     is_inside = true;
     may_commit = !IsInTransactionBlock(context == PROCESS_UTILITY_TOPLEVEL);
     is_declaring_cursor = IsA(statement, DeclareCursorStmt);
@@ -217,6 +228,7 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
     PG_FINALLY();
     {
         is_inside = was_inside;
+        effects = outer_effects;
         may_commit = could_commit;
         is_declaring_cursor = was_declaring;
     }

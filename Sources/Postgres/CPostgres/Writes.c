@@ -9,7 +9,6 @@
 #include "commands/trigger.h"
 #include "executor/nodeModifyTable.h"
 #include "optimizer/appendinfo.h"
-#include "rewrite/rewriteHandler.h"
 #include "utils/snapmgr.h"
 
 // How often ON CONFLICT starts again because other transactions have changed the conflicting row.
@@ -104,8 +103,14 @@ static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
     for (int i = 0; i < count; i++) lock_key(writer->hashes[i], LCS_NONE, true);
 }
 
+void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle) {
+    Writer *writer = target->ri_FdwState;
+    prepare(writer, slot, handle);
+    require(martlet_writer_apply(writer->ref));
+}
+
 // PostgreSQL leaves the constraints of a foreign table to its server.
-static void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate) {
+void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate) {
     slot->tts_tableOid = RelationGetRelid(target->ri_RelationDesc);
     if (RelationGetDescr(target->ri_RelationDesc)->constr) ExecConstraints(target, slot, estate);
 }
@@ -134,8 +139,7 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
     compute_generated(target, slot, estate, CMD_INSERT);
     check_row(target, slot, estate);
     if (!is_still_writable(writer, handle)) return NULL;
-    prepare(writer, slot, handle);
-    require(martlet_writer_apply(writer->ref));
+    write_row(target, slot, handle);
     return slot;
 }
 
@@ -179,8 +183,7 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
         // The next row must not conflict with a row that turns out to be a duplicate.
         require(martlet_writer_finish(writer->ref, false));
     } else {
-        prepare(writer, slot, NO_HANDLE);
-        require(martlet_writer_apply(writer->ref));
+        write_row(target, slot, NO_HANDLE);
     }
     if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) {
         refuse_after_local_write();
@@ -199,8 +202,7 @@ static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTa
     bool is_written = is_still_writable(writer, writer->claimed);
     if (is_written) {
         if (!is_update && target->ri_projectReturning) read_row(writer, writer->claimed, slot);
-        prepare(writer, is_update ? slot : NULL, writer->claimed);
-        require(martlet_writer_apply(writer->ref));
+        write_row(target, is_update ? slot : NULL, writer->claimed);
     }
     MemoryContextSwitchTo(outer);
     return is_written ? slot : NULL;
@@ -326,44 +328,18 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     MemoryContextSwitchTo(outer);
 }
 
-// Checks all rows against the constraints of their table, for ALTER TABLE. First gives a new column
-// its default or generated value, if it has one.
-void revisit_rows(Oid oid, AttrNumber new_column) {
-    change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
-    Relation relation = table_open(oid, NoLock);
-    EState *estate = CreateExecutorState();
-    estate->es_snapshot = GetActiveSnapshot();
-    Writer *writer = open_writer(relation, estate, GetCurrentCommandId(true));
+ResultRelInfo *open_target(Oid table, EState *estate) {
     ResultRelInfo *target = makeNode(ResultRelInfo);
-    InitResultRelInfo(target, relation, 0, NULL, 0);
-    Node *initial = new_column ? build_column_default(relation, new_column) : NULL;
-    ExprState *filler = ExecPrepareExpr((Expr *)redirect_functions(initial), estate);
-    TupleTableSlot *slot = MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
-    // A new column is the last one.
-    MartletRef scan = scan_all_rows(writer->table, estate, all_columns(writer->table),
-                                    writer->table->description.column_count - (filler != NULL));
-    ExprContext *context = GetPerTupleExprContext(estate);
-    MemoryContext outer = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
-    for (MartletRow row;; ResetExprContext(context)) {
-        CHECK_FOR_INTERRUPTS();
-        require(martlet_scan_next(scan, &row));
-        if (!row.cells) break;
-        fill_slot(writer->table, &row, slot);
-        context->ecxt_scantuple = slot;
-        if (filler)
-            slot->tts_values[new_column - 1] =
-                ExecEvalExpr(filler, context, &slot->tts_isnull[new_column - 1]);
-        check_row(target, slot, estate);
-        if (!filler || slot->tts_isnull[new_column - 1]) continue;
-        int64_t handle;
-        require(martlet_scan_keep(scan, &handle));
-        prepare(writer, slot, handle);
-        require(martlet_writer_apply(writer->ref));
-    }
-    MemoryContextSwitchTo(outer);
-    ExecDropSingleTupleTableSlot(slot);
+    InitResultRelInfo(target, table_open(table, NoLock), 0, NULL, 0);
+    estate->es_snapshot = GetActiveSnapshot();
+    target->ri_FdwState = open_writer(target->ri_RelationDesc, estate, GetCurrentCommandId(true));
+    return target;
+}
+
+void close_target(ResultRelInfo *target, EState *estate) {
+    end_modify(estate, target);
     FreeExecutorState(estate);
-    table_close(relation, NoLock);
+    table_close(target->ri_RelationDesc, NoLock);
     CommandCounterIncrement();
 }
 

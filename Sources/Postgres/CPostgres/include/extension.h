@@ -136,6 +136,14 @@ MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns,
 // Writes.c
 void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
+// A locked table that is written without a plan or triggers. Closing it frees the executor's state.
+ResultRelInfo *open_target(Oid table, EState *estate);
+void close_target(ResultRelInfo *target, EState *estate);
+void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
+// Inserts without a handle, and deletes without a slot.
+void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle);
+
+// Rewrites.c
 void revisit_rows(Oid relation, AttrNumber new_column);
 
 // Constraints.c
@@ -188,8 +196,24 @@ bool handle_reindex(ReindexStmt *statement);
 bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
 
+// Dependencies.c
+// What a statement that PostgreSQL runs has changed beside its own object.
+typedef struct {
+    Node *statement;
+    MemoryContext memory;
+    List *tables;
+} Effects;
+
+// The effects of the running utility statement, or NULL.
+extern Effects *effects;
+void install_dependency_hook(void);
+// The caller itself describes the table `handled` anew.
+void apply_effects(const Effects *noted, Oid handled);
+
 // Refresh.c
 extern bool is_importing;
+// Makes the description of a table follow a change of its local columns and checks.
+void share_catalog(Oid relation);
 // Raises an error if the last attempt has failed for a lasting reason.
 void refresh_in_background(const char *schema, const char *table);
 

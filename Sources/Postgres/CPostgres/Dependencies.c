@@ -1,0 +1,133 @@
+// Changes of local objects on which tables in Martlet depend: types, functions, collations and the
+// like. PostgreSQL assumes that a foreign table stores nothing, and lets all of them pass. Here
+// each is refused, or carried out on the descriptions and rows when its statement ends.
+#include "extension.h"
+
+#include "access/genam.h"
+#include "access/htup_details.h"
+#include "catalog/dependency.h"
+#include "catalog/objectaccess.h"
+#include "catalog/pg_attrdef.h"
+#include "catalog/pg_constraint.h"
+#include "catalog/pg_depend.h"
+#include "parser/parse_type.h"
+#include "storage/lmgr.h"
+#include "utils/fmgroids.h"
+#include "utils/syscache.h"
+
+Effects *effects;
+static object_access_hook_type next_access;
+
+// The relation of a column, a default or a check.
+static Oid relation_of(ObjectAddress object) {
+    if (object.classId == RelationRelationId && object.objectSubId > 0) return object.objectId;
+    if (object.classId == AttrDefaultRelationId)
+        return GetAttrDefaultColumnAddress(object.objectId).objectId;
+    if (object.classId != ConstraintRelationId) return InvalidOid;
+    return GetSysCacheOid1(CONSTROID, Anum_pg_constraint_conrelid, object.objectId);
+}
+
+static ObjectAddress type_address(Oid type) { return (ObjectAddress){TypeRelationId, type, 0}; }
+
+// Adds the tables that use an object, also through arrays, domains, ranges and row types.
+static List *add_users(List *tables, ObjectAddress object, ObjectAddresses *seen) {
+    check_stack_depth();
+    if (object_address_present(&object, seen)) return tables;
+    add_exact_object_address(&object, seen);
+    ScanKeyData keys[2];
+    ScanKeyInit(&keys[0], Anum_pg_depend_refclassid, BTEqualStrategyNumber, F_OIDEQ,
+                object.classId);
+    ScanKeyInit(&keys[1], Anum_pg_depend_refobjid, BTEqualStrategyNumber, F_OIDEQ, object.objectId);
+    Relation catalog = table_open(DependRelationId, AccessShareLock);
+    SysScanDesc scan = systable_beginscan(catalog, DependReferenceIndexId, true, NULL, 2, keys);
+    for (HeapTuple tuple; HeapTupleIsValid(tuple = systable_getnext(scan));) {
+        Form_pg_depend link = (Form_pg_depend)GETSTRUCT(tuple);
+        ObjectAddress user = {link->classid, link->objid, link->objsubid};
+        if (user.objectSubId > 0 && !is_martlet_table(user.objectId))
+            user = type_address(get_rel_type_id(user.objectId));
+        Oid relation = relation_of(user);
+        tables = is_martlet_table(relation) ? list_append_unique_oid(tables, relation)
+                                            : add_users(tables, user, seen);
+    }
+    systable_endscan(scan);
+    table_close(catalog, AccessShareLock);
+    return tables;
+}
+
+static List *users_of(ObjectAddress object) {
+    return add_users(NIL, object, new_object_addresses());
+}
+
+// Rows contain the labels of an enum, and the fields of a row type by their positions.
+static void require_unused(Oid type) {
+    List *tables = users_of(type_address(type));
+    if (tables != NIL)
+        refuse(psprintf("this change of type %s, which table \"%s\" uses", format_type_be(type),
+                        get_rel_name(linitial_oid(tables))),
+               "Create a new type, and convert the column with ALTER TABLE ... TYPE ... USING.");
+}
+
+static bool changes_a_type(Node *statement) {
+    ListCell *cell;
+    foreach (cell, IsA(statement, AlterTableStmt) ? ((AlterTableStmt *)statement)->cmds : NIL)
+        if (lfirst_node(AlterTableCmd, cell)->subtype == AT_AlterColumnType) return true;
+    return false;
+}
+
+static void note_drop(ObjectAddress object) {
+    Oid relation = relation_of(object);
+    if (is_martlet_table(relation))
+        effects->tables = list_append_unique_oid(effects->tables, relation);
+    if (object.classId != RelationRelationId || object.objectSubId != 0) return;
+    if (IsA(effects->statement, DropOwnedStmt) && is_martlet_table(object.objectId))
+        refuse(psprintf("DROP OWNED for the owner of \"%s\"", get_rel_name(object.objectId)),
+               "Use REASSIGN OWNED, or drop it by its name.");
+}
+
+static void note_access(ObjectAccessType access, Oid class, Oid oid, int column, void *argument) {
+    if (next_access) next_access(access, class, oid, column, argument);
+    if (!effects || is_importing || access > OAT_POST_ALTER) return;
+    Node *statement = effects->statement;
+    ObjectAddress object = {class, oid, column};
+    MemoryContext outer = MemoryContextSwitchTo(effects->memory);
+    if (class == RelationRelationId && column > 0 &&
+        (access != OAT_POST_ALTER || changes_a_type(statement)))
+        require_unused(get_rel_type_id(oid));
+    if (access == OAT_DROP) note_drop(object);
+    if (access == OAT_POST_ALTER && IsA(statement, AlterEnumStmt) &&
+        ((AlterEnumStmt *)statement)->oldVal)
+        require_unused(oid);
+    if (access == OAT_POST_ALTER &&
+        (IsA(statement, RenameStmt) || IsA(statement, AlterObjectSchemaStmt)))
+        effects->tables = list_concat_unique_oid(effects->tables, users_of(object));
+    MemoryContextSwitchTo(outer);
+}
+
+// The subtypes are ADD CONSTRAINT, SET NOT NULL and VALIDATE CONSTRAINT.
+static void validate_domain(AlterDomainStmt *statement) {
+    if (!strchr("COV", statement->subtype)) return;
+    CommandCounterIncrement();
+    Oid type = typenameTypeId(NULL, makeTypeNameFromNameList(statement->typeName));
+    ListCell *cell;
+    foreach (cell, users_of(type_address(type))) {
+        if (statement->subtype == 'C' && castNode(Constraint, statement->def)->skip_validation)
+            refuse("NOT VALID", "Correct the rows first, then add the constraint.");
+        LockRelationOid(lfirst_oid(cell), ShareLock);
+        revisit_rows(lfirst_oid(cell), InvalidAttrNumber);
+    }
+}
+
+void apply_effects(const Effects *noted, Oid handled) {
+    if (IsA(noted->statement, AlterDomainStmt))
+        validate_domain((AlterDomainStmt *)noted->statement);
+    ListCell *cell;
+    foreach (cell, noted->tables) {
+        CommandCounterIncrement();
+        if (lfirst_oid(cell) != handled) share_catalog(lfirst_oid(cell));
+    }
+}
+
+void install_dependency_hook(void) {
+    next_access = object_access_hook;
+    object_access_hook = note_access;
+}
