@@ -11,7 +11,7 @@ GLUE := Sources/Postgres/CPostgres
 SANDBOX := Sources/Postgres/sandbox $(PROGRAM) $(PG_CONFIG)
 EXTENSION_BUILD := .build/postgres
 EXTENSION := $(EXTENSION_BUILD)/martlet.so
-EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(GLUE)/martlet--1.0.sql
+EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(wildcard $(GLUE)/martlet--*.sql)
 EXTENSION_HEADERS := $(wildcard $(GLUE)/include/*)
 EXTENSION_OBJECTS := \
     $(patsubst $(GLUE)/%.c,$(EXTENSION_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c)) \

@@ -28,7 +28,6 @@ struct TableTests {
         #expect(commit.list("compare") == ["key=shop/.tables/users exists=false"])
         var expected = ["op=delete_range prefix=shop/users.", "op=delete_range prefix=shop/users/"]
         expected += repeatElement("op=put key=GUARD value=HASH", count: 32)
-        expected.append("op=put key=shop/.sequences/users_id value=0")
         expected.append("op=put key=shop/.tables/users value=DESCRIPTION")
         #expect(commit.list("then") == expected)
         let guards = (0..<32).map { "shop/.guards/users/\($0 / 10)\($0 % 10)" }
@@ -104,15 +103,17 @@ struct TableTests {
 
     @Test func aSequenceTakesGrowingBlocks() throws {
         // Another server takes the numbers from 4 to 10.
-        let nodes = ScriptedTransport([1, 3, 14].map { .reply(200, #"{"value":"\#($0)"}"#) })
+        let nodes = ScriptedTransport([1, 3, 14].map { .succeeded(#"{"value":"\#($0)"},{"found":false}"#) })
         let transaction = try nodes.begin()
         var sequences = Sequences()
+        let local = SequenceDefinition(
+ schema: bytes("s"), name: bytes("k_seq"), table: [], width: 8, start: 1, increment: 1, min: 1, max: 99)
         let numbers = try (0..<7).map { _ in
-            try sequences.next(Key(utf8: "k"), in: transaction, at: Stamp())
+            try sequences.next(local, epoch: 0, in: transaction, at: Stamp())
         }
         #expect(numbers == [1, 2, 3, 11, 12, 13, 14])
-        let expected = [1, 2, 4].map { #"{"key":"k","delta":\#($0)}"# }
-        #expect(nodes.requests.map { text($0.body) } == expected)
+        let expected = [1, 2, 4].map { "op=increment key=s/.sequences/k delta=\($0)" }
+        #expect(nodes.requests.map { $0.list("then").first } == expected)
     }
 
     @Test func aScanMergesEachPageWithEarlierWrites() throws {

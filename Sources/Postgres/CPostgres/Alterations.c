@@ -115,6 +115,7 @@ static void perform(const Alteration *alteration, AlterTableCmd *action) {
     case AT_ColumnDefault:
     case AT_DropNotNull:
     case AT_AddIdentity:
+    case AT_SetIdentity:
     case AT_DropIdentity:
     case AT_DropExpression: change_columns(alteration, action); break;
     case AT_ChangeOwner:

@@ -2,11 +2,11 @@
 #include "extension.h"
 
 #include "access/sysattr.h"
-#include "catalog/dependency.h"
 #include "catalog/pg_authid.h"
 #include "commands/copy.h"
 #include "commands/copyfrom_internal.h"
 #include "parser/parse_relation.h"
+#include "rewrite/rewriteHandler.h"
 
 // COPY table TO becomes COPY (SELECT columns FROM table) TO.
 static void select_from(CopyStmt *statement, Relation relation) {
@@ -45,6 +45,18 @@ static void check_privileges(ParseState *parser, CopyStmt *statement, Relation r
     ExecCheckRTPerms(parser->p_rtable, true);
 }
 
+static bool omits_a_sequence(CopyStmt *statement, Relation relation) {
+    TupleDesc columns = RelationGetDescr(relation);
+    List *listed = CopyGetAttnums(columns, relation, statement->attlist);
+    for (int number = 1; number <= columns->natts; number++) {
+        if (list_member_int(listed, number) || TupleDescAttr(columns, number - 1)->attisdropped)
+            continue;
+        Node *value = build_column_default(relation, number);
+        if (redirect_functions(value) != value) return true;
+    }
+    return false;
+}
+
 // COPY compiles the defaults of omitted columns itself, so they have to be redirected afterwards.
 static void copy_with_sequences(const Command *command, CopyStmt *statement, Relation relation) {
     if (statement->whereClause)
@@ -77,7 +89,7 @@ bool handle_copy(const Command *command, CopyStmt *statement) {
         if (statement->is_from && strcmp(lfirst_node(DefElem, cell)->defname, "freeze") == 0)
             statement->options = foreach_delete_current(statement->options, cell);
     if (!statement->is_from) select_from(statement, relation);
-    if (statement->attlist != NIL && getOwnedSequences(RelationGetRelid(relation)) != NIL)
+    if (omits_a_sequence(statement, relation))
         copy_with_sequences(command, statement, relation);
     else
         run_locally(command, statement);

@@ -37,7 +37,6 @@ const char *catalog_of(Oid relation) {
 }
 
 void adopt_columns(Oid relation, const char *old_name, const char *new_name) {
-    exhaust_local_sequences(relation);
     change_table(relation, (MartletChange){.kind = CHANGE_COLUMNS,
                                            .catalog = catalog_of(relation),
                                            .name = old_name,
@@ -134,7 +133,6 @@ bool handle_create_table(const Command *command, CreateStmt *statement) {
 
     Oid relation = get_relname_relid(name->relname, schema);
     const char *text;
-    exhaust_local_sequences(relation);
     require(martlet_create_table(cluster, name->schemaname, name->relname, catalog_of(relation),
                                  GetCurrentCommandId(true), &text));
     store_description(relation, text);

@@ -79,7 +79,13 @@ static void note_drop(ObjectAddress object) {
     if (is_martlet_table(relation))
         effects->tables = list_append_unique_oid(effects->tables, relation);
     if (object.classId != RelationRelationId || object.objectSubId != 0) return;
-    if (IsA(effects->statement, DropOwnedStmt) && is_martlet_table(object.objectId))
+    MartletSequence *sequence = open_sequence(object.objectId, 0);
+    if (sequence) {
+        effects->dropped_sequences = lappend(effects->dropped_sequences, sequence);
+        relation = table_of_sequence(object.objectId);
+        if (OidIsValid(relation)) effects->tables = lappend_oid(effects->tables, relation);
+    }
+    if (IsA(effects->statement, DropOwnedStmt) && (sequence || is_martlet_table(object.objectId)))
         refuse(psprintf("DROP OWNED for the owner of \"%s\"", get_rel_name(object.objectId)),
                "Use REASSIGN OWNED, or drop it by its name.");
 }
@@ -121,6 +127,11 @@ void apply_effects(const Effects *noted, Oid handled) {
     if (IsA(noted->statement, AlterDomainStmt))
         validate_domain((AlterDomainStmt *)noted->statement);
     ListCell *cell;
+    foreach (cell, noted->dropped_sequences) {
+        MartletSequence *sequence = lfirst(cell);
+        // DROP SERVER and DROP EXTENSION only detach a schema.
+        if (is_martlet_server(sequence->schema)) use_sequence(sequence, SEQUENCE_DROP);
+    }
     foreach (cell, noted->tables) {
         CommandCounterIncrement();
         if (lfirst_oid(cell) != handled) share_catalog(lfirst_oid(cell));

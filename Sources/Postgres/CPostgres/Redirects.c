@@ -15,17 +15,58 @@ static Oid own_function(const char *name, const Oid *types, int count) {
                            ObjectIdGetDatum(get_namespace_oid("martlet", true)));
 }
 
+// SQL cannot call a function with these arguments.
+static const Oid private_types[] = {REGCLASSOID, INTERNALOID};
+
+static FuncExpr *private_call(Oid function, Oid sequence) {
+    Const *name = makeConst(REGCLASSOID, -1, InvalidOid, sizeof(Oid), sequence, false, true);
+    return makeFuncExpr(function, get_func_rettype(function),
+                        list_make2(name, makeNullConst(INTERNALOID, -1, 0)), InvalidOid, InvalidOid,
+                        COERCE_EXPLICIT_CALL);
+}
+
+void require_update(void) {
+    if (!OidIsValid(own_function("sequence_row", private_types, 2)))
+        ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+                errmsg("the extension martlet is older than its library"),
+                errhint("Run ALTER EXTENSION martlet UPDATE."));
+}
+
+static bool is_sequence_entry(const RangeTblEntry *entry) {
+    return entry->rtekind == RTE_RELATION && entry->relkind == RELKIND_SEQUENCE &&
+           is_martlet_sequence(entry->relid);
+}
+
+// Reads each sequence through a function. Its old entry stays for the check of privileges.
+static Query *redirect_sequence_scans(Query *query) {
+    for (int i = list_length(query->rtable) - 1; i >= 0; i--) {
+        RangeTblEntry *old = list_nth(query->rtable, i);
+        if (!is_sequence_entry(old) || query->resultRelation == i + 1) continue;
+        require_update();
+        RangeTblFunction *function = makeNode(RangeTblFunction);
+        function->funcexpr =
+            (Node *)private_call(own_function("sequence_row", private_types, 2), old->relid);
+        function->funccolcount = list_length(old->eref->colnames);
+        RangeTblEntry *entry = lfirst(list_nth_cell(query->rtable, i)) = makeNode(RangeTblEntry);
+        entry->rtekind = RTE_FUNCTION;
+        entry->functions = list_make1(function);
+        entry->eref = old->eref;
+        query->rtable = lappend(query->rtable, old);
+    }
+    return query;
+}
+
 static Oid replacement_of(Node *node) {
     static const Oid types[] = {REGCLASSOID, INT8OID, BOOLOID};
-    static const Oid identity[] = {REGCLASSOID, INTERNALOID};
     static const Oid constraint[] = {OIDOID, BOOLOID};
-    if (IsA(node, NextValueExpr)) return own_function("next_identity", identity, 2);
+    if (IsA(node, NextValueExpr)) return own_function("next_identity", private_types, 2);
     switch (IsA(node, FuncExpr) ? ((FuncExpr *)node)->funcid : InvalidOid) {
     case F_NEXTVAL: return own_function("nextval", types, 1);
     case F_CURRVAL: return own_function("currval", types, 1);
     case F_LASTVAL: return own_function("lastval", types, 0);
     case F_SETVAL_REGCLASS_INT8: return own_function("setval", types, 2);
     case F_SETVAL_REGCLASS_INT8_BOOL: return own_function("setval", types, 3);
+    case F_PG_SEQUENCE_LAST_VALUE: return own_function("pg_sequence_last_value", types, 1);
     case F_PG_GET_CONSTRAINTDEF_OID: return own_function("pg_get_constraintdef", constraint, 1);
     case F_PG_GET_CONSTRAINTDEF_OID_BOOL:
         return own_function("pg_get_constraintdef", constraint, 2);
@@ -35,14 +76,18 @@ static Oid replacement_of(Node *node) {
 
 static bool has_replacement(Node *node, void *context) {
     if (!node) return false;
-    if (IsA(node, Query)) return query_tree_walker((Query *)node, has_replacement, context, 0);
+    if (IsA(node, RangeTblEntry)) return is_sequence_entry((RangeTblEntry *)node);
+    if (IsA(node, Query))
+        return query_tree_walker((Query *)node, has_replacement, context, QTW_EXAMINE_RTES_BEFORE);
     return OidIsValid(replacement_of(node)) ||
            expression_tree_walker(node, has_replacement, context);
 }
 
 static Node *redirect(Node *node, void *context) {
     if (!node) return NULL;
-    if (IsA(node, Query)) return (Node *)query_tree_mutator((Query *)node, redirect, context, 0);
+    if (IsA(node, Query))
+        return (Node *)redirect_sequence_scans(
+            query_tree_mutator((Query *)node, redirect, context, 0));
     node = expression_tree_mutator(node, redirect, context);
     Oid function = replacement_of(node);
     if (!OidIsValid(function)) return node;
@@ -51,11 +96,7 @@ static Node *redirect(Node *node, void *context) {
         return node;
     }
     NextValueExpr *identity = (NextValueExpr *)node;
-    Const *sequence = makeConst(REGCLASSOID, -1, InvalidOid, sizeof(Oid),
-                                ObjectIdGetDatum(identity->seqid), false, true);
-    FuncExpr *call =
-        makeFuncExpr(function, INT8OID, list_make2(sequence, makeNullConst(INTERNALOID, -1, 0)),
-                     InvalidOid, InvalidOid, COERCE_EXPLICIT_CALL);
+    FuncExpr *call = private_call(function, identity->seqid);
     return coerce_to_target_type(NULL, (Node *)call, INT8OID, identity->typeId, -1,
                                  COERCION_ASSIGNMENT, COERCE_IMPLICIT_CAST, -1);
 }

@@ -4,7 +4,10 @@
 // starts a background worker, which is next in line for the table's lock.
 #include "extension.h"
 
+#include "access/genam.h"
 #include "access/xlog.h"
+#include "catalog/dependency.h"
+#include "catalog/pg_sequence.h"
 #include "executor/spi.h"
 #include "parser/parser.h"
 #include "pgstat.h"
@@ -23,42 +26,23 @@
 bool is_importing;
 
 static Oid owner_of(Oid relation) {
-    Relation open = table_open(relation, NoLock);
-    Oid owner = open->rd_rel->relowner;
-    table_close(open, NoLock);
-    return owner;
+    return GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(relation));
 }
 
-static void call_import(const char *schema, const char *name, const char *text) {
-    Oid types[] = {TEXTOID, TEXTOID, TEXTOID};
-    Datum values[] = {CStringGetTextDatum(schema), CStringGetTextDatum(name),
-                      text ? CStringGetTextDatum(text) : 0};
-    SPI_connect();
-    if (SPI_execute_with_args("SELECT martlet.import($1, $2, $3)", 3, types, values,
-                              text ? "   " : "  n", false, 0) != SPI_OK_SELECT)
-        elog(ERROR, "cannot import table \"%s\"", name);
-    SPI_finish();
-}
-
-// Creates or changes a local table, or without a description drops it. An existing table is changed
-// as its owner, because a description contains expressions.
-static void import_table(Oid schema, const char *name, const char *text) {
-    Oid relation = get_relname_relid(name, schema), user;
+// Changes only the local catalog. It does so as the owner of a relation, if there is one, because a
+// description contains expressions.
+static void run_import(Oid relation, const char *statement) {
+    Oid user, owner = owner_of(relation);
     int context;
     GetUserIdAndSecContext(&user, &context);
-    if (OidIsValid(relation)) {
-        if (!is_martlet_table(relation))
-            ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
-                    errmsg("the local relation \"%s\" has the name of a table in Martlet", name),
-                    errhint("Rename the local relation."));
-        LockRelationOid(relation, AccessExclusiveLock);
-        SetUserIdAndSecContext(owner_of(relation), context | SECURITY_RESTRICTED_OPERATION);
-    }
+    if (OidIsValid(owner)) SetUserIdAndSecContext(owner, context | SECURITY_RESTRICTED_OPERATION);
     int level = NewGUCNestLevel();
     is_importing = true;
     PG_TRY();
     {
-        call_import(get_namespace_name(schema), name, text);
+        SPI_connect();
+        if (SPI_execute(statement, false, 0) < 0) elog(ERROR, "cannot run %s", statement);
+        SPI_finish();
     }
     PG_FINALLY();
     {
@@ -66,12 +50,88 @@ static void import_table(Oid schema, const char *name, const char *text) {
     }
     PG_END_TRY();
     CommandCounterIncrement();
-    if (text) {
-        store_description(get_relname_relid(name, schema), text);
-        exhaust_local_sequences(get_relname_relid(name, schema));
-    }
     AtEOXact_GUC(false, level);
     SetUserIdAndSecContext(user, context);
+}
+
+static const char *full_name(Oid schema, const char *name) {
+    return quote_qualified_identifier(get_namespace_name(schema), name);
+}
+
+static void require_free_name(Oid relation, bool is_shared) {
+    if (OidIsValid(relation) && !is_shared)
+        ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+                errmsg("the local relation \"%s\" has the name of one in Martlet",
+                       get_rel_name(relation)),
+                errhint("Rename the local relation."));
+}
+
+// Creates or changes a local table.
+static void import_table(Oid schema, const char *name, const char *text) {
+    Oid relation = get_relname_relid(name, schema);
+    require_free_name(relation, is_martlet_table(relation));
+    if (OidIsValid(relation)) LockRelationOid(relation, AccessExclusiveLock);
+    run_import(relation, psprintf("SELECT martlet.import(%s, %s, %s)",
+                                  quote_literal_cstr(get_namespace_name(schema)),
+                                  quote_literal_cstr(name), quote_literal_cstr(text)));
+    relation = get_relname_relid(name, schema);
+    store_description(relation, text);
+    ListCell *cell;
+    foreach (cell, getOwnedSequences(relation)) exhaust_local_sequence(lfirst_oid(cell));
+}
+
+// Drops local tables or sequences together, because one may use the sequence of another.
+static void forget(List *relations) {
+    ObjectAddresses *objects = new_object_addresses();
+    ListCell *cell;
+    foreach (cell, relations) {
+        LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
+        if (get_rel_name(lfirst_oid(cell)))
+            add_exact_object_address(&(ObjectAddress){RelationRelationId, lfirst_oid(cell), 0},
+                                     objects);
+    }
+    // These deletions are no effects of the calling statement, and must not reach the cluster.
+    Effects *outer = effects;
+    effects = NULL;
+    PG_TRY();
+    {
+        performMultipleDeletions(objects, DROP_RESTRICT, 0);
+    }
+    PG_FINALLY();
+    {
+        effects = outer;
+    }
+    PG_END_TRY();
+}
+
+static List *sequences_in_schema(Oid schema) {
+    List *found = NIL;
+    Relation catalog = table_open(SequenceRelationId, AccessShareLock);
+    SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+    for (HeapTuple tuple; HeapTupleIsValid(tuple = systable_getnext(scan));) {
+        Oid oid = ((Form_pg_sequence)GETSTRUCT(tuple))->seqrelid;
+        if (get_rel_namespace(oid) == schema) found = lappend_oid(found, oid);
+    }
+    systable_endscan(scan);
+    table_close(catalog, AccessShareLock);
+    return found;
+}
+
+// A new sequence gets the owner of its table, or else that of `user`, a table that needs it.
+static void import_sequence(Oid schema, const MartletSequence *new, Oid user) {
+    Oid oid = get_relname_relid(new->name, schema), table = get_relname_relid(new->table, schema);
+    MartletSequence *old = open_sequence(oid, 0);
+    require_free_name(oid, old);
+    if (old && old->width == new->width && old->start == new->start &&
+        old->increment == new->increment && old->min == new->min && old->max == new->max)
+        return;
+    require_update();
+    run_import(old ? oid : is_martlet_table(table) ? table : user,
+               psprintf("%s SEQUENCE %s AS pg_catalog.int%ld START %ld INCREMENT %ld "
+                        "MINVALUE %ld MAXVALUE %ld RESTART",
+                        old ? "ALTER" : "CREATE", full_name(schema, new->name), new->width,
+                        new->start, new->increment, new->min, new->max));
+    exhaust_local_sequence(get_relname_relid(new->name, schema));
 }
 
 static bool describes(const char *text, Oid relation) {
@@ -104,6 +164,11 @@ void share_catalog(Oid relation) {
     adopt_columns(relation, NULL, NULL);
 }
 
+// Whether a description may refer to a name. JSON and SQL escape some characters.
+static bool mentions(const char *text, const char *name) {
+    return strstr(text, pnstrdup(name, strcspn(name, "\"'\\\n\r\t")));
+}
+
 // Refreshes one table, or all if `only` is InvalidOid.
 static void refresh(Oid schema, Oid only) {
     const MartletCluster *cluster = schema_cluster(schema);
@@ -113,6 +178,7 @@ static void refresh(Oid schema, Oid only) {
                 errmsg("schema \"%s\" is not attached", schema_name),
                 errhint("Run CALL martlet.attach(schema, url)."));
     List *missing = OidIsValid(only) ? list_make1_oid(only) : tables_in_schema(schema);
+    List *obsolete = OidIsValid(only) ? NIL : sequences_in_schema(schema);
     MartletTexts texts;
     require(martlet_list_tables(cluster, schema_name, &texts));
     MartletDescription *tables = palloc(sizeof(MartletDescription) * texts.count);
@@ -120,16 +186,34 @@ static void refresh(Oid schema, Oid only) {
         require(martlet_describe(cluster, schema_name, texts.texts[i], &tables[i]));
         missing = list_delete_oid(missing, get_relname_relid(tables[i].name, schema));
     }
+    // The default of another table may use such a sequence until that table has been imported.
     ListCell *cell;
-    foreach (cell, missing) {
-        const char *name = get_rel_name(lfirst_oid(cell));
-        if (name) import_table(schema, name, NULL);
-    }
+    foreach (cell, obsolete)
+        if (list_member_oid(missing, table_of_sequence(lfirst_oid(cell))))
+            deleteDependencyRecordsForClass(RelationRelationId, lfirst_oid(cell),
+                                            RelationRelationId, DEPENDENCY_AUTO);
+    CommandCounterIncrement();
+    forget(missing);
+    MartletSequence *sequences;
+    int count;
+    require(martlet_list_sequences(cluster, schema_name, &sequences, &count));
+    for (int i = 0; i < count && !OidIsValid(only); i++)
+        import_sequence(schema, &sequences[i], InvalidOid);
     for (int i = 0; i < texts.count; i++) {
         Oid relation = get_relname_relid(tables[i].name, schema);
-        if ((!OidIsValid(only) || relation == only) && !is_current(relation, texts.texts[i]))
-            import_table(schema, tables[i].name, texts.texts[i]);
+        if ((OidIsValid(only) && relation != only) || is_current(relation, texts.texts[i]))
+            continue;
+        for (int j = 0; j < count && OidIsValid(only); j++)
+            if (mentions(texts.texts[i], sequences[j].name))
+                import_sequence(schema, &sequences[j], only);
+        import_table(schema, tables[i].name, texts.texts[i]);
     }
+    for (int i = 0; i < count; i++)
+        obsolete = list_delete_oid(obsolete, get_relname_relid(sequences[i].name, schema));
+    foreach (cell, obsolete)
+        if (OidIsValid(table_of_sequence(lfirst_oid(cell))))
+            obsolete = foreach_delete_current(obsolete, cell);
+    forget(obsolete);
 }
 
 PG_FUNCTION_INFO_V1(martlet_refresh_schema);
@@ -139,15 +223,14 @@ Datum martlet_refresh_schema(PG_FUNCTION_ARGS) {
     PG_RETURN_VOID();
 }
 
-// Removes the local tables of a schema and leaves their data.
+// Removes the local tables and sequences of a schema and leaves their data.
 PG_FUNCTION_INFO_V1(martlet_forget_schema);
 Datum martlet_forget_schema(PG_FUNCTION_ARGS) {
     Oid schema = LookupExplicitNamespace(TextDatumGetCString(PG_GETARG_DATUM(0)), false);
     if (!pg_namespace_ownercheck(schema, GetUserId()))
         aclcheck_error(ACLCHECK_NOT_OWNER, OBJECT_SCHEMA, get_namespace_name(schema));
-    ListCell *cell;
-    foreach (cell, tables_in_schema(schema))
-        import_table(schema, get_rel_name(lfirst_oid(cell)), NULL);
+    if (schema_cluster(schema))
+        forget(list_concat(tables_in_schema(schema), sequences_in_schema(schema)));
     PG_RETURN_VOID();
 }
 

@@ -4,18 +4,16 @@
 
 #include "access/htup_details.h"
 #include "catalog/dependency.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_sequence.h"
+#include "commands/defrem.h"
 #include "commands/sequence.h"
+#include "commands/tablecmds.h"
+#include "funcapi.h"
+#include "storage/bufmgr.h"
 #include "storage/lmgr.h"
 #include "utils/hsearch.h"
 #include "utils/syscache.h"
-
-typedef struct {
-    Oid oid;
-    const MartletCluster *cluster;
-    const char *schema, *name;
-    FormData_pg_sequence parameters;
-} Sequence;
 
 // What currval returns.
 typedef struct {
@@ -27,22 +25,74 @@ static HTAB *last_values;
 // The sequence of the last nextval, if it is in Martlet.
 static Oid last_sequence;
 
-// Returns false for a local sequence. Any one of the privileges suffices.
-static bool open_sequence(Oid oid, AclMode privileges, Sequence *sequence) {
-    Oid schema = get_rel_namespace(oid);
-    sequence->cluster = schema_cluster(schema);
-    if (!sequence->cluster) return false;
-    LockRelationOid(oid, RowExclusiveLock);
-    HeapTuple tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(oid));
-    if (!HeapTupleIsValid(tuple)) return false;
-    sequence->parameters = *(Form_pg_sequence)GETSTRUCT(tuple);
-    ReleaseSysCache(tuple);
-    sequence->oid = oid;
-    sequence->schema = get_namespace_name(schema);
-    sequence->name = get_rel_name(oid);
+bool is_martlet_sequence(Oid oid) {
+    return get_rel_relkind(oid) == RELKIND_SEQUENCE && schema_cluster(get_rel_namespace(oid));
+}
+
+MartletSequence *open_sequence(Oid oid, AclMode privileges) {
+    if (!is_martlet_sequence(oid)) return NULL;
+    Relation relation = table_open(oid, RowExclusiveLock);
     if (privileges && pg_class_aclcheck(oid, GetUserId(), privileges) != ACLCHECK_OK)
-        aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_SEQUENCE, sequence->name);
-    return true;
+        aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_SEQUENCE, get_rel_name(oid));
+    HeapTuple tuple = SearchSysCache1(SEQRELID, ObjectIdGetDatum(oid));
+    if (!HeapTupleIsValid(tuple)) elog(ERROR, "cache lookup failed for sequence %u", oid);
+    Form_pg_sequence form = (Form_pg_sequence)GETSTRUCT(tuple);
+    MartletSequence *sequence = palloc(sizeof(MartletSequence));
+    *sequence = (MartletSequence){.cluster = schema_cluster(RelationGetNamespace(relation)),
+                                  .schema = get_namespace_name(RelationGetNamespace(relation)),
+                                  .name = get_rel_name(oid),
+                                  .table = "",
+                                  .width = get_typlen(form->seqtypid),
+                                  .start = form->seqstart,
+                                  .increment = form->seqincrement,
+                                  .min = form->seqmin,
+                                  .max = form->seqmax,
+                                  .value = form->seqstart};
+    ReleaseSysCache(tuple);
+    // Each change exhausts the local sequence again, which all sessions see in its page.
+    Buffer buffer = ReadBuffer(relation, 0);
+    LockBuffer(buffer, BUFFER_LOCK_SHARE);
+    sequence->epoch = BufferGetLSNAtomic(buffer) + relation->rd_node.relNode;
+    UnlockReleaseBuffer(buffer);
+    table_close(relation, NoLock);
+    return sequence;
+}
+
+void use_sequence(MartletSequence *sequence, MartletSequenceUse use) {
+    require(martlet_use_sequence(sequence, use, GetCurrentCommandId(false)));
+}
+
+Oid table_of_sequence(Oid oid) {
+    Oid table;
+    int32 column;
+    bool is_owned = sequenceIsOwned(oid, DEPENDENCY_AUTO, &table, &column) ||
+                    sequenceIsOwned(oid, DEPENDENCY_INTERNAL, &table, &column);
+    return is_owned ? table : InvalidOid;
+}
+
+void exhaust_local_sequence(Oid oid) {
+    MartletSequence *sequence = open_sequence(oid, 0);
+    // A role that refreshes a schema need not have privileges on its sequences.
+    Oid user;
+    int context;
+    GetUserIdAndSecContext(&user, &context);
+    SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID, context | SECURITY_LOCAL_USERID_CHANGE);
+    DirectFunctionCall2(setval_oid, ObjectIdGetDatum(oid),
+                        Int64GetDatum(sequence->increment > 0 ? sequence->max : sequence->min));
+    SetUserIdAndSecContext(user, context);
+}
+
+static void store_sequence(Oid oid, MartletSequence *sequence, MartletSequenceUse use) {
+    Oid table = table_of_sequence(oid);
+    if (OidIsValid(table)) sequence->table = get_rel_name(table);
+    use_sequence(sequence, use);
+    exhaust_local_sequence(oid);
+}
+
+void discard_last_values(void) {
+    hash_destroy(last_values);
+    last_values = NULL;
+    last_sequence = InvalidOid;
 }
 
 static LastValue *last_value(Oid sequence, HASHACTION action) {
@@ -54,23 +104,15 @@ static LastValue *last_value(Oid sequence, HASHACTION action) {
 }
 
 static int64 next_value(Oid oid, bool checks_privileges) {
-    Sequence sequence;
-    if (!open_sequence(oid, checks_privileges ? ACL_USAGE | ACL_UPDATE : 0, &sequence)) {
+    MartletSequence *sequence = open_sequence(oid, checks_privileges ? ACL_USAGE | ACL_UPDATE : 0);
+    if (!sequence) {
         last_sequence = InvalidOid;
         return nextval_internal(oid, checks_privileges);
     }
     PreventCommandIfReadOnly("nextval()");
-    int64_t position;
-    require(martlet_sequence_next(sequence.cluster, sequence.schema, sequence.name,
-                                  GetCurrentCommandId(false), &position));
-    Form_pg_sequence parameters = &sequence.parameters;
-    int128 value = parameters->seqstart + ((int128)position - 1) * parameters->seqincrement;
-    if (value < parameters->seqmin || value > parameters->seqmax)
-        ereport(ERROR, errcode(ERRCODE_SEQUENCE_GENERATOR_LIMIT_EXCEEDED),
-                errmsg("nextval: reached the limit of sequence \"%s\"", sequence.name),
-                errhint("Use a column of a larger type."));
+    use_sequence(sequence, SEQUENCE_NEXT);
     last_sequence = oid;
-    return last_value(oid, HASH_ENTER)->value = value;
+    return last_value(oid, HASH_ENTER)->value = sequence->value;
 }
 
 PG_FUNCTION_INFO_V1(martlet_nextval);
@@ -84,14 +126,13 @@ Datum martlet_next_identity(PG_FUNCTION_ARGS) {
 }
 
 static Datum current_value(Oid oid) {
-    Sequence sequence;
-    if (!open_sequence(oid, ACL_SELECT | ACL_USAGE, &sequence))
+    if (!open_sequence(oid, ACL_SELECT | ACL_USAGE))
         return DirectFunctionCall1(currval_oid, ObjectIdGetDatum(oid));
     LastValue *last = last_value(oid, HASH_FIND);
     if (!last)
         ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
                 errmsg("currval of sequence \"%s\" is not yet defined in this session",
-                       sequence.name));
+                       get_rel_name(oid)));
     return Int64GetDatum(last->value);
 }
 
@@ -105,35 +146,111 @@ Datum martlet_lastval(PG_FUNCTION_ARGS) {
 
 PG_FUNCTION_INFO_V1(martlet_setval);
 Datum martlet_setval(PG_FUNCTION_ARGS) {
-    Sequence sequence;
-    if (!open_sequence(PG_GETARG_OID(0), ACL_UPDATE, &sequence))
-        return PG_NARGS() == 2 ? setval_oid(fcinfo) : setval3_oid(fcinfo);
+    Oid oid = PG_GETARG_OID(0);
+    MartletSequence *sequence = open_sequence(oid, ACL_UPDATE);
+    if (!sequence) return PG_NARGS() == 2 ? setval_oid(fcinfo) : setval3_oid(fcinfo);
     PreventCommandIfReadOnly("setval()");
-    int64 value = PG_GETARG_INT64(1);
-    bool is_called = PG_NARGS() == 2 || PG_GETARG_BOOL(2);
-    Form_pg_sequence parameters = &sequence.parameters;
-    int128 distance = (int128)value - parameters->seqstart;
-    int128 count = distance / parameters->seqincrement + is_called;
-    if (value < parameters->seqmin || value > parameters->seqmax || count != (int64)count)
-        ereport(ERROR, errcode(ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE),
-                errmsg("setval: the value is out of bounds for sequence \"%s\"", sequence.name));
-    if (distance % parameters->seqincrement != 0)
-        refuse("setval between two values of a sequence",
-               "Choose the start plus a multiple of the increment.");
-    require(martlet_sequence_set(sequence.cluster, sequence.schema, sequence.name,
-                                 GetCurrentCommandId(false), count));
-    if (is_called) last_value(sequence.oid, HASH_ENTER)->value = value;
-    PG_RETURN_INT64(value);
+    sequence->value = PG_GETARG_INT64(1);
+    sequence->is_called = PG_NARGS() == 2 || PG_GETARG_BOOL(2);
+    // Two calls at once would conflict on the definition.
+    LockRelationOid(oid, ShareUpdateExclusiveLock);
+    store_sequence(oid, sequence, SEQUENCE_SET);
+    UnlockRelationOid(oid, ShareUpdateExclusiveLock);
+    if (sequence->is_called) last_value(oid, HASH_ENTER)->value = sequence->value;
+    PG_RETURN_INT64(sequence->value);
 }
 
-void exhaust_local_sequences(Oid relation) {
+PG_FUNCTION_INFO_V1(martlet_sequence_last_value);
+Datum martlet_sequence_last_value(PG_FUNCTION_ARGS) {
+    MartletSequence *sequence = open_sequence(PG_GETARG_OID(0), ACL_SELECT | ACL_USAGE);
+    if (!sequence) return pg_sequence_last_value(fcinfo);
+    use_sequence(sequence, SEQUENCE_READ);
+    if (!sequence->is_called) PG_RETURN_NULL();
+    PG_RETURN_INT64(sequence->value);
+}
+
+// The row of SELECT * FROM sequence. SQL cannot call this function. The query checks privileges.
+PG_FUNCTION_INFO_V1(martlet_sequence_row);
+Datum martlet_sequence_row(PG_FUNCTION_ARGS) {
+    MartletSequence *sequence = open_sequence(PG_GETARG_OID(0), 0);
+    TupleDesc columns;
+    if (!sequence || get_call_result_type(fcinfo, NULL, &columns) != TYPEFUNC_COMPOSITE)
+        elog(ERROR, "relation %u is no sequence in Martlet", PG_GETARG_OID(0));
+    use_sequence(sequence, SEQUENCE_READ);
+    Datum values[] = {Int64GetDatum(sequence->value), 0, BoolGetDatum(sequence->is_called)};
+    return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(columns), values, (bool[3]){0}));
+}
+
+static DefElem *find_option(List *options, const char *name) {
     ListCell *cell;
-    foreach (cell, getOwnedSequences(relation)) {
-        Sequence sequence;
-        if (!open_sequence(lfirst_oid(cell), 0, &sequence)) continue;
-        Form_pg_sequence parameters = &sequence.parameters;
-        if (parameters->seqcycle) refuse("sequences with CYCLE", "Use a larger type instead.");
-        int64 end = parameters->seqincrement > 0 ? parameters->seqmax : parameters->seqmin;
-        DirectFunctionCall2(setval_oid, ObjectIdGetDatum(sequence.oid), Int64GetDatum(end));
+    foreach (cell, options)
+        if (strcmp(lfirst_node(DefElem, cell)->defname, name) == 0) return lfirst(cell);
+    return NULL;
+}
+
+// A description has room for one sequence of each column.
+static void share_owner(Oid table) {
+    List *columns = NIL;
+    ListCell *cell;
+    if (!OidIsValid(table)) return;
+    foreach (cell, getOwnedSequences(table)) {
+        int32 column;
+        if (!sequenceIsOwned(lfirst_oid(cell), DEPENDENCY_AUTO, &table, &column))
+            sequenceIsOwned(lfirst_oid(cell), DEPENDENCY_INTERNAL, &table, &column);
+        if (list_member_int(columns, column))
+            refuse("a column that owns two sequences", "Drop one, or make it OWNED BY NONE.");
+        columns = lappend_int(columns, column);
     }
+    share_catalog(table);
+}
+
+// Stores a sequence that PostgreSQL has just created or altered.
+static void share_sequence(Oid oid, List *options, bool is_called, MartletSequenceUse use) {
+    DefElem *cycle = find_option(options, "cycle"), *restart = find_option(options, "restart");
+    if (cycle && defGetBoolean(cycle)) refuse("sequences with CYCLE", "Use a larger type instead.");
+    refuse_after_local_write();
+    MartletSequence *sequence = open_sequence(oid, 0);
+    if (restart && restart->arg) sequence->value = defGetInt64(restart);
+    sequence->is_called = is_called;
+    store_sequence(oid, sequence, use);
+}
+
+bool handle_create_sequence(const Command *command, CreateSeqStmt *statement) {
+    if (!is_created_in_martlet(statement->sequence)) return false;
+    Oid schema = RangeVarGetCreationNamespace(statement->sequence);
+    // PostgreSQL reports an existing relation, or skips it.
+    if (OidIsValid(get_relname_relid(statement->sequence->relname, schema))) return false;
+    statement->sequence->relpersistence = RELPERSISTENCE_PERMANENT;
+    run_locally(command, statement);
+    Oid oid = get_relname_relid(statement->sequence->relname, schema);
+    share_sequence(oid, statement->options, false, SEQUENCE_CREATE);
+    if (command->context != PROCESS_UTILITY_SUBCOMMAND) share_owner(table_of_sequence(oid));
+    return true;
+}
+
+bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
+    if (!is_martlet_sequence(RangeVarGetRelid(statement->sequence, NoLock, true))) return false;
+    Oid oid = RangeVarGetRelidExtended(statement->sequence, ShareRowExclusiveLock, 0,
+                                       RangeVarCallbackOwnsRelation, NULL);
+    MartletSequence *old = open_sequence(oid, 0);
+    if (!old) return false;
+    Oid old_table = table_of_sequence(oid);
+    use_sequence(old, SEQUENCE_READ_FOR_CHANGE);
+    bool restarts = find_option(statement->options, "restart");
+    // PostgreSQL compares new limits with this value, and not with that of the exhausted sequence.
+    Node *value = (Node *)makeFloat(psprintf(INT64_FORMAT, old->value));
+    if (!restarts)
+        statement->options = lcons(makeDefElem("restart", value, -1), statement->options);
+    run_locally(command, statement);
+    share_sequence(oid, statement->options, old->is_called && !restarts, SEQUENCE_CHANGE);
+    if (command->context == PROCESS_UTILITY_SUBCOMMAND) return true;
+    share_owner(old_table);
+    share_owner(table_of_sequence(oid));
+    return true;
+}
+
+void restart_sequences(Oid table) {
+    ListCell *cell;
+    foreach (cell, getOwnedSequences(table))
+        share_sequence(lfirst_oid(cell), NIL, false, SEQUENCE_CHANGE);
 }

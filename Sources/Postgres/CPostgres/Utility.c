@@ -52,7 +52,7 @@ Oid lock_martlet_table(RangeVar *name) {
     return oid;
 }
 
-static bool is_created_in_martlet(RangeVar *name) {
+bool is_created_in_martlet(RangeVar *name) {
     return name->relpersistence != RELPERSISTENCE_TEMP &&
            schema_cluster(RangeVarGetCreationNamespace(name));
 }
@@ -60,9 +60,7 @@ static bool is_created_in_martlet(RangeVar *name) {
 // A table or a sequence.
 static bool is_in_martlet(RangeVar *name) {
     Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
-    return OidIsValid(relation) &&
-           (is_martlet_table(relation) || (get_rel_relkind(relation) == RELKIND_SEQUENCE &&
-                                           schema_cluster(get_rel_namespace(relation))));
+    return is_martlet_table(relation) || is_martlet_sequence(relation);
 }
 
 static bool is_executed(Node *statement) {
@@ -104,9 +102,6 @@ static void refuse_drop(DropStmt *drop) {
         if (drop->removeType == OBJECT_SCHEMA && is_martlet_server(strVal(lfirst(cell))))
             refuse("DROP SCHEMA", "Delete its data with DROP TABLE, or keep it. Then run "
                                   "CALL martlet.detach(schema), and drop the schema.");
-        if (drop->removeType == OBJECT_SEQUENCE &&
-            is_in_martlet(makeRangeVarFromNameList(lfirst(cell))))
-            refuse("DROP SEQUENCE", "Drop the column that owns the sequence, or its default.");
     }
 }
 
@@ -117,14 +112,6 @@ static void refuse_unsupported(Node *statement) {
     case T_RefreshMatViewStmt: note_local_rows(); break;
     case T_AlterObjectSchemaStmt: refuse_move((AlterObjectSchemaStmt *)statement); break;
     case T_DropStmt: refuse_drop((DropStmt *)statement); break;
-    case T_CreateSeqStmt:
-        if (is_created_in_martlet(((CreateSeqStmt *)statement)->sequence))
-            refuse("CREATE SEQUENCE", "Use a serial or identity column.");
-        break;
-    case T_AlterSeqStmt:
-        if (is_in_martlet(((AlterSeqStmt *)statement)->sequence))
-            refuse("ALTER SEQUENCE", "Use setval to choose the next value.");
-        break;
     case T_CreateForeignTableStmt:
         if (is_martlet_server(((CreateForeignTableStmt *)statement)->servername))
             refuse("CREATE FOREIGN TABLE", "Use CREATE TABLE in an attached schema.");
@@ -168,7 +155,7 @@ static void handle_truncate(const Command *command, TruncateStmt *statement) {
     run_locally(command, statement);
     foreach (cell, statement->relations) {
         Oid relation = martlet_table_named(lfirst(cell));
-        if (statement->restart_seqs && OidIsValid(relation)) exhaust_local_sequences(relation);
+        if (statement->restart_seqs && OidIsValid(relation)) restart_sequences(relation);
     }
 }
 
@@ -186,6 +173,13 @@ static bool handle(const Command *command, Node *statement) {
     switch (nodeTag(statement)) {
     case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
+    case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
+    case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));
+    case T_DiscardStmt: {
+        DiscardMode target = ((DiscardStmt *)statement)->target;
+        if (target == DISCARD_ALL || target == DISCARD_SEQUENCES) discard_last_values();
+        return false;
+    }
     case T_RenameStmt: return handle_rename(command, (void *)copyObject(statement));
     case T_IndexStmt: return handle_create_index((void *)copyObject(statement));
     case T_ReindexStmt: return handle_reindex((void *)copyObject(statement));
@@ -216,8 +210,10 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
     is_declaring_cursor = IsA(statement, DeclareCursorStmt);
     PG_TRY();
     {
-        // A subcommand, such as the sequence of a serial column, belongs to a handled statement.
-        bool is_local = context == PROCESS_UTILITY_SUBCOMMAND || is_importing || IsBinaryUpgrade;
+        // The handler of a statement also covers its subcommands, except those for sequences.
+        bool is_covered = context == PROCESS_UTILITY_SUBCOMMAND && !IsA(statement, CreateSeqStmt) &&
+                          !IsA(statement, AlterSeqStmt);
+        bool is_local = is_covered || is_importing || IsBinaryUpgrade;
         if (!is_local) refuse_unsupported(statement);
         if (is_importing && IsA(statement, AlterTableStmt)) {
             AlterTableStmt *alter = (AlterTableStmt *)statement;

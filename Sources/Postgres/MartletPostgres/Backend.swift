@@ -63,8 +63,6 @@ final class Backend {
         let number = newNumber()
         tables[number] = (try Table(schema: schema, text: text), access)
         tableNumbers[fingerprint] = number
-        // The table may have new sequences with old names.
-        sequences.forget()
         return number
     }
 
@@ -95,6 +93,12 @@ final class Backend {
         let transaction = if let begun { begun } else { try separateTransaction(on: access) }
         current = (access, transaction)
         return transaction
+    }
+
+    /// A transaction for reading definitions, which does not tie the session to the cluster.
+    func reader(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
+        if let current, current.access == access { return current.transaction }
+        return try separateTransaction(on: access)
     }
 
     func separateTransaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {

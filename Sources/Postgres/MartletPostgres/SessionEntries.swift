@@ -78,12 +78,7 @@ func listTables(
     _ result: UnsafeMutablePointer<MartletTexts>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let access = ClusterAccess(cluster)
-        let transaction =
-            if let current = backend.current, current.access == access { current.transaction } else
-            {
-                try backend.separateTransaction(on: access)
-            }
+        let transaction = try backend.reader(on: ClusterAccess(cluster))
         result.pointee = try exported(
             try transaction.descriptions(in: Bytes(c: schema)).map(\.text))
     }
@@ -165,30 +160,53 @@ func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -
     }
 }
 
-@_cdecl("martlet_sequence_next")
-func nextInSequence(
-    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
-    _ name: UnsafePointer<CChar>,
-    _ command: UInt32, _ position: UnsafeMutablePointer<Int64>
+@_cdecl("martlet_use_sequence")
+func useSequence(
+    _ pointer: UnsafeMutablePointer<MartletSequence>, _ use: MartletSequenceUse, _ command: UInt32
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: ClusterAccess(cluster))
-        position.pointee = try backend.sequences.next(
-            Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), in: transaction,
-            at: Stamp(current: command))
+        let (given, stamp) = (pointer.pointee, Stamp(current: command))
+        let access = ClusterAccess(given.cluster)
+        let transaction =
+            try use == SEQUENCE_READ ? backend.reader(on: access) : backend.transaction(on: access)
+        let local = SequenceDefinition(
+            schema: Bytes(c: given.schema), name: Bytes(c: given.name),
+            table: Bytes(c: given.table), width: given.width, start: given.start,
+            increment: given.increment, min: given.min, max: given.max)
+        var state = (value: given.value, isCalled: given.is_called)
+        switch use {
+        case SEQUENCE_NEXT:
+            state.value = try backend.sequences.next(
+                local, epoch: given.epoch, in: transaction, at: stamp)
+        case SEQUENCE_READ, SEQUENCE_READ_FOR_CHANGE:
+            state = try backend.sequences.state(
+                of: local, epoch: given.epoch, in: transaction,
+                before: use == SEQUENCE_READ ? nil : stamp)
+        case SEQUENCE_SET: try backend.sequences.set(local, to: state, in: transaction, at: stamp)
+        case SEQUENCE_CREATE: try Sequences.create(local, as: state, in: transaction, at: stamp)
+        case SEQUENCE_CHANGE: try Sequences.define(local, as: state, in: transaction, at: stamp)
+        case SEQUENCE_DROP: try Sequences.define(local, as: nil, in: transaction, at: stamp)
+        default: throw SQLError(.internalError, "unknown use of a sequence")
+        }
+        (pointer.pointee.value, pointer.pointee.is_called) = state
     }
 }
 
-@_cdecl("martlet_sequence_set")
-func setSequence(
+@_cdecl("martlet_list_sequences")
+func listSequences(
     _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
-    _ name: UnsafePointer<CChar>,
-    _ command: UInt32, _ count: Int64
+    _ result: UnsafeMutablePointer<UnsafeMutablePointer<MartletSequence>?>,
+    _ count: UnsafeMutablePointer<Int32>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: ClusterAccess(cluster))
-        try backend.sequences.set(
-            Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), to: count,
-            in: transaction, at: Stamp(current: command))
+        let found = try backend.reader(on: ClusterAccess(cluster)).sequences(in: Bytes(c: schema))
+        count.pointee = Int32(clamping: found.count)
+        result.pointee = try exported(found) { each throws(SQLError) in
+            MartletSequence(
+                cluster: cluster, schema: schema, name: try exported(each.name),
+                table: try exported(each.table), width: each.width, start: each.start,
+                increment: each.increment, min: each.min, max: each.max, epoch: 0, value: 0,
+                is_called: false)
+        }
     }
 }

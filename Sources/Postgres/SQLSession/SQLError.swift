@@ -10,6 +10,8 @@ package struct SQLError: Error, Sendable {
         case protocolViolation = "08P01"
         case featureNotSupported = "0A000"
         case dataException = "22000"
+        case numericValueOutOfRange = "22003"
+        case sequenceLimitExceeded = "2200H"
         case invalidParameterValue = "22023"
         case notNullViolation = "23502"
         case uniqueViolation = "23505"
@@ -41,7 +43,10 @@ package struct SQLError: Error, Sendable {
     /// The table whose description has changed in the cluster, and has to be loaded again.
     package var staleTable: Table?
 
-    package init(_ state: State, _ message: String, detail: String? = nil, hint: String? = nil, showing key: Key? = nil) {
+    package init(
+        _ state: State, _ message: String, detail: String? = nil, hint: String? = nil,
+        showing key: Key? = nil
+    ) {
         shownKey = key
         self.state = state
         self.message = message

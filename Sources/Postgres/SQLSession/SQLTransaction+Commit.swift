@@ -131,11 +131,11 @@ extension SQLTransaction {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.
-        plan.writes.removeAll { $0.value == nil && changedCounters.contains($0.key) }
+        plan.writes.removeAll { $0.value == nil && changedCounters.contains($0.key) && !SequenceDefinition.isKey($0.key) }
         guard !plan.writes.contains(where: { changedCounters.contains($0.key) }) else {
             throw SQLError(
-                .featureNotSupported, "the transaction restarts a sequence that it has used",
-                hint: "Restart or create the sequence in a transaction of its own.")
+                .featureNotSupported, "the transaction changes a sequence that it has used",
+                hint: "Change the sequence in a transaction of its own.")
         }
         // Every other expectation stems from a read at the snapshot or later.
         let unconfirmed = plan.comparisons.filter {
@@ -180,7 +180,7 @@ extension SQLTransaction {
     }
 
     /// Sends a write that takes effect at most once.
-    func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError) -> Reply {
+    private func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError) -> Reply {
         var call = Call.post(path, members)
         guard call.body?.count ?? 0 <= Limits.bodyBytes else {
             throw WriteBuffer.tooLarge("writes more than \(Limits.bodyBytes >> 20) MiB")

@@ -53,6 +53,16 @@ package final class SQLTransaction {
         try buffer.append(.expect(table.descriptionKey, .value(table.text)), at: stamp)
     }
 
+    /// Requires that the key for the definition of a new table or sequence is free.
+    func reserve(_ key: Key, for name: Bytes, at stamp: Stamp) throws(SQLError) {
+        guard try newest([key], of: nil)[0] == nil else {
+            throw SQLError(
+                .duplicateTable, "relation \(quoted(name)) already exists",
+                hint: "Another server has created it. Run CALL martlet.refresh() to use it.")
+        }
+        if buffer.change(of: key) == nil { try buffer.append(.expect(key, .absent), at: stamp) }
+    }
+
     func hasDefined(_ table: Table) -> Bool {
         buffer.change(of: table.descriptionKey) != nil
     }

@@ -22,14 +22,7 @@ package struct SchemaChange {
             name: name, generation: transaction.cluster.transport.uniqueName())
         guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
         let table = try Table(schema: schema, text: description.text)
-        guard try transaction.newest([table.descriptionKey], of: nil)[0] == nil else {
-            throw SQLError(
-                .duplicateTable, "relation \(quoted(name)) already exists",
-                hint: "Another server has created it. Run CALL martlet.refresh() to use it.")
-        }
-        if transaction.buffer.change(of: table.descriptionKey) == nil {
-            try append(.expect(table.descriptionKey, .absent))
-        }
+        try transaction.reserve(table.descriptionKey, for: table.description.name, at: stamp)
         try store(table, exists: true)
         // DROP TABLE would delete these keys, although SQL has not written them.
         for prefix in [table.rowPrefix, table.indexesPrefix] {
@@ -40,7 +33,6 @@ package struct SchemaChange {
             }
             try append(.clear(prefix))
         }
-        try setCounters(of: description.columns, in: table, to: "0")
         return table
     }
 
@@ -73,12 +65,6 @@ package struct SchemaChange {
         new.dropped = new.dropped.filter { !reused.contains($0) } + removed
         let result = try publish(new, replacing: table)
         if !reused.isEmpty || rename != nil { try editMembers(of: result, reused, rename) }
-        try setCounters(
-            of: before.filter { old in !after.contains { $0.sequence == old.sequence } },
-            in: table, to: nil)
-        try setCounters(
-            of: after.filter { new in !before.contains { $0.sequence == new.sequence } },
-            in: table, to: "0")
         return result
     }
 
@@ -97,17 +83,13 @@ package struct SchemaChange {
     package func drop(_ table: Table) throws(SQLError) {
         let emptied = try empty(table)
         try store(emptied, exists: false)
-        try setCounters(of: emptied.description.columns, in: emptied, to: nil)
     }
 
     package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
         let emptied = try empty(table)
         var new = emptied.description
         new.isClearing = false
-        if restartsSequences {
-            new.generation = transaction.cluster.transport.uniqueName()
-            try setCounters(of: new.columns, in: emptied, to: "0")
-        }
+        if restartsSequences { new.generation = transaction.cluster.transport.uniqueName() }
         return new.text == emptied.text ? emptied : try publish(new, replacing: emptied)
     }
 
@@ -200,15 +182,6 @@ package struct SchemaChange {
         try confirm(result)
         for prefix in prefixes { try append(.clear(prefix)) }
         return result
-    }
-
-    private func setCounters(
-        of columns: [TableDescription.Column], in table: Table, to value: String?
-    ) throws(SQLError) {
-        for name in columns.compactMap(\.sequence) {
-            let key = Sequences.key(schema: table.schema, name: name)
-            try append(.write(key, value.map { Bytes($0.utf8) }))
-        }
     }
 
     private func editMembers(

@@ -1,11 +1,15 @@
-/// The sequences of serial and identity columns. Each is a counter of the numbers handed out.
+/// Sequences. Each is a counter of the numbers handed out.
 ///
 /// Like PostgreSQL's, they ignore transactions. Only a sequence that the transaction has created or
-/// restarted is counted in its buffer, because the commit would overwrite the stored counter.
+/// altered is counted in its buffer, because the commit would overwrite the stored counter.
 package import Base
 
 package struct Sequences: Sendable {
+    package typealias State = (value: Int64, isCalled: Bool)
+
     private struct Block {
+        var definition: SequenceDefinition
+        var epoch: UInt64
         var next: Int64
         var last: Int64
         var size: Int64
@@ -21,68 +25,147 @@ package struct Sequences: Sendable {
         let segment = Encoding.segment(name: hasSuffix ? name.dropLast(4) : name)
         // The dot keeps a sequence `a` apart from `a_seq`.
         let ending = hasSuffix ? "" : "."
-        return Key(Encoding.segment(name: schema) + "/.sequences/".utf8 + segment + ending.utf8)
+        return Key(prefix(schema).bytes + segment + ending.utf8)
+    }
+
+    static func prefix(_ schema: Bytes) -> Key {
+        Key(Encoding.segment(name: schema) + "/.sequences/".utf8)
     }
 
     /// Drops the numbers that this session has taken in advance.
     package mutating func forget() { blocks = [:] }
 
-    /// The next position in a sequence, from 1.
+    /// - Parameter epoch: changes when a session of this server sets or alters the sequence.
     package mutating func next(
-        _ key: Key, in transaction: SQLTransaction, at stamp: Stamp
+        _ local: SequenceDefinition, epoch: UInt64, in transaction: SQLTransaction, at stamp: Stamp
     ) throws(SQLError) -> Int64 {
-        if let text = transaction.buffer.change(of: key)?.value {
-            guard let count = Int64(canonical: text), count < .max else { throw Self.invalid(key) }
-            try set(key, to: count + 1, in: transaction, at: stamp)
-            return count + 1
+        let key = local.counterKey
+        if transaction.buffer.change(of: key) != nil {
+            let stored = try Stored(local, in: transaction)
+            guard let count = stored.count, count < .max else { throw Self.invalid(key) }
+            try transaction.buffer.append(.write(key, Bytes("\(count + 1)".utf8)), at: stamp)
+            return try stored.definition.value(at: count + 1)
         }
+        if blocks[key]?.epoch != epoch { blocks[key] = nil }
         if let block = blocks[key], block.next < block.last {
             blocks[key]?.next += 1
-            return block.next + 1
+            return try block.definition.value(at: block.next + 1)
         }
         let size = min((blocks[key]?.size).map { $0 * 2 } ?? 1, Limits.sqlSequenceBlock)
         transaction.changedCounters.insert(key)
         // A repetition only skips numbers, so the request needs no Idempotency-Key.
-        let call = Call.post("/v1/increment") { json in
-            json.key(key)
-            json.member("delta", Int(size))
+        let call = Call.post("/v1/txn") { json in
+            json.objects("compare", [key]) { key, json in
+                json.key(key)
+                json.member("exists", true)
+            }
+            json.objects("then", [key, local.key]) { each, json in
+                json.member("op", each == key ? "increment" : "get")
+                json.key(each)
+                if each == key { json.member("delta", Int(size)) }
+            }
         }
         let reply = try transaction.cluster.exchange([call])[0]
         if ["not_a_number", "number_overflow"].contains(Cluster.member("code", of: reply)) {
             throw Self.invalid(key)
         }
-        guard
-            let last = try Cluster.body(of: reply)["value"]?.string.flatMap(Int64.init(canonical:)),
+        let results = try Verdict(try Cluster.body(of: reply), comparisons: 1, reads: 2).results
+        guard let last = results.first?["value"]?.string.flatMap(Int64.init(canonical:)),
             last >= .min + size
-        else { throw .unexpectedResponse("an increment without a value") }
-        blocks[key] = Block(next: last - size + 1, last: last, size: size)
-        return last - size + 1
+        else { throw Self.invalid(key) }
+        let definition = try Stored(local, rows: [nil, StoredRow(result: results[1])]).definition
+        blocks[key] = Block(
+            definition: definition, epoch: epoch, next: last - size + 1, last: last, size: size)
+        return try definition.value(at: last - size + 1)
     }
 
-    /// Sets how many numbers have been handed out.
-    package mutating func set(
-        _ key: Key, to count: Int64, in transaction: SQLTransaction, at stamp: Stamp
-    ) throws(SQLError) {
-        blocks[key] = nil
-        let text = Bytes("\(count)".utf8)
-        guard transaction.buffer.change(of: key) == nil else {
-            return try transaction.buffer.append(.write(key, text), at: stamp)
-        }
-        transaction.changedCounters.insert(key)
-        // A late copy without an Idempotency-Key could set the counter back.
-        let reply = try transaction.sendOnce("/v1/txn") { json in
-            json.objects("then", [key]) { key, json in
-                json.member("op", "put")
-                json.key(key)
-                json.member("value", text)
+    /// The last value that a session has taken, perhaps in advance.
+    /// - Parameter change: makes the commit depend on this state, for an `ALTER SEQUENCE`.
+    package func state(
+        of local: SequenceDefinition, epoch: UInt64, in transaction: SQLTransaction,
+        before change: Stamp?
+    ) throws(SQLError) -> State {
+        let stored = try Stored(local, in: transaction)
+        guard var count = stored.count else { throw Self.invalid(local.counterKey) }
+        if let change {
+            guard stored.definition.parameters == local.parameters else {
+                throw SQLError(
+                    .objectNotInPrerequisiteState,
+                    "another server has changed sequence \(quoted(local.name))",
+                    hint: "Run CALL martlet.refresh(), then repeat the statement.")
+            }
+            if let version = stored.rows[0]?.version {
+                try transaction.buffer.append(
+                    .expect(local.counterKey, .version(version)), at: change)
             }
         }
-        _ = try Verdict(try Cluster.body(of: reply), comparisons: 0, reads: 0)
+        if let own = blocks[local.counterKey], own.epoch == epoch, own.last == count,
+            own.definition.text == stored.definition.text
+        {
+            count = own.next
+        }
+        return stored.definition.state(at: count)
+    }
+
+    /// `setval`, which takes effect at once.
+    package mutating func set(
+        _ local: SequenceDefinition, to state: State, in transaction: SQLTransaction,
+        at stamp: Stamp
+    ) throws(SQLError) {
+        blocks[local.counterKey] = nil
+        let stored = try Stored(local, in: transaction)
+        guard transaction.buffer.change(of: local.counterKey) == nil else {
+            return try Self.define(stored.definition, as: state, in: transaction, at: stamp)
+        }
+        transaction.changedCounters.formUnion([local.counterKey, local.key])
+        let own = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
+        let unchanged = stored.rows[1].map { Expectation.value($0.value) } ?? .absent
+        try own.buffer.append(.expect(local.key, unchanged), at: stamp)
+        try Self.define(stored.definition, as: state, in: own, at: stamp)
+        try own.commit()
+    }
+
+    package static func create(
+        _ new: SequenceDefinition, as state: State, in transaction: SQLTransaction, at stamp: Stamp
+    ) throws(SQLError) {
+        try transaction.reserve(new.key, for: new.name, at: stamp)
+        try define(new, as: state, in: transaction, at: stamp)
+    }
+
+    /// Stores a sequence with the transaction, or without a state deletes it.
+    package static func define(
+        _ definition: SequenceDefinition, as state: State?, in transaction: SQLTransaction,
+        at stamp: Stamp
+    ) throws(SQLError) {
+        var moved = definition
+        var count: Bytes?
+        if let state { count = Bytes("\(try moved.move(to: state))".utf8) }
+        try transaction.buffer.append(.write(moved.counterKey, count), at: stamp)
+        try transaction.buffer.append(.write(moved.key, count == nil ? nil : moved.text), at: stamp)
     }
 
     private static func invalid(_ key: Key) -> SQLError {
         SQLError(
-            .dataException, "the counter with key \(quoted(key.bytes)) cannot be incremented",
-            hint: "Set the sequence with setval.")
+            .dataException, "the counter with key \(quoted(key.bytes)) is missing or invalid",
+            hint: "Run CALL martlet.refresh() if another server has dropped the sequence. "
+                + "Otherwise set it with setval.")
+    }
+}
+
+/// The newest counter and definition of a sequence.
+private struct Stored {
+    let rows: [StoredRow?]
+    var definition: SequenceDefinition
+
+    var count: Int64? { rows[0].flatMap { Int64(canonical: $0.value) } }
+
+    init(_ local: SequenceDefinition, in transaction: SQLTransaction) throws(SQLError) {
+        try self.init(local, rows: try transaction.newest([local.counterKey, local.key], of: nil))
+    }
+
+    init(_ local: SequenceDefinition, rows: [StoredRow?]) throws(SQLError) {
+        (self.rows, definition) = (rows, local)
+        guard let row = rows[1] else { return }
+        definition = try SequenceDefinition(schema: local.schema, stored: row)
     }
 }

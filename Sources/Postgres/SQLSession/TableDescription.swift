@@ -9,8 +9,6 @@ package struct TableDescription: Sendable {
         package let name: Bytes
         package let encoding: Encoding
         package let isNotNull: Bool
-        /// The name of the sequence of a serial or identity column.
-        let sequence: Bytes?
         /// The type under which a node compares and groups the values as PostgreSQL does.
         package private(set) var comparableType: Bytes?
         fileprivate let json: JSON
@@ -23,7 +21,6 @@ package struct TableDescription: Sendable {
             self.encoding = encoding
             self.json = json
             isNotNull = object["not_null"]?.bool == true
-            sequence = object["sequence"]?.object?["name"]?.string
             let type = object["type"]?.string
             switch encoding {
             case .integer, .boolean, .date, .timestamp, .text, .padded, .bytes:

@@ -147,6 +147,26 @@ typedef struct {
     MartletConstraint constraint;
 } MartletChange;
 
+// See SequenceDefinition and Sequences. The last two members are the state that is read or written.
+typedef struct {
+    const MartletCluster *cluster;
+    const char *schema, *name, *table;
+    int64_t width, start, increment, min, max;
+    uint64_t epoch;
+    int64_t value;
+    bool is_called;
+} MartletSequence;
+
+typedef enum {
+    SEQUENCE_NEXT,
+    SEQUENCE_READ,
+    SEQUENCE_SET,
+    SEQUENCE_CREATE,
+    SEQUENCE_READ_FOR_CHANGE,
+    SEQUENCE_CHANGE,
+    SEQUENCE_DROP,
+} MartletSequenceUse;
+
 #define NO_HANDLE (-1)
 
 // What Swift asks of PostgreSQL.
@@ -181,11 +201,10 @@ bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t c
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
 
-// Sequences count positions from 1.
-bool martlet_sequence_next(const MartletCluster *cluster, const char *schema, const char *name,
-                           uint32_t command, int64_t *position);
-bool martlet_sequence_set(const MartletCluster *cluster, const char *schema, const char *name,
-                          uint32_t command, int64_t count);
+// Sequences.
+bool martlet_use_sequence(MartletSequence *sequence, MartletSequenceUse use, uint32_t command);
+bool martlet_list_sequences(const MartletCluster *cluster, const char *schema,
+                            MartletSequence *NULLABLE *NONNULL sequences, int *count);
 
 // Scans. At the end, a row has no cells. A handle names a row within its statement.
 bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOptions *options,

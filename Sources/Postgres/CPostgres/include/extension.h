@@ -151,11 +151,12 @@ void copy_key_constraints(Oid relation);
 // Drops the copies on which the actions of an ALTER TABLE would fail. The caller copies them again.
 void drop_obstructing_keys(Oid relation, List *actions);
 
-// Queries.c, Redirects.c and Sequences.c
+// Queries.c and Redirects.c
 void install_query_hooks(void);
+// Raises an error if the SQL objects of the extension are older than its library.
+void require_update(void);
 // Makes an expression or a query use the sequences and constraints in Martlet.
 Node *redirect_functions(Node *node);
-void exhaust_local_sequences(Oid relation);
 
 // Utility.c
 typedef struct {
@@ -174,6 +175,7 @@ void install_utility_hook(void);
 bool is_inside_utility_hook(void);
 // Lets PostgreSQL run a statement in place of the command's.
 void run_locally(const Command *command, void *statement);
+bool is_created_in_martlet(RangeVar *name);
 // Locks a table that the user owns and that is not in use. InvalidOid unless it is in Martlet.
 Oid lock_martlet_table(RangeVar *name);
 
@@ -196,12 +198,24 @@ bool handle_reindex(ReindexStmt *statement);
 bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
 
+// Sequences.c
+bool is_martlet_sequence(Oid oid);
+// NULL for a local sequence. Any one of the privileges suffices.
+MartletSequence *open_sequence(Oid oid, AclMode privileges);
+void use_sequence(MartletSequence *sequence, MartletSequenceUse use);
+Oid table_of_sequence(Oid oid);
+void exhaust_local_sequence(Oid oid);
+void restart_sequences(Oid table);
+void discard_last_values(void);
+bool handle_create_sequence(const Command *command, CreateSeqStmt *statement);
+bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement);
+
 // Dependencies.c
 // What a statement that PostgreSQL runs has changed beside its own object.
 typedef struct {
     Node *statement;
     MemoryContext memory;
-    List *tables;
+    List *tables, *dropped_sequences;
 } Effects;
 
 // The effects of the running utility statement, or NULL.

@@ -1,0 +1,51 @@
+-- The update to version 1.1. A new installation runs it after the script of version 1.0.
+\echo Use "ALTER EXTENSION martlet UPDATE" to load this file. \quit
+
+-- The planner calls these in place of reading a local sequence.
+CREATE FUNCTION martlet.pg_sequence_last_value(regclass) RETURNS bigint
+    LANGUAGE c STRICT AS 'MODULE_PATHNAME', 'martlet_sequence_last_value';
+CREATE FUNCTION martlet.sequence_row(regclass, internal,
+    OUT last_value bigint, OUT log_cnt bigint, OUT is_called boolean)
+    LANGUAGE c AS 'MODULE_PATHNAME', 'martlet_sequence_row';
+
+-- Makes an existing column what its description says. `old` describes it as it is.
+CREATE OR REPLACE FUNCTION martlet.import_column(schema text, target text, old jsonb, new jsonb)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    head text := format('ALTER TABLE %s ALTER %I ', target, new->>'name');
+    counter jsonb := new->'sequence';
+    sequence text := quote_ident(schema) || '.' || quote_ident(counter->>'name');
+    options text := format('START %s INCREMENT %s MINVALUE %s MAXVALUE %s',
+        (counter->>'start')::bigint, (counter->>'increment')::bigint,
+        (counter->>'min')::bigint, (counter->>'max')::bigint);
+    -- An identity cannot be kept while its sequence or NOT NULL changes.
+    has_new_sequence boolean := (old->'sequence', old->'identity')
+        IS DISTINCT FROM (counter, new->'identity');
+BEGIN
+    IF old ? 'generated' AND NOT new ? 'generated' THEN EXECUTE head || 'DROP EXPRESSION'; END IF;
+    IF old ? 'default' THEN EXECUTE head || 'DROP DEFAULT'; END IF;
+    IF has_new_sequence AND old ? 'identity' THEN
+        EXECUTE head || 'DROP IDENTITY';
+    ELSIF has_new_sequence AND old ? 'sequence' THEN
+        EXECUTE format('ALTER SEQUENCE %I.%I OWNED BY NONE', schema, old->'sequence'->>'name');
+    END IF;
+    IF (old->'sql_type', old->'collation') IS DISTINCT FROM (new->'sql_type', new->'collation') THEN
+        EXECUTE head || 'TYPE ' || martlet.fragment(new->>'sql_type', true)
+            || coalesce('COLLATE ' || (new->'collation'->>0)::regnamespace::text || '.'
+                || quote_ident(new->'collation'->>1), '');
+    END IF;
+    EXECUTE head || CASE WHEN (new->'not_null')::boolean THEN 'SET' ELSE 'DROP' END || ' NOT NULL';
+    IF has_new_sequence AND new ? 'identity' THEN
+        IF to_regclass(sequence) IS NOT NULL THEN EXECUTE 'DROP SEQUENCE ' || sequence; END IF;
+        EXECUTE head || format('ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)',
+            CASE WHEN new->>'identity' = 'always' THEN 'ALWAYS' ELSE 'BY DEFAULT' END,
+            sequence, options);
+    ELSIF has_new_sequence AND new ? 'sequence' THEN
+        EXECUTE format('%s SEQUENCE %s %s RESTART OWNED BY %s.%I',
+            CASE WHEN to_regclass(sequence) IS NULL THEN 'CREATE' ELSE 'ALTER' END,
+            sequence, options, target, new->>'name');
+    END IF;
+    IF new ? 'default' THEN
+        EXECUTE head || 'SET DEFAULT ' || martlet.fragment(new->>'default');
+    END IF;
+END $$;

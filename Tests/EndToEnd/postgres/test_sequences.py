@@ -1,0 +1,71 @@
+"""Sequences that several sessions and servers share."""
+
+import os
+
+from harness import until
+from sessions import request
+
+NEXT, REFRESH = "SELECT nextval('s')", "CALL martlet.refresh(current_schema)"
+INSERT = "INSERT INTO t DEFAULT VALUES RETURNING id"
+
+
+def test_server_with_an_old_catalog_repeats_no_number(sql, other):
+    sql.run("CREATE SEQUENCE s")
+    assert other.error("CREATE SEQUENCE s").state == "42P07"
+    other.run(REFRESH)
+    sql.run("BEGIN; ALTER SEQUENCE s INCREMENT 10")
+    assert other.value(NEXT) == "1"
+    assert sql.error("COMMIT").state == "40001"
+    sql.run("ALTER SEQUENCE s INCREMENT 10")
+    assert [each.value(NEXT) for each in (sql, other, other)] == ["11", "21", "31"]
+    assert other.error("ALTER SEQUENCE s MAXVALUE 99").state == "55000"
+    sql.run("DROP SEQUENCE s")
+    assert "refresh" in other.error(NEXT).hint
+    assert other.error(f"{REFRESH}; {NEXT}").state == "42P01"
+
+
+def test_reloaded_table_brings_its_sequence(sql, other):
+    sql.run("CREATE TABLE t (id int)")
+    other.run(REFRESH)
+    for change in [
+        "CREATE SEQUENCE s; ALTER TABLE t ALTER id SET DEFAULT nextval('s')",
+        "ALTER SEQUENCE s OWNED BY t.id",
+        "ALTER SEQUENCE s OWNED BY NONE",
+    ]:
+        sql.run(change)
+        until(lambda: other.outcome("TABLE t") != "40001")
+        other.run(INSERT)
+    assert sql.value("SELECT count(DISTINCT id) FROM t") == "3"
+
+
+def test_sequence_of_one_table_serves_another(sql, other):
+    sql.run("CREATE TABLE u (id serial); CREATE TABLE t (id int DEFAULT nextval('u_id_seq'))")
+    assert other.value(f"{REFRESH}; {INSERT}") == "1"
+    sql.run("DROP TABLE u CASCADE")
+    assert other.value(f"{REFRESH}; {INSERT}") is None
+    assert other.error("TABLE u_id_seq").state == "42P01"
+
+
+def test_setval_reaches_a_session_with_numbers_in_advance(sql, peer):
+    sql.run("CREATE SEQUENCE s")
+    peer.run(f"{NEXT}; {NEXT}")
+    sql.run("SELECT setval('s', 50)")
+    assert peer.value(NEXT) == "51"
+
+
+def test_counters_outlive_a_server(sql, schema):
+    sql.run("CREATE TABLE t (id serial); CREATE SEQUENCE s")
+    # The first release stored only the counter.
+    assert request("DELETE", f"/v1/kv/{schema}/.sequences/t_id/.definition").status < 300
+    assert [sql.value(INSERT), sql.value(NEXT)] == ["1", "1"]
+    sql.run(f"CALL martlet.detach('{schema}')")
+    sql.attach(schema, os.environ["MARTLET_URL"])
+    assert [sql.value(INSERT), sql.value(NEXT)] == ["2", "2"]
+    sql.run(f"DROP SERVER {schema} CASCADE; DROP SEQUENCE s")
+    sql.attach(schema, os.environ["MARTLET_URL"])
+    assert [sql.value(INSERT), sql.value(NEXT)] == ["3", "3"]
+
+
+def test_reading_a_sequence_needs_the_privilege(sql, schema):
+    sql.run(f"CREATE SEQUENCE s; CREATE ROLE {schema}; GRANT USAGE ON SCHEMA {schema} TO {schema}")
+    assert sql.error(f"SET ROLE {schema}; TABLE s").state == "42501"
