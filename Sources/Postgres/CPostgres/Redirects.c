@@ -3,10 +3,15 @@
 #include "extension.h"
 
 #include "access/htup_details.h"
+#include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
+#include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
 #include "utils/fmgroids.h"
 #include "utils/syscache.h"
+
+static needs_fmgr_hook_type next_needs_hook;
+static const char *const sequence_functions[] = {"nextval", "currval", "lastval", "setval"};
 
 // InvalidOid while the extension is being created or dropped.
 static Oid own_function(const char *name, const Oid *types, int count) {
@@ -74,13 +79,25 @@ static Oid replacement_of(Node *node) {
     }
 }
 
+// The planner would add the default arguments of a call only after the redirection.
+static Node *with_default_arguments(Node *node) {
+    FuncExpr *call = (FuncExpr *)node;
+    if (!IsA(node, FuncExpr) || call->funcid < FirstNormalObjectId ||
+        get_func_nargs(call->funcid) <= list_length(call->args))
+        return node;
+    call = copyObject(call);
+    call->args = expand_function_arguments(call->args, false, call->funcresulttype,
+                                           SearchSysCacheCopy1(PROCOID, call->funcid));
+    return (Node *)call;
+}
+
 static bool has_replacement(Node *node, void *context) {
     if (!node) return false;
     if (IsA(node, RangeTblEntry)) return is_sequence_entry((RangeTblEntry *)node);
     if (IsA(node, Query))
         return query_tree_walker((Query *)node, has_replacement, context, QTW_EXAMINE_RTES_BEFORE);
     return OidIsValid(replacement_of(node)) ||
-           expression_tree_walker(node, has_replacement, context);
+           expression_tree_walker(with_default_arguments(node), has_replacement, context);
 }
 
 static Node *redirect(Node *node, void *context) {
@@ -88,7 +105,7 @@ static Node *redirect(Node *node, void *context) {
     if (IsA(node, Query))
         return (Node *)redirect_sequence_scans(
             query_tree_mutator((Query *)node, redirect, context, 0));
-    node = expression_tree_mutator(node, redirect, context);
+    node = expression_tree_mutator(with_default_arguments(node), redirect, context);
     Oid function = replacement_of(node);
     if (!OidIsValid(function)) return node;
     if (IsA(node, FuncExpr)) {
@@ -103,4 +120,41 @@ static Node *redirect(Node *node, void *context) {
 
 Node *redirect_functions(Node *node) {
     return has_replacement(node, NULL) ? redirect(node, NULL) : node;
+}
+
+bool redirect_raw_calls(Node *node, void *context) {
+    if (!node) return false;
+    for (size_t i = 0; IsA(node, FuncCall) && i < lengthof(sequence_functions); i++) {
+        FuncCall *call = (FuncCall *)node;
+        if (strcmp(strVal(llast(call->funcname)), sequence_functions[i]) != 0) continue;
+        FuncCandidateList found = FuncnameGetCandidates(call->funcname, list_length(call->args),
+                                                        NIL, false, false, false, true);
+        if (found && !found->next &&
+            OidIsValid(replacement_of((Node *)&(FuncExpr){{T_FuncExpr}, .funcid = found->oid})))
+            call->funcname = list_make2(makeString("martlet"), llast(call->funcname));
+    }
+    return raw_expression_tree_walker(node, redirect_raw_calls, context);
+}
+
+// The planner inlines a SQL function after the redirection, unless this hook claims it. A function
+// that is claimed without need is only slower.
+static bool prevents_inlining(Oid function) {
+    if (next_needs_hook && next_needs_hook(function)) return true;
+    if (function < FirstNormalObjectId ||
+        GetSysCacheOid1(PROCOID, Anum_pg_proc_prolang, function) != SQLlanguageId)
+        return false;
+    HeapTuple tuple = SearchSysCacheCopy1(PROCOID, function);
+    bool is_null;
+    Datum body = SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosqlbody, &is_null);
+    if (!is_null) return has_replacement(stringToNode(TextDatumGetCString(body)), NULL);
+    const char *source =
+        TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &is_null));
+    for (size_t i = 0; i < lengthof(sequence_functions); i++)
+        if (strcasestr(source, sequence_functions[i])) return true;
+    return strcasestr(source, "last_value") || strcasestr(source, "pg_get_constraintdef");
+}
+
+void install_inlining_hook(void) {
+    next_needs_hook = needs_fmgr_hook;
+    needs_fmgr_hook = prevents_inlining;
 }

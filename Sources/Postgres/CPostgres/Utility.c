@@ -168,6 +168,18 @@ static bool handle_comment(const Command *command, CommentStmt *statement) {
     return true;
 }
 
+// The arguments of CALL and EXECUTE are evaluated without the planner.
+static bool handle_arguments(const Command *command, Node *statement) {
+    if (IsA(statement, CallStmt)) {
+        FuncExpr *call = ((CallStmt *)statement)->funcexpr;
+        call->args = (List *)redirect_functions((Node *)call->args);
+    } else {
+        redirect_raw_calls((Node *)((ExecuteStmt *)statement)->params, NULL);
+    }
+    run_locally(command, statement);
+    return true;
+}
+
 // The handlers change a copy, because a prepared statement keeps its tree.
 static bool handle(const Command *command, Node *statement) {
     switch (nodeTag(statement)) {
@@ -175,6 +187,8 @@ static bool handle(const Command *command, Node *statement) {
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
     case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
     case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));
+    case T_CallStmt:
+    case T_ExecuteStmt: return handle_arguments(command, copyObject(statement));
     case T_DiscardStmt: {
         DiscardMode target = ((DiscardStmt *)statement)->target;
         if (target == DISCARD_ALL || target == DISCARD_SEQUENCES) discard_last_values();

@@ -157,6 +157,9 @@ void install_query_hooks(void);
 void require_update(void);
 // Makes an expression or a query use the sequences and constraints in Martlet.
 Node *redirect_functions(Node *node);
+// The same in place, for expressions that have not been analyzed.
+bool redirect_raw_calls(Node *node, void *context);
+void install_inlining_hook(void);
 
 // Utility.c
 typedef struct {

@@ -75,3 +75,15 @@ SELECT nextval('s');
 DISCARD SEQUENCES;
 SELECT currval('s');
 UPDATE s SET last_value = 1;
+-- Calls that the planner inlines, adds or never sees.
+CREATE FUNCTION set_id(bigint) RETURNS bigint LANGUAGE sql AS $$ SELECT SETVAL('s', $1) $$;
+CREATE FUNCTION new_id() RETURNS bigint RETURN nextval('s');
+CREATE FUNCTION last_ids() RETURNS SETOF bigint STABLE LANGUAGE sql AS $$ SELECT currval('s') $$;
+CREATE FUNCTION echo(id bigint DEFAULT nextval('s')) RETURNS bigint RETURN id;
+CREATE PROCEDURE show(INOUT id bigint) LANGUAGE plpgsql AS 'BEGIN COMMIT; END';
+PREPARE show(bigint) AS SELECT $1;
+SELECT set_id(1), new_id(), nextval('s'), echo();
+SELECT * FROM last_ids();
+CALL show(nextval('s'));
+EXECUTE show(nextval('s') + currval('s'));
+DO $$ DECLARE id bigint := 1; BEGIN CALL show(id); CALL show(id); END $$;
