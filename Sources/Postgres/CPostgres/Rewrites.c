@@ -1,7 +1,10 @@
 // The statements that visit all rows of a table in order to validate or write them.
 #include "extension.h"
 
+#include "commands/createas.h"
+#include "commands/prepare.h"
 #include "rewrite/rewriteHandler.h"
+#include "utils/snapmgr.h"
 
 static void check_domains(TupleTableSlot *slot, void **caches, MemoryContext memory) {
     for (int i = 0; i < slot->tts_tupleDescriptor->natts; i++) {
@@ -47,4 +50,91 @@ void revisit_rows(Oid oid, AttrNumber new_column) {
     MemoryContextSwitchTo(outer);
     ExecDropSingleTupleTableSlot(slot);
     close_target(target, estate);
+}
+
+// Inserts the rows that it receives.
+typedef struct {
+    DestReceiver receiver;
+    EState *estate;
+    ResultRelInfo *target;
+    uint64 count;
+} Loader;
+
+static bool load_row(TupleTableSlot *slot, DestReceiver *receiver) {
+    Loader *loader = (Loader *)receiver;
+    ResetPerTupleExprContext(loader->estate);
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(loader->estate));
+    check_row(loader->target, slot, loader->estate);
+    write_row(loader->target, slot, NO_HANDLE);
+    MemoryContextSwitchTo(outer);
+    loader->count++;
+    return true;
+}
+
+static Loader open_loader(Oid table) {
+    Loader loader = {.receiver = *None_Receiver, .estate = CreateExecutorState()};
+    loader.receiver.receiveSlot = load_row;
+    loader.target = open_target(table, loader.estate);
+    return loader;
+}
+
+static List *columns_for(TupleDesc result, List *names) {
+    if (!result)
+        ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),
+                errmsg("prepared statement is not a SELECT"));
+    if (list_length(names) > result->natts)
+        ereport(ERROR, errcode(ERRCODE_SYNTAX_ERROR),
+                errmsg("too many column names were specified"));
+    List *columns = NIL;
+    for (int i = 0; i < result->natts; i++) {
+        Form_pg_attribute each = TupleDescAttr(result, i);
+        char *name = i < list_length(names) ? strVal(list_nth(names, i)) : NameStr(each->attname);
+        columns = lappend(columns,
+                          makeColumnDef(name, each->atttypid, each->atttypmod, each->attcollation));
+    }
+    return columns;
+}
+
+static void run_query(const Command *command, Query *query, DestReceiver *receiver) {
+    if (query->utilityStmt) {
+        ParseState *parser = make_parsestate(NULL);
+        ExecuteStmt *execute = castNode(ExecuteStmt, query->utilityStmt);
+        parser->p_sourcetext = command->text;
+        redirect_raw_calls((Node *)execute->params, NULL);
+        ExecuteQuery(parser, execute, NULL, command->parameters, receiver, NULL);
+        return;
+    }
+    PlannedStmt *plan =
+        pg_plan_query(linitial(QueryRewrite(query)), command->text, 0, command->parameters);
+    QueryDesc *run = CreateQueryDesc(plan, command->text, GetActiveSnapshot(), InvalidSnapshot,
+                                     receiver, command->parameters, command->environment, 0);
+    ExecutorStart(run, 0);
+    ExecutorRun(run, ForwardScanDirection, 0, true);
+    ExecutorFinish(run);
+    ExecutorEnd(run);
+    FreeQueryDesc(run);
+}
+
+bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement) {
+    IntoClause *into = statement->into;
+    if (statement->objtype != OBJECT_TABLE || !is_created_in_martlet(into->rel)) return false;
+    if (CreateTableAsRelExists(statement)) return true;
+    Query *query = castNode(Query, statement->query);
+    CreateStmt *create = makeNode(CreateStmt);
+    create->relation = into->rel;
+    create->oncommit = into->onCommit;
+    if (query->utilityStmt) FetchPreparedStatement(((ExecuteStmt *)query->utilityStmt)->name, true);
+    create->tableElts = columns_for(query->utilityStmt ? UtilityTupleDescriptor(query->utilityStmt)
+                                                       : ExecCleanTypeFromTL(query->targetList),
+                                    into->colNames);
+    if (!handle_create_table(command, create)) return false;
+    if (into->skipData) return true;
+    PushCopiedSnapshot(GetActiveSnapshot());
+    UpdateActiveSnapshotCommandId();
+    Loader loader = open_loader(RangeVarGetRelid(into->rel, NoLock, false));
+    run_query(command, query, &loader.receiver);
+    close_target(loader.target, loader.estate);
+    PopActiveSnapshot();
+    if (command->completion) SetQueryCompletion(command->completion, CMDTAG_SELECT, loader.count);
+    return true;
 }

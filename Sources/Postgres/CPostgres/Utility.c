@@ -75,13 +75,15 @@ static bool is_executed(Node *statement) {
 
 // These statements fill a local table that is not among the result relations of their plan.
 static void check_table_from_query(Node *statement) {
-    bool writes = is_executed(statement);
-    if (IsA(statement, ExplainStmt)) statement = ((ExplainStmt *)statement)->query;
+    bool writes = is_executed(statement), is_explained = IsA(statement, ExplainStmt);
+    if (is_explained) statement = ((ExplainStmt *)statement)->query;
     if (IsA(statement, Query)) statement = ((Query *)statement)->utilityStmt;
     if (!statement || !IsA(statement, CreateTableAsStmt)) return;
     CreateTableAsStmt *create = (CreateTableAsStmt *)statement;
-    if (create->objtype == OBJECT_TABLE && is_created_in_martlet(create->into->rel))
-        refuse("CREATE TABLE AS and SELECT INTO", "Use CREATE TABLE, then INSERT ... SELECT.");
+    if (create->objtype == OBJECT_TABLE && is_created_in_martlet(create->into->rel)) {
+        if (is_explained) refuse("EXPLAIN CREATE TABLE AS", "Explain its query alone.");
+        return;
+    }
     if (writes && !create->into->skipData &&
         create->into->rel->relpersistence != RELPERSISTENCE_TEMP &&
         !isAnyTempNamespace(RangeVarGetCreationNamespace(create->into->rel)))
@@ -184,6 +186,7 @@ static bool handle_arguments(const Command *command, Node *statement) {
 static bool handle(const Command *command, Node *statement) {
     switch (nodeTag(statement)) {
     case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
+    case T_CreateTableAsStmt: return handle_create_table_as(command, (void *)copyObject(statement));
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
     case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
     case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));

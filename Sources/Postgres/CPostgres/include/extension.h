@@ -182,13 +182,14 @@ bool is_created_in_martlet(RangeVar *name);
 // Locks a table that the user owns and that is not in use. InvalidOid unless it is in Martlet.
 Oid lock_martlet_table(RangeVar *name);
 
-// Definitions.c, Alterations.c, Indexes.c and Copy.c. A `handle` function returns false for a
-// statement that does not concern Martlet.
+// Definitions.c, Alterations.c, Rewrites.c, Indexes.c and Copy.c. A `handle` function returns false
+// for a statement that does not concern Martlet.
 void change_table(Oid relation, MartletChange change);
 const char *catalog_of(Oid relation);
 void adopt_columns(Oid relation, const char *old_name, const char *new_name);
 List *take_column_constraints(ColumnDef *column);
 bool handle_create_table(const Command *command, CreateStmt *statement);
+bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement);
 bool handle_drop_table(const Command *command, DropStmt *statement);
 void truncate_tables(List *relations, DropBehavior behavior, bool restarts_sequences);
 bool handle_alter_table(const Command *command, AlterTableStmt *statement);
