@@ -61,6 +61,7 @@ install-postgres: ## install the extension into PostgreSQL's folders
 	@test -e $(EXTENSION) || $(MAKE) postgres
 	install -D -s -m 0644 $(EXTENSION) "$(DESTDIR)$$($(PG_CONFIG) --pkglibdir)/martlet.so"
 	$(INSTALL) -t "$(DESTDIR)$$($(PG_CONFIG) --sharedir)/extension" $(EXTENSION_SCRIPTS)
+	install -D -t "$(DESTDIR)$(PREFIX)/bin" Sources/Postgres/martlet-dump-sql
 
 EXTENSION_ROOT := $(EXTENSION_BUILD)/deb
 EXTENSION_DEB = $(subst martlet_,postgresql-$(POSTGRES_VERSION)-martlet_,$(DEB))
@@ -68,7 +69,7 @@ EXTENSION_DEB = $(subst martlet_,postgresql-$(POSTGRES_VERSION)-martlet_,$(DEB))
 deb-postgres: ## make a Debian package of the extension
 	@make/packages dpkg-dev
 	rm -rf $(EXTENSION_ROOT)
-	umask 022 && $(MAKE) install-postgres DESTDIR=$(EXTENSION_ROOT) && \
+	umask 022 && $(MAKE) install-postgres DESTDIR=$(EXTENSION_ROOT) PREFIX=/usr && \
 	    make/deb-postgres $(VERSION) $(POSTGRES_VERSION) $(EXTENSION_ROOT) $(EXTENSION_DEB)
 
 sql: build postgres ## open psql on a temporary node and PostgreSQL

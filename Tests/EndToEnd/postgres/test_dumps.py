@@ -1,0 +1,64 @@
+"""An application moves from plain PostgreSQL into Martlet and back, and stays the same."""
+
+import os
+import re
+import subprocess
+
+import pytest
+from harness import ROOT
+from sessions import PATIENCE, Session
+
+APPLICATION = r"""
+CREATE SCHEMA app;
+SET search_path = app;
+CREATE TYPE mood AS ENUM ('good', 'bad');
+CREATE SEQUENCE tickets START 7 INCREMENT 3;
+CREATE TABLE users (id serial PRIMARY KEY, "it's ""x"" é" text UNIQUE DEFAULT 'FOREIGN TABLE \',
+    mood mood, ticket int DEFAULT nextval('tickets') CHECK (ticket > 0));
+CREATE TABLE notes (body text, id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    twice int GENERATED ALWAYS AS (id * 2) STORED);
+CREATE INDEX ON users (mood, ticket);
+CREATE VIEW moods AS SELECT id, mood FROM users GROUP BY id;
+CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+CREATE TRIGGER keep BEFORE INSERT ON users FOR EACH ROW EXECUTE FUNCTION keep();
+COMMENT ON TABLE users IS 'no FOREIGN TABLE here';
+GRANT SELECT ON users TO PUBLIC;
+INSERT INTO users (mood) VALUES ('good');
+INSERT INTO notes VALUES ('-- Name: t; Type: FOREIGN TABLE; Schema: app'), (E'a\n\\.\n');
+"""
+MORE = "INSERT INTO app.users VALUES (DEFAULT, 'b'); INSERT INTO app.notes DEFAULT VALUES"
+
+
+def run(*command, script=None):
+    done = subprocess.run(
+        command, input=script, capture_output=True, encoding="utf-8", timeout=PATIENCE
+    )
+    assert done.returncode == 0, done.stderr
+    return done
+
+
+def psql(database, script):
+    run("psql", "-Xq", "-v", "ON_ERROR_STOP=1", database, script=script)
+
+
+def plain_dump(database):
+    """Without the random key that protects psql."""
+    return re.sub(r"\n\\(un)?restrict .*", "", run("pg_dump", database).stdout)
+
+
+@pytest.mark.long
+def test_round_trip():
+    with Session() as sql:
+        for database in ("origin", "stored", "returned"):
+            sql.run(f"CREATE DATABASE {database}")
+    psql("origin", APPLICATION)
+    url = os.environ["MARTLET_URL"]
+    psql("stored", f"CREATE EXTENSION martlet; CALL martlet.attach('app', '{url}')")
+    psql("stored", plain_dump("origin").replace("CREATE SCHEMA app;", ""))
+    for database in ("origin", "stored"):
+        psql(database, MORE)
+    dump = run(ROOT / "Sources/Postgres/martlet-dump-sql", "app", "--dbname=stored")
+    assert dump.stderr == ""
+    psql("returned", dump.stdout)
+    before, after = (sorted(plain_dump(each).splitlines()) for each in ("origin", "returned"))
+    assert before == after
