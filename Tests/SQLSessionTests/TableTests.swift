@@ -8,7 +8,7 @@ struct TableTests {
         let empty = Step.succeeded(#"{"entries":[]}"#)
         let nodes = ScriptedTransport([.succeeded(#"{"found":false}"#), empty, empty, .succeeded()])
         let transaction = try nodes.begin()
-        let change = SchemaChange(in: transaction, at: Stamp(), mayCommit: false)
+        let change = SchemaChange(in: transaction, at: Stamp())
         var table = try change.create(
             schema: bytes("shop"), name: bytes("users"), catalog: bytes("{\(Users.catalog)}"))
         let indexes: [(String, String, TableDescription.Constraint?)] = [
@@ -103,11 +103,13 @@ struct TableTests {
 
     @Test func aSequenceTakesGrowingBlocks() throws {
         // Another server takes the numbers from 4 to 10.
-        let nodes = ScriptedTransport([1, 3, 14].map { .succeeded(#"{"value":"\#($0)"},{"found":false}"#) })
+        let nodes = ScriptedTransport(
+            [1, 3, 14].map { .succeeded(#"{"value":"\#($0)"},{"found":false}"#) })
         let transaction = try nodes.begin()
         var sequences = Sequences()
         let local = SequenceDefinition(
- schema: bytes("s"), name: bytes("k_seq"), table: [], width: 8, start: 1, increment: 1, min: 1, max: 99)
+            schema: bytes("s"), name: bytes("k_seq"), table: [], width: 8, start: 1, increment: 1,
+            min: 1, max: 99)
         let numbers = try (0..<7).map { _ in
             try sequences.next(local, epoch: 0, in: transaction, at: Stamp())
         }

@@ -150,7 +150,8 @@ static void refuse_inheritance(AlterTableStmt *statement) {
 }
 
 bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
-    Alteration alteration = {command, statement, lock_martlet_table(statement->relation)};
+    Alteration alteration = {command, statement,
+                             lock_martlet_table(statement->relation, AccessExclusiveLock)};
     if (!OidIsValid(alteration.relation)) {
         refuse_inheritance(statement);
         return false;
@@ -164,7 +165,7 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
 
 bool handle_rename(const Command *command, RenameStmt *statement) {
     if (statement->renameType != OBJECT_COLUMN) return false;
-    Oid relation = lock_martlet_table(statement->relation);
+    Oid relation = lock_martlet_table(statement->relation, AccessExclusiveLock);
     if (!OidIsValid(relation)) return false;
     run_locally(command, statement);
     adopt_columns(relation, statement->subname, statement->newname);

@@ -8,8 +8,7 @@
 static const char *send_change(const Table *table, MartletChange change) {
     const char *text;
     refuse_after_local_write();
-    require(martlet_change_table(table->description.id, &change, GetCurrentCommandId(true),
-                                 may_commit, &text));
+    require(martlet_change_table(table->description.id, &change, GetCurrentCommandId(true), &text));
     CommandCounterIncrement();
     return text;
 }
@@ -149,7 +148,8 @@ bool handle_drop_table(const Command *command, DropStmt *statement) {
     foreign->removeType = OBJECT_FOREIGN_TABLE;
     foreign->objects = NIL;
     foreach (cell, statement->objects) {
-        Oid relation = lock_martlet_table(makeRangeVarFromNameList(lfirst(cell)));
+        Oid relation =
+            lock_martlet_table(makeRangeVarFromNameList(lfirst(cell)), AccessExclusiveLock);
         if (!OidIsValid(relation)) continue;
         if (!list_member_oid(seen, relation)) tables = lappend(tables, read_table(relation));
         seen = lappend_oid(seen, relation);
@@ -157,7 +157,6 @@ bool handle_drop_table(const Command *command, DropStmt *statement) {
         statement->objects = foreach_delete_current(statement->objects, cell);
     }
     if (tables == NIL) return false;
-    // Everything that PostgreSQL may refuse comes before a deletion in batches.
     if (statement->objects != NIL) run_locally(command, statement);
     run_locally(command, foreign);
     foreach (cell, tables) send_change(lfirst(cell), (MartletChange){.kind = CHANGE_DROP});

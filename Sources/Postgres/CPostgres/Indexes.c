@@ -10,7 +10,7 @@ typedef struct {
     const MartletPath *path;
 } NamedIndex;
 
-static const MartletPath *path_named(const Table *table, const char *name) {
+const MartletPath *path_named(const Table *table, const char *name) {
     for (int i = 0; i < table->description.path_count; i++)
         if (strcmp(table->description.paths[i].name, name) == 0)
             return &table->description.paths[i];
@@ -37,6 +37,11 @@ static List *schemas_for(RangeVar *name) {
     return list_make1_oid(LookupExplicitNamespace(name->schemaname, true));
 }
 
+// A statement that runs alone takes the exclusive lock later, with lock_when_idle.
+static Oid lock_table(RangeVar *name) {
+    return lock_martlet_table(name, may_commit ? ShareUpdateExclusiveLock : AccessExclusiveLock);
+}
+
 // Finds an index like a relation, and locks its table.
 static NamedIndex lock_index(RangeVar *name) {
     ListCell *cell;
@@ -45,7 +50,7 @@ static NamedIndex lock_index(RangeVar *name) {
         if (OidIsValid(get_relname_relid(name->relname, schema))) break;
         Oid relation = index_in_schema(schema, name->relname).relation;
         if (!OidIsValid(relation)) continue;
-        lock_martlet_table(makeRangeVar(get_namespace_name(schema), get_rel_name(relation), -1));
+        lock_table(makeRangeVar(get_namespace_name(schema), get_rel_name(relation), -1));
         // The index may have been dropped during the wait.
         return (NamedIndex){relation, path_named(read_table(relation), name->relname)};
     }
@@ -74,7 +79,7 @@ static char *choose_name(Oid relation, List *columns, const char *label) {
 }
 
 static void add_index(Oid relation, const char *name, List *columns, bool is_unique,
-                      MartletConstraint constraint) {
+                      MartletConstraint constraint, bool is_concurrent) {
     if (name && is_taken(relation, name))
         ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
                 errmsg("relation \"%s\" already exists", name));
@@ -87,12 +92,16 @@ static void add_index(Oid relation, const char *name, List *columns, bool is_uni
     const char **names = palloc(sizeof(char *) * list_length(columns));
     ListCell *cell;
     foreach (cell, columns) names[foreach_current_index(cell)] = strVal(lfirst(cell));
+    lock_when_idle(relation);
     change_table(relation, (MartletChange){.kind = CHANGE_ADD_INDEX,
                                            .name = name,
                                            .columns = names,
                                            .column_count = list_length(columns),
                                            .is_unique = is_unique,
+                                           .allows_steps = may_commit,
+                                           .is_concurrent = is_concurrent,
                                            .constraint = constraint});
+    if (!path_named(read_table(relation), name)->is_ready) build_in_steps(relation, name, true);
 }
 
 static void add_foreign_key(Oid relation, Constraint *constraint) {
@@ -119,7 +128,7 @@ void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->nulls_not_distinct) refuse("NULLS NOT DISTINCT", "Make the columns NOT NULL.");
     if (constraint->indexname) refuse("USING INDEX", "List the columns of the constraint.");
     add_index(relation, constraint->conname, constraint->keys, true,
-              constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE);
+              constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE, false);
 }
 
 bool drop_constraint(Oid relation, const char *name) {
@@ -149,8 +158,9 @@ static List *columns_of(IndexStmt *statement) {
 }
 
 bool handle_create_index(IndexStmt *statement) {
-    Oid relation = lock_martlet_table(statement->relation);
+    Oid relation = lock_table(statement->relation);
     if (!OidIsValid(relation)) return false;
+    if (statement->concurrent) PreventInTransactionBlock(may_commit, "CREATE INDEX CONCURRENTLY");
     if (strcmp(statement->accessMethod, "btree") != 0 && strcmp(statement->accessMethod,
         "hash") != 0)
         refuse("this index method", "Omit USING.");
@@ -161,7 +171,7 @@ bool handle_create_index(IndexStmt *statement) {
                 errmsg("relation \"%s\" already exists, skipping", statement->idxname));
     else
         add_index(relation, statement->idxname, columns_of(statement), statement->unique,
-                  FOR_NO_CONSTRAINT);
+                  FOR_NO_CONSTRAINT, statement->concurrent);
     return true;
 }
 
@@ -169,7 +179,6 @@ bool handle_drop_index(const Command *command, DropStmt *statement) {
     if (statement->removeType != OBJECT_INDEX) return false;
     int count = list_length(statement->objects);
     ListCell *cell;
-    if (count > 1) may_commit = false;
     foreach (cell, statement->objects) {
         NamedIndex index = lock_index(makeRangeVarFromNameList(lfirst(cell)));
         if (!index.path) continue;
@@ -178,6 +187,7 @@ bool handle_drop_index(const Command *command, DropStmt *statement) {
                     errmsg("cannot drop index %s because a constraint requires it",
                         index.path->name),
                     errhint("Use ALTER TABLE ... DROP CONSTRAINT."));
+        lock_when_idle(index.relation);
         change_table(index.relation,
                      (MartletChange){.kind = CHANGE_DROP_INDEX, .name = index.path->name});
         statement->objects = foreach_delete_current(statement->objects, cell);
@@ -192,14 +202,21 @@ bool handle_reindex(ReindexStmt *statement) {
     if (statement->kind == REINDEX_OBJECT_SCHEMA && is_martlet_server(statement->name))
         refuse("REINDEX SCHEMA", "Run REINDEX TABLE for each table.");
     if (statement->kind == REINDEX_OBJECT_TABLE)
-        index.relation = lock_martlet_table(statement->relation);
+        index.relation = lock_table(statement->relation);
     if (statement->kind == REINDEX_OBJECT_INDEX) {
         index = lock_index(statement->relation);
         if (!index.path) return false;
     }
     if (!OidIsValid(index.relation)) return false;
-    change_table(index.relation, (MartletChange){.kind = CHANGE_REINDEX,
-                                                 .name = index.path ? index.path->name : NULL});
+    const char *name = index.path ? index.path->name : NULL;
+    if (!may_commit) {
+        change_table(index.relation, (MartletChange){.kind = CHANGE_REINDEX, .name = name});
+        return true;
+    }
+    const MartletDescription *table = &read_table(index.relation)->description;
+    for (int i = 1; i < table->path_count; i++)
+        if (!name || strcmp(name, table->paths[i].name) == 0)
+            build_in_steps(index.relation, table->paths[i].name, false);
     return true;
 }
 

@@ -160,7 +160,8 @@ bool martlet_host_allows_file(size_t size) {
 }
 
 bool martlet_host_is_interrupted(void) {
-    return (QueryCancelPending || ProcDiePending) && INTERRUPTS_CAN_BE_PROCESSED();
+    return (QueryCancelPending || ProcDiePending) &&
+           (is_cleaning_up || INTERRUPTS_CAN_BE_PROCESSED());
 }
 
 int martlet_host_timeout_milliseconds(void) { return timeout_milliseconds; }

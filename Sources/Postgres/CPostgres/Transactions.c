@@ -4,7 +4,9 @@
 
 #include "access/parallel.h"
 #include "catalog/catalog.h"
+#include "storage/ipc.h"
 #include "storage/lock.h"
+#include "utils/resowner.h"
 
 // The lock table of PostgreSQL has room for 64 locks per connection by default. A further write
 // keeps its lock only if it had to wait. Otherwise a later conflict on its key fails a commit.
@@ -30,7 +32,7 @@ static HeldLock *key_locks;
 static int key_lock_count;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
 static bool has_run_query;
-bool has_imported_snapshot;
+bool has_imported_snapshot, is_cleaning_up;
 
 static void release_statement(void *argument) {
     Statement *statement = argument;
@@ -167,12 +169,39 @@ static void start_executor(QueryDesc *query, int flags) {
     statement_of(query->estate);
 }
 
+// An error would tell the client that its transaction has failed.
+static void warn_of_leftovers(const char *message, const char *hint) {
+    MartletError error;
+    martlet_last_error(&error);
+    // Even a warning would act on a pending cancellation.
+    HOLD_INTERRUPTS();
+    ereport(WARNING, errmsg("%s", message), error.message ? errdetail("%s", error.message) : 0,
+            errhint("%s", hint));
+    RESUME_INTERRUPTS();
+}
+
+// Runs after the locks of a transaction were released, so that no session waits for it.
+static void clean_up(ResourceReleasePhase phase, bool is_commit UNUSED, bool is_top_level,
+                     void *argument UNUSED) {
+    if (phase != RESOURCE_RELEASE_AFTER_LOCKS || !is_top_level || proc_exit_inprogress) return;
+    is_cleaning_up = true;
+    bool is_done = martlet_delete_unused_indexes();
+    is_cleaning_up = false;
+    if (is_done) return;
+    QueryCancelPending = false;
+    warn_of_leftovers("the entries of an unused index remain in Martlet",
+                      "They only take space. TRUNCATE and DROP TABLE delete them.");
+}
+
 static void end_transaction(XactEvent event, void *argument UNUSED) {
     switch (event) {
     case XACT_EVENT_PRE_COMMIT:
         if (!martlet_has_writes()) break;
         refuse_after_local_write();
         require(martlet_commit());
+        if (!martlet_empty_marked_tables())
+            warn_of_leftovers("the transaction has committed, but a table is still being emptied",
+                              "Run CALL martlet.refresh(), then repeat the DROP or TRUNCATE.");
         // It is too late to cancel.
         QueryCancelPending = false;
         break;
@@ -208,5 +237,6 @@ void install_transaction_hooks(void) {
     next_executor_start = ExecutorStart_hook;
     ExecutorStart_hook = start_executor;
     RegisterXactCallback(end_transaction, NULL);
+    RegisterResourceReleaseCallback(clean_up, NULL);
     RegisterSubXactCallback(end_subtransaction, NULL);
 }

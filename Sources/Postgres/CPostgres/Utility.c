@@ -39,11 +39,11 @@ void run_locally(const Command *command, void *statement) {
     CommandCounterIncrement();
 }
 
-Oid lock_martlet_table(RangeVar *name) {
+Oid lock_martlet_table(RangeVar *name, LOCKMODE mode) {
     if (!OidIsValid(martlet_table_named(name))) return InvalidOid;
     PreventCommandIfReadOnly("a change of a table");
     PreventCommandDuringRecovery("a change of a table");
-    Oid oid = RangeVarGetRelidExtended(name, AccessExclusiveLock, RVR_MISSING_OK,
+    Oid oid = RangeVarGetRelidExtended(name, mode, RVR_MISSING_OK,
                                        RangeVarCallbackOwnsRelation, NULL);
     if (!OidIsValid(oid) || !is_martlet_table(oid)) return InvalidOid;
     Relation relation = table_open(oid, NoLock);

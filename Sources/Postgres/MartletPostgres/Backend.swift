@@ -39,6 +39,8 @@ final class Backend {
     private(set) var current: (access: ClusterAccess, transaction: SQLTransaction)?
     /// A transaction that has only its snapshot. The session may still choose another cluster.
     var early: (access: ClusterAccess, transaction: SQLTransaction)?
+    /// The last transaction, until its unused indexes have been deleted.
+    var ended: SQLTransaction?
     private let sockets = Sockets()
     private var cluster: (access: ClusterAccess, nodes: Cluster)?
     private var tables: [Int64: Attached] = [:]
@@ -134,6 +136,7 @@ final class Backend {
     }
 
     func endTransaction() {
+        ended = current?.transaction
         (current, early, statements, lastError) = (nil, nil, [:], nil)
         if tables.count > Self.cachedTablesMax { (tables, tableNumbers) = ([:], [:]) }
     }

@@ -31,6 +31,16 @@ func commit() -> Bool {
     succeeds { backend throws(SQLError) in try backend.current?.transaction.commit() }
 }
 
+@_cdecl("martlet_empty_marked_tables")
+func emptyMarkedTables() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.current?.transaction.emptyMarkedTables() }
+}
+
+@_cdecl("martlet_delete_unused_indexes")
+func deleteUnusedIndexes() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.ended.take()?.deleteUnusedIndexes() }
+}
+
 @_cdecl("martlet_end_transaction")
 func endTransaction() { Backend.shared.endTransaction() }
 
@@ -93,8 +103,7 @@ func createTable(
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let change = SchemaChange(
-            in: try backend.transaction(on: ClusterAccess(cluster)), at: Stamp(current: command),
-            mayCommit: false)
+            in: try backend.transaction(on: ClusterAccess(cluster)), at: Stamp(current: command))
         let table = try change.create(
             schema: Bytes(c: schema), name: Bytes(c: name), catalog: Bytes(c: catalog))
         text.pointee = try exported(table.text)
@@ -103,15 +112,13 @@ func createTable(
 
 @_cdecl("martlet_change_table")
 func changeTable(
-    _ number: Int64, _ request: UnsafePointer<MartletChange>, _ command: UInt32, _ mayCommit: Bool,
+    _ number: Int64, _ request: UnsafePointer<MartletChange>, _ command: UInt32,
     _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: access), at: Stamp(current: command),
-            mayCommit: mayCommit
-        )
+            in: try backend.transaction(on: access), at: Stamp(current: command))
         text.pointee = try exported(try change.perform(request.pointee, on: table).text)
     }
 }
@@ -127,12 +134,15 @@ extension SchemaChange {
         case CHANGE_ADD_INDEX:
             let columns = UnsafeBufferPointer(
                 start: request.columns, count: Int(request.column_count))
-            let index = TableDescription.Index(
+            var index = TableDescription.Index(
                 name: name ?? [], columns: columns.compactMap { $0.map(Bytes.init(c:)) },
                 isUnique: request.is_unique,
                 constraint: request.constraint == FOR_NO_CONSTRAINT
                     ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique)
-            return try add(index, to: table)
+            index.isReady = !request.is_concurrent
+            return try add(index, to: table, allowsSteps: request.allows_steps)
+        case CHANGE_FILL_INDEX: try fill(name ?? [], of: table)
+        case CHANGE_FINISH_INDEX: return try finish(name ?? [], of: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
         case CHANGE_REINDEX: return try reindex(name, of: table)
         case CHANGE_ADD_FOREIGN_KEY: return try addForeignKey(name ?? [], to: table)
@@ -152,7 +162,7 @@ func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -
     succeeds { backend throws(SQLError) in
         let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: access), at: Stamp(), mayCommit: false)
+            in: try backend.transaction(on: access), at: Stamp())
         result.pointee = try exported(
             try change.differences(in: table).flatMap {
                 [printable($0.key), Bytes($0.problem.utf8)]

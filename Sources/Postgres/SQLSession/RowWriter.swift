@@ -121,7 +121,8 @@ package final class RowWriter {
             try transaction.buffer.append(.expect(old.key, .version(version)), at: stamp)
         }
         for (number, move) in change.moves.enumerated() {
-            if let from = move.from, from != move.to,
+            // An index that is not ready may lack a row whose entry would be too long.
+            if let from = move.from, from != move.to, from.bytes.count <= Limits.keyBytes,
                 try isOwned(from, in: move.path, change, stamp)
             {
                 try transaction.buffer.append(.write(from, nil), at: stamp)

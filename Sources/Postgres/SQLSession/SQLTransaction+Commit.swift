@@ -18,7 +18,7 @@ private struct CommitPlan {
         var (held, prefixes) = (Set<Key>(), Set<Key>())
         for entry in buffer.entries {
             switch entry {
-            case .write, .expect: break
+            case .write, .expect, .purge: break
             case .clear(let prefix): prefixes.insert(prefix)
             case .watch(let prefix, let version): watched[prefix] = watched[prefix] ?? version
             case .hold(let key, let value):
@@ -49,6 +49,7 @@ extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
     package func commit() throws(SQLError) {
         if buffer.hasWrites {
+            try markLargeTables()
             let plan = CommitPlan(buffer)
             guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
                 throw WriteBuffer.tooManyKeys
@@ -131,7 +132,9 @@ extension SQLTransaction {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.
-        plan.writes.removeAll { $0.value == nil && changedCounters.contains($0.key) && !SequenceDefinition.isKey($0.key) }
+        plan.writes.removeAll {
+            $0.value == nil && changedCounters.contains($0.key) && !SequenceDefinition.isKey($0.key)
+        }
         guard !plan.writes.contains(where: { changedCounters.contains($0.key) }) else {
             throw SQLError(
                 .featureNotSupported, "the transaction changes a sequence that it has used",
@@ -180,13 +183,21 @@ extension SQLTransaction {
     }
 
     /// Sends a write that takes effect at most once.
-    private func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError) -> Reply {
+    private func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError)
+        -> Reply
+    {
         var call = Call.post(path, members)
         guard call.body?.count ?? 0 <= Limits.bodyBytes else {
             throw WriteBuffer.tooLarge("writes more than \(Limits.bodyBytes >> 20) MiB")
         }
         call.idempotencyKey = cluster.transport.uniqueName()
-        return try cluster.exchange([call])[0]
+        do throws(SQLError) {
+            return try cluster.exchange([call])[0]
+        } catch  where error.state == .transactionResolutionUnknown {
+            // A commit that arrives late needs the indexes that were filled for it.
+            deletions = Deletions()
+            throw error
+        }
     }
 
     private func conflict(on keys: [Key]) -> SQLError {

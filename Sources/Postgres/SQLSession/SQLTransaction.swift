@@ -29,6 +29,7 @@ package final class SQLTransaction {
     private(set) var confirmed: Set<Comparison> = []
     /// The counters of sequences that were changed at once, outside the buffer.
     var changedCounters: Set<Key> = []
+    var deletions = Deletions()
     private var snapshot = ReadView()
 
     package init(cluster: Cluster, isolation: Isolation) {

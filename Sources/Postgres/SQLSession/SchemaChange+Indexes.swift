@@ -1,15 +1,20 @@
 /// Creates, repairs and checks indexes.
 ///
-/// A small table is indexed inside the transaction. The index of a large one is first maintained by
-/// all servers, then filled in batches, and then used. Every commit compares the description, so no
-/// write that skips the index can commit after the first step. An index that is in use is repaired
-/// in place, so a unique one refuses duplicates meanwhile, and after an interruption.
+/// A small table is indexed in the buffer. The index of a large one is filled in advance, under a
+/// prefix that no description names until the commit. Both fail if another server writes a row.
+///
+/// An index that is built in steps allows writes: it is first maintained by all servers, then
+/// filled in batches, and then used. Every commit compares the description, so no write that skips
+/// the index can commit after the first step. The same batches repair an index that is in use, so a
+/// unique one refuses duplicates meanwhile, and after an interruption.
 package import Base
 
 extension SchemaChange {
     /// The primary key of an empty table becomes its row key. Existing rows keep their keys, and
     /// get a unique index.
-    package func add(_ index: TableDescription.Index, to table: Table) throws(SQLError) -> Table {
+    /// - Parameter allowsSteps: the index of a large table may be returned unready, as is
+    ///   any index that is passed so. The caller then commits, and calls `fill` and `finish`.
+    package func add(_ index: TableDescription.Index, to table: Table, allowsSteps: Bool = false) throws(SQLError) -> Table {
         try table.checkIsUsable()
         try check(index, for: table)
         var new = table.description
@@ -27,7 +32,13 @@ extension SchemaChange {
         while new.indexes.contains(where: { $0.segment == index.segment }) {
             index.segment.append(ascii("_"))
         }
+        if allowsSteps, !transaction.buffer.hasWrites,
+            try storedKeys(under: table.rowPrefix, of: table) > Limits.sqlRowsIndexedAtOnce
+        {
+            index.isReady = false
+        }
         new.indexes.append(index)
+        guard index.isReady else { return try publish(new, replacing: table) }
         return try build(new.indexes.count - 1, of: new, replacing: table)
     }
 
@@ -39,16 +50,34 @@ extension SchemaChange {
         }
         var new = table.description
         new.indexes.removeAll { $0.name == name }
+        try deleteEntries(of: index, in: table)
+        return try publish(new, replacing: table)
+    }
+
+    func deleteEntries(of index: Table.Path, in table: Table) throws(SQLError) {
         let isLarge = try storedKeys(under: index.prefix, of: table) > Limits.sqlKeysClearedAtOnce
-        let result = try publish(new, replacing: table)
-        if isLarge {
-            try requireOwnTransaction(table, for: "drop an index")
-            try transaction.commit()
-            try deleteInBatches(index.prefix, of: result)
-        } else {
-            try append(.clear(index.prefix))
+        guard isLarge else { return try append(.clear(index.prefix)) }
+        transaction.deletions.indexes.append((table, index.prefix))
+    }
+
+    /// Makes the entries of a committed index match the rows, while other transactions write.
+    package func fill(_ name: Bytes, of table: Table) throws(SQLError) {
+        try table.checkIsUsable()
+        guard var index = table.indexes.first(where: { $0.name == name }) else { return }
+        try removeObsoleteEntries(index, of: table)
+        // Each batch depends on the rows that it has read, also in an index that is in use.
+        index.isReady = false
+        try forEachBatch(under: table.rowPrefix, of: table) { rows, batch throws(SQLError) in
+            try fill(index, of: table, with: rows, in: batch)
         }
-        return result
+    }
+
+    package func finish(_ name: Bytes, of table: Table) throws(SQLError) -> Table {
+        var new = table.description
+        for number in new.indexes.indices where new.indexes[number].name == name {
+            new.indexes[number].isReady = true
+        }
+        return try publish(new, replacing: table)
     }
 
     /// Builds one index again, or all of them.
@@ -136,10 +165,15 @@ extension SchemaChange {
         var ready = description
         ready.indexes[number].isReady = true
         let index = try Table(schema: old.schema, text: ready.text).paths[number + 1]
-        guard
-            try storedKeys(under: old.rowPrefix, of: old) <= Limits.sqlRowsIndexedAtOnce,
+        let rows = try storedKeys(under: old.rowPrefix, of: old)
+        let isReadCommitted = transaction.isolation == .readCommitted
+        let used = isReadCommitted ? transaction.buffer.keyCount : 0
+        guard rows <= max(Limits.sqlRowsIndexedAtOnce - used, 0),
             try storedKeys(under: index.prefix, of: old) <= Limits.sqlKeysClearedAtOnce
-        else { return try buildInBatches(index, number, of: ready, replacing: old) }
+        else {
+            try deleteEntries(of: index, in: old)
+            return try buildInAdvance(number, of: ready, replacing: old)
+        }
         let table = try publish(ready, replacing: old)
         try watchRows(of: table)
         try append(.clear(index.prefix))
@@ -149,42 +183,32 @@ extension SchemaChange {
         return table
     }
 
-    private func buildInBatches(
-        _ index: Table.Path, _ number: Int, of ready: TableDescription, replacing old: Table
+    private func buildInAdvance(
+        _ number: Int, of description: TableDescription, replacing old: Table
     ) throws(SQLError) -> Table {
-        try requireOwnTransaction(old, for: "index")
-        let isNew = number == old.description.indexes.count
-        var unready = ready
-        unready.indexes[number].isReady = false
-        if !isNew, old.description.indexes[number].isReady {
-            try transaction.commit()
-            try removeObsoleteEntries(index, of: old)
-            // As for an index that is not ready, each batch depends on the rows that it has read.
-            let path = try Table(schema: old.schema, text: unready.text).paths[number + 1]
-            try fillInBatches(path, of: old)
-            return old
+        // A snapshot would not contain the entries.
+        guard transaction.isolation == .readCommitted else {
+            throw SQLError(
+                .programLimitExceeded,
+                "table \(quoted(old.description.name)) is too large to index in a snapshot",
+                hint: "Run this change in READ COMMITTED.")
         }
-        let building = try publish(unready, replacing: old)
-        try transaction.commit()
-        do throws(SQLError) {
-            // An entry that a write adds before its deletion here is added again with its row.
-            try deleteInBatches(index.prefix, of: building)
-            try fillInBatches(building.paths[number + 1], of: building)
-        } catch  where error.state == .uniqueViolation && isNew {
-            let restored = try publish(old.description, replacing: building)
-            try transaction.commit()
-            try deleteInBatches(index.prefix, of: restored)
-            throw error
+        var new = description
+        new.indexes[number].segment = transaction.cluster.transport.uniqueName()
+        let table = try publish(new, replacing: old)
+        let index = table.paths[number + 1]
+        try watchRows(of: table)
+        transaction.deletions.indexes.append((table, index.prefix))
+        let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
+        try transaction.forEach(under: table.rowPrefix, of: table, in: transaction.view()) {
+            page throws(SQLError) in
+            for start in stride(from: 0, to: page.count, by: Limits.sqlRowsPerIndexBatch) {
+                let rows = Array(page[start...].prefix(Limits.sqlRowsPerIndexBatch))
+                try fill(index, of: table, with: rows, in: batch)
+                try batch.commit()
+            }
         }
-        let table = try publish(ready, replacing: building)
-        try transaction.commit()
         return table
-    }
-
-    private func fillInBatches(_ index: Table.Path, of table: Table) throws(SQLError) {
-        try forEachBatch(under: table.rowPrefix, of: table) { rows, batch throws(SQLError) in
-            try fill(index, of: table, with: rows, in: batch)
-        }
     }
 
     private func removeObsoleteEntries(_ index: Table.Path, of table: Table) throws(SQLError) {
@@ -245,7 +269,7 @@ extension SchemaChange {
             try WriteBuffer.checkSize(key, nil)
             entries.append((key, row))
         }
-        let stored = try batch.newest(index.isUnique ? entries.map(\.key) : [], of: table)
+        let stored = try batch.newest(index.isUnique ? entries.map(\.key) : [], of: nil)
         for (position, (key, row)) in entries.enumerated() {
             if index.isUnique {
                 let owner = batch.buffer.change(of: key)?.value ?? stored[position]?.value

@@ -1,19 +1,16 @@
 /// DDL. A change is part of its transaction, like a write of rows, and returns the new table.
 ///
 /// A change that depends on the rows watches their range, so it fails if another server writes one
-/// meanwhile. Work that exceeds a transaction is committed in batches if the statement runs alone.
+/// meanwhile. No change commits its transaction.
 package import Base
 
 package struct SchemaChange {
     let transaction: SQLTransaction
     let stamp: Stamp
-    /// Whether the statement is its whole transaction.
-    let mayCommit: Bool
 
-    package init(in transaction: SQLTransaction, at stamp: Stamp, mayCommit: Bool) {
+    package init(in transaction: SQLTransaction, at stamp: Stamp) {
         self.transaction = transaction
         self.stamp = stamp
-        self.mayCommit = mayCommit
     }
 
     /// - Parameter catalog: the columns and checks, as JSON.
@@ -23,7 +20,7 @@ package struct SchemaChange {
         guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
         let table = try Table(schema: schema, text: description.text)
         try transaction.reserve(table.descriptionKey, for: table.description.name, at: stamp)
-        try store(table, exists: true)
+        try transaction.store(table, exists: true, at: stamp)
         // DROP TABLE would delete these keys, although SQL has not written them.
         for prefix in [table.rowPrefix, table.indexesPrefix] {
             guard try isEmpty(prefix, of: table) else {
@@ -57,12 +54,16 @@ package struct SchemaChange {
         try checkColumns(of: table, becoming: new, removed: removed)
         for (index, path) in zip(new.indexes, table.indexes)
         where index.columns.contains(where: removed.contains) {
-            try append(.clear(path.prefix))
+            try deleteEntries(of: path, in: table)
         }
         new.indexes.removeAll { $0.columns.contains(where: removed.contains) }
         // Old rows still have the members of a dropped column, which a new one must not inherit.
         let reused = new.dropped.filter { name in after.contains { $0.name == name } }
         new.dropped = new.dropped.filter { !reused.contains($0) } + removed
+        if new.text == table.text {
+            try confirm(table)
+            return table
+        }
         let result = try publish(new, replacing: table)
         if !reused.isEmpty || rename != nil { try editMembers(of: result, reused, rename) }
         return result
@@ -81,16 +82,16 @@ package struct SchemaChange {
     }
 
     package func drop(_ table: Table) throws(SQLError) {
-        let emptied = try empty(table)
-        try store(emptied, exists: false)
+        try empty(table)
+        try transaction.store(table, exists: false, at: stamp)
     }
 
     package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
-        let emptied = try empty(table)
-        var new = emptied.description
+        try empty(table)
+        var new = table.description
         new.isClearing = false
         if restartsSequences { new.generation = transaction.cluster.transport.uniqueName() }
-        return new.text == emptied.text ? emptied : try publish(new, replacing: emptied)
+        return new.text == table.text ? table : try publish(new, replacing: table)
     }
 
     /// Makes the commit fail if another transaction writes a row of the table from now on.
@@ -108,13 +109,8 @@ package struct SchemaChange {
     func publish(_ description: TableDescription, replacing old: Table) throws(SQLError) -> Table {
         let table = try Table(schema: old.schema, text: description.text)
         try confirm(old)
-        try store(table, exists: true)
+        try transaction.store(table, exists: true, at: stamp)
         return table
-    }
-
-    private func store(_ table: Table, exists: Bool) throws(SQLError) {
-        try append(.write(table.descriptionKey, exists ? table.text : nil))
-        for key in table.guardKeys { try append(.write(key, exists ? table.guardValue : nil)) }
     }
 
     /// Fails now, and not only at the commit, if the table has another description in the cluster.
@@ -139,49 +135,15 @@ package struct SchemaChange {
         return try transaction.count(KeyRange(prefix: prefix), of: table, in: transaction.view())
     }
 
-    func requireOwnTransaction(_ table: Table, for work: String) throws(SQLError) {
-        guard !mayCommit else { return }
-        throw SQLError(
-            .programLimitExceeded,
-            "table \(quoted(table.description.name)) is too large to \(work) inside a transaction",
-            hint: "Run this change as a statement of its own, outside BEGIN and COMMIT.")
-    }
-
-    /// Deletes a prefix in transactions of their own, as long as the table keeps its description.
-    func deleteInBatches(_ prefix: Key, of table: Table) throws(SQLError) {
-        var rest: KeyRange? = KeyRange(prefix: prefix)
-        while let range = rest, !range.isEmpty {
-            let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
-            var scan = RangeScan(
-                range, under: prefix, of: table, in: batch, view: batch.view(),
-                firstPage: Limits.sqlKeysPerClearBatch)
-            let page = try scan.nextPage() ?? []
-            try batch.rely(on: table, at: stamp)
-            for row in page { try batch.buffer.append(.write(row.key, nil), at: stamp) }
-            try batch.commit()
-            rest = page.last.map { KeyRange(start: $0.key.nextStorable, end: range.end) }
-        }
-    }
-
-    /// Deletes rows and index entries. A large table is marked first, so that no server reads a
-    /// part of it, and is returned with that mark.
-    private func empty(_ table: Table) throws(SQLError) -> Table {
-        var result = table
+    /// Deletes rows and index entries.
+    private func empty(_ table: Table) throws(SQLError) {
         let prefixes = [table.rowPrefix, table.indexesPrefix]
         let keys =
             try storedKeys(under: prefixes[0], of: table)
             &+ storedKeys(under: prefixes[1], of: table)
-        if keys > Limits.sqlKeysClearedAtOnce {
-            try requireOwnTransaction(table, for: "delete")
-            var marked = table.description
-            marked.isClearing = true
-            result = try publish(marked, replacing: table)
-            try transaction.commit()
-            for prefix in prefixes { try deleteInBatches(prefix, of: result) }
-        }
-        try confirm(result)
+        try confirm(table)
+        if keys > Limits.sqlKeysClearedAtOnce { try append(.purge(table.descriptionKey)) }
         for prefix in prefixes { try append(.clear(prefix)) }
-        return result
     }
 
     private func editMembers(

@@ -9,7 +9,7 @@ package final class Table: Sendable {
         /// Positions in the columns of the description.
         package let columns: [Int]
         package let isUnique: Bool
-        package let isReady: Bool
+        package internal(set) var isReady: Bool
         let prefix: Key
     }
 

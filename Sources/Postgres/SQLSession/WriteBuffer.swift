@@ -28,6 +28,8 @@ package struct WriteBuffer: Sendable {
         case write(Key, Bytes?)
         /// Deletes all keys with a prefix.
         case clear(Key)
+        /// Notes that the table with this description is too large for its `clear` entries.
+        case purge(Key)
         case expect(Key, Expectation)
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
         /// this write, two servers could both lock the row and both commit.
@@ -77,7 +79,7 @@ package struct WriteBuffer: Sendable {
             }
             writes[key, default: []].append(log.count)
         case .clear(let prefix): clears.append((prefix, log.count))
-        case .expect, .hold, .watch: break
+        case .expect, .hold, .watch, .purge: break
         }
         bytes += Self.size(of: entry)
         log.append((entry, stamp))
@@ -95,12 +97,13 @@ package struct WriteBuffer: Sendable {
                 writes[key] = nil
                 sortedKeys.remove(at: firstIndex(notBefore: key))
             case .clear: clears.removeLast()
-            case .expect, .hold, .watch: break
+            case .expect, .hold, .watch, .purge: break
             }
         }
     }
 
     var count: Int { log.count }
+    var keyCount: Int { writes.count }
 
     /// The entries for which a condition on them and their position is true.
     func filter(_ isIncluded: (Int, Entry) -> Bool) throws(SQLError) -> WriteBuffer {
@@ -159,7 +162,8 @@ package struct WriteBuffer: Sendable {
         case .write(let key, let value?), .hold(let key, let value),
             .expect(let key, .value(let value)):
             Limits.sqlBytesPerEntry + key.bytes.count + value.count
-        case .write(let key, nil), .clear(let key), .watch(let key, _), .expect(let key, _):
+        case .write(let key, nil), .clear(let key), .purge(let key), .watch(let key, _),
+            .expect(let key, _):
             Limits.sqlBytesPerEntry + key.bytes.count
         }
     }

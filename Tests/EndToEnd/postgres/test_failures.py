@@ -193,8 +193,8 @@ def test_rows_are_read_if_a_store_cannot_query(sql, proxy):
     assert sum(path.startswith("/v1/query") for _, path, _, _ in proxy.disturbed) == 2
 
 
-def interrupt(sql, proxy, statement, commits):
-    """Cancels a statement at the request that follows some of its commits."""
+def interrupt(sql, proxy, statement, commits, function="pg_cancel_backend"):
+    """Cancels a statement at the request that follows some of its commits. Returns its outcome."""
     is_waiting = threading.Event()
 
     def count(relay):
@@ -208,8 +208,8 @@ def interrupt(sql, proxy, statement, commits):
     proxy.faults.append(count)
     sql.send(statement)
     assert is_waiting.wait(PATIENCE)
-    signal(sql)
-    assert sql.error().state in ("57014", "08007")
+    signal(sql, function)
+    return sql.outcome()
 
 
 def after_reload(sql, statement):
@@ -237,7 +237,9 @@ def large(sql):
 def test_interrupted_deletion_can_be_repeated(sql, large, proxy, statement):
     for start in (6000, 12000, 18000):
         sql.run(f"INSERT INTO t SELECT {start} + generate_series(1, 6000)")
-    interrupt(sql, proxy, statement, commits=2)
+    assert interrupt(sql, proxy, statement, commits=2) == []
+    assert "still being emptied" in sql.notices[-1]
+    sql.run("CALL martlet.refresh(current_schema)")
     assert after_reload(sql, "TABLE t") == "55000"
     assert after_reload(sql, statement) == "00000"
     sql.run("CREATE TABLE IF NOT EXISTS t (id int)")
@@ -247,12 +249,36 @@ def test_interrupted_deletion_can_be_repeated(sql, large, proxy, statement):
 @pytest.mark.parametrize(
     ("remedy", "duplicate"), [("REINDEX INDEX i", "23505"), ("DROP INDEX i", "00000")]
 )
-def test_interrupted_index_can_be_finished_or_dropped(sql, large, proxy, remedy, duplicate):
-    interrupt(sql, proxy, "CREATE UNIQUE INDEX i ON t (v)", commits=2)
-    sql.run("CALL martlet.refresh(current_schema)")
+def test_interrupted_index_can_be_finished_or_dropped(sql, peer, large, proxy, remedy, duplicate):
+    interrupt(peer, proxy, "CREATE UNIQUE INDEX i ON t (v)", 2, "pg_terminate_backend")
     sql.run(remedy)
     assert sql.value("SELECT id FROM t WHERE v = 6000") == "6000"
     assert after_reload(sql, "INSERT INTO t VALUES (0, 6000)") == duplicate
+
+
+def test_cancelled_index_leaves_nothing(sql, proxy):
+    create = "CREATE INDEX CONCURRENTLY i ON counter (n)"
+    assert interrupt(sql, proxy, create, commits=1) == "57014"
+    sql.run(create)
+
+
+def test_concurrent_index_blocks_no_session(sql, peer, schema, proxy):
+    def write_during_the_fill(relay):
+        if f'"start":"{schema}/counter/"'.encode() in relay.call[2] and b'"scan"' in relay.call[2]:
+            after(lambda: peer.run("UPDATE counter SET n = n + 1"))(relay)
+        else:
+            proxy.faults.append(write_during_the_fill)
+            relay.forward()
+
+    with Session() as old:
+        old.run(f"BEGIN; TABLE {schema}.counter")
+        assert old.blocks(sql, "CREATE UNIQUE INDEX CONCURRENTLY ON counter (n)")
+        assert not old.blocks(peer, "UPDATE counter SET n = 1")
+        peer.receive()
+        proxy.faults.append(write_during_the_fill)
+    sql.receive()
+    assert peer.value("SELECT id FROM counter WHERE n = 2") == "1"
+    assert peer.run("SELECT martlet.check('counter')") == []
 
 
 def test_interrupted_reindex_keeps_a_column_unique(sql, schema, large, proxy):
@@ -260,7 +286,7 @@ def test_interrupted_reindex_keeps_a_column_unique(sql, schema, large, proxy):
     # The first two batches have something to repair.
     for row in (1, 1500):
         request("DELETE", f"/v1/kv/{schema}/t/{row:019}")
-    interrupt(sql, proxy, "REINDEX TABLE t", commits=2)
+    assert interrupt(sql, proxy, "REINDEX TABLE t", commits=2) in ("57014", "08007")
     assert after_reload(sql, "INSERT INTO t VALUES (0, 2)") == "23505"
 
 

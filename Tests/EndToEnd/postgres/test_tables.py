@@ -32,12 +32,13 @@ def create_large(sql, rows):
 @pytest.mark.parametrize(("statement", "keys"), [("DROP TABLE t", 0), ("TRUNCATE t", 1)])
 def test_large_table_is_emptied_in_batches(sql, schema, statement, keys):
     create_large(sql, 2 * LARGE)
-    assert sql.error(f"BEGIN; {statement}").state == "54000"
-    sql.run("ROLLBACK")
+    sql.run(f"BEGIN; {statement}; ROLLBACK")
+    refill = "CREATE TABLE IF NOT EXISTS t (id int); INSERT INTO t VALUES (1)"
+    assert sql.error(f"{statement}; {refill}").state == "54000"
     assert stored_keys(schema) == 2 * LARGE + 1
-    sql.run(statement)
+    sql.run(f"BEGIN; {statement}; COMMIT")
     assert stored_keys(schema) == keys
-    sql.run("CREATE TABLE IF NOT EXISTS t (id int); INSERT INTO t VALUES (1)")
+    sql.run(refill)
     assert sql.value("SELECT count(*) FROM t") == "1"
 
 
@@ -60,6 +61,41 @@ def test_large_table_is_indexed_in_batches(sql, schema):
     assert sql.run(listed) == [("t_pkey", "ready"), ("t_v_idx", "ready")]
     sql.run("DROP INDEX t_v_idx")
     assert stored_keys(schema) == LARGE
+
+
+@pytest.mark.long
+def test_large_table_is_indexed_inside_a_transaction(sql, other, schema):
+    rows = 2 * LARGE
+    create_large(sql, rows)
+    other.run("CALL martlet.refresh(current_schema)")
+    migration = "BEGIN; UPDATE t SET v = 0 WHERE id = 1; ALTER TABLE t ADD UNIQUE (v)"
+    sql.run(migration)
+    other.run("UPDATE t SET v = -9 WHERE id = 9")
+    assert sql.error("COMMIT").state == "40001"
+    assert stored_keys(schema) == rows + 1
+    sql.run(f"{migration}; UPDATE t SET v = 1 WHERE v = 2; COMMIT")
+    sql.run("BEGIN; ALTER TABLE t DROP v; ROLLBACK")
+    assert stored_keys(schema) == 2 * rows + 1
+    found = sql.run(f"SELECT id FROM t WHERE v IN (0, 1, 2, -9, {rows}) ORDER BY id")
+    assert found == [("1",), ("2",), ("9",), (str(rows),)]
+    sql.run("BEGIN; ALTER TABLE t DROP CONSTRAINT t_v_key; COMMIT")
+    assert stored_keys(schema) == rows + 1
+
+
+@pytest.mark.long
+def test_failed_change_of_a_large_table_leaves_nothing(sql, schema):
+    sql.run("CREATE TABLE t (id int, v text); INSERT INTO t SELECT generate_series(1, 5100)")
+    sql.run("INSERT INTO t VALUES (1, repeat('x', 5000))")
+    description = request("GET", f"/v1/kv/{schema}/.tables/t").body
+    for change, state in [
+        ("ALTER TABLE t ADD c int DEFAULT 1 UNIQUE", "23505"),
+        ("ALTER TABLE t ADD c int UNIQUE REFERENCES missing", "42P01"),
+        ("ALTER TABLE t ADD PRIMARY KEY (id)", "23505"),
+        ("CREATE INDEX ON t (v)", "54000"),
+    ]:
+        assert sql.outcome(change) == state
+        assert request("GET", f"/v1/kv/{schema}/.tables/t").body == description
+        assert stored_keys(schema) == 5102
 
 
 def test_copy_commits_in_parts(sql):

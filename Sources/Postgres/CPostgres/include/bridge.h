@@ -127,7 +127,9 @@ typedef enum {
 
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
-    CHANGE_ADD_INDEX,        // name, columns, is_unique, constraint
+    CHANGE_ADD_INDEX,        // name, columns, constraint, and the Booleans
+    CHANGE_FILL_INDEX,       // name
+    CHANGE_FINISH_INDEX,     // name
     CHANGE_DROP_INDEX,       // name
     CHANGE_REINDEX,          // name, or none for all
     CHANGE_ADD_FOREIGN_KEY,  // name
@@ -143,7 +145,7 @@ typedef struct {
     const char *NULLABLE catalog, *NULLABLE name, *NULLABLE new_name;
     const char *const NULLABLE *NULLABLE columns;
     int column_count;
-    bool is_unique;
+    bool is_unique, allows_steps, is_concurrent;
     MartletConstraint constraint;
 } MartletChange;
 
@@ -182,7 +184,9 @@ void martlet_last_error(MartletError *error);
 bool martlet_check_urls(const char *urls);
 bool martlet_has_writes(void);
 bool martlet_commit(void);
+bool martlet_empty_marked_tables(void);
 void martlet_end_transaction(void);
+bool martlet_delete_unused_indexes(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
 bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
@@ -197,7 +201,7 @@ bool martlet_create_table(const MartletCluster *cluster, const char *schema, con
                           const char *catalog, uint32_t command,
                           const char *NULLABLE *NONNULL text);
 bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t command,
-                          bool may_commit, const char *NULLABLE *NONNULL text);
+                          const char *NULLABLE *NONNULL text);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
 

@@ -114,6 +114,8 @@ typedef struct Statement {
 typedef enum { KEY_LOCKED, KEY_BUSY, KEY_OVER_BUDGET } KeyLock;
 
 extern bool has_imported_snapshot;
+// Whether the work after a transaction runs. It can be cancelled, although interrupts are held.
+extern bool is_cleaning_up;
 void install_transaction_hooks(void);
 Statement *statement_of(EState *estate);
 // The clause of a write is LCS_NONE.
@@ -180,7 +182,7 @@ bool is_inside_utility_hook(void);
 void run_locally(const Command *command, void *statement);
 bool is_created_in_martlet(RangeVar *name);
 // Locks a table that the user owns and that is not in use. InvalidOid unless it is in Martlet.
-Oid lock_martlet_table(RangeVar *name);
+Oid lock_martlet_table(RangeVar *name, LOCKMODE mode);
 
 // Definitions.c, Alterations.c, Rewrites.c, Indexes.c and Copy.c. A `handle` function returns false
 // for a statement that does not concern Martlet.
@@ -201,6 +203,13 @@ bool handle_drop_index(const Command *command, DropStmt *statement);
 bool handle_reindex(ReindexStmt *statement);
 bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
+const MartletPath *path_named(const Table *table, const char *name);
+
+// Builds.c
+// Takes the exclusive lock without making other sessions wait behind a long transaction.
+void lock_when_idle(Oid relation);
+// Commits, then fills or repairs an index. A new one is dropped if that fails.
+void build_in_steps(Oid relation, const char *index, bool is_new);
 
 // Sequences.c
 bool is_martlet_sequence(Oid oid);
