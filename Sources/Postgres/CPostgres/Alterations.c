@@ -2,6 +2,10 @@
 // description, and then fills or validates the rows.
 #include "extension.h"
 
+#include "parser/parse_coerce.h"
+#include "parser/parse_collate.h"
+#include "parser/parse_expr.h"
+#include "parser/parse_relation.h"
 #include "parser/parse_type.h"
 #include "rewrite/rewriteHandler.h"
 
@@ -33,7 +37,7 @@ static void add_column(const Alteration *alteration, AlterTableCmd *action) {
     change_columns(alteration, action);
     AttrNumber number = get_attnum(alteration->relation, column->colname);
     Relation relation = table_open(alteration->relation, NoLock);
-    // A serial column has no constraint in the statement, and a domain may have a default or checks.
+    // A serial column has no constraint in the statement, and a domain has its own.
     bool is_plain = column->constraints == NIL && !build_column_default(relation, number) &&
                     get_typtype(get_atttype(alteration->relation, number)) != TYPTYPE_DOMAIN;
     table_close(relation, NoLock);
@@ -69,33 +73,76 @@ static void add_table_constraint(const Alteration *alteration, AlterTableCmd *ac
     add_constraint(alteration->relation, constraint);
 }
 
-// The stored values stay as they are, so each has to fit the new type exactly.
-static void change_type(const Alteration *alteration, AlterTableCmd *action) {
+// The new value of a column, as an expression on the old row.
+static Node *conversion(const Alteration *alteration, AlterTableCmd *action) {
     ColumnDef *column = castNode(ColumnDef, action->def);
-    Oid type = typenameTypeId(NULL, column->typeName);
-    Oid old = get_atttype(alteration->relation, get_attnum(alteration->relation, action->name));
-    Encoding encoding = encoding_of(getBaseType(type), InvalidOid);
-    bool is_family = encoding == AS_INTEGER || encoding == AS_TEXT;
-    bool is_exact = is_family || encoding == AS_DECIMAL || encoding == AS_PADDED;
-    if (column->raw_default || !is_exact || getBaseType(type) != type ||
-        (OidIsValid(old) && !is_family && old != type))
-        refuse("this change of a column's type",
-               "Only lengths, precisions and the sizes of integers can change, without USING. "
-               "Otherwise add a column, fill it with UPDATE, and drop the old one.");
-    drop_obstructing_keys(alteration->relation, list_make1(action));
-    change_columns(alteration, action);
-    copy_key_constraints(alteration->relation);
-    revisit_rows(alteration->relation, InvalidAttrNumber);
+    ParseState *parser = make_parsestate(NULL);
+    parser->p_sourcetext = alteration->command->text;
+    Relation relation = table_open(alteration->relation, NoLock);
+    addNSItemToQuery(
+        parser, addRangeTableEntryForRelation(parser, relation, AccessShareLock, NULL, false, true),
+        false, true, true);
+    table_close(relation, NoLock);
+    ColumnRef old = {T_ColumnRef, list_make1(makeString(action->name)), -1};
+    Node *value = transformExpr(parser, column->raw_default ? column->raw_default : (Node *)&old,
+                                EXPR_KIND_ALTER_COL_TRANSFORM);
+    Oid type;
+    int32 modifier;
+    typenameTypeIdAndMod(parser, column->typeName, &type, &modifier);
+    value = coerce_to_target_type(parser, value, exprType(value), type, modifier,
+                                  COERCION_ASSIGNMENT, COERCE_IMPLICIT_CAST, -1);
+    if (!value)
+        ereport(ERROR, errcode(ERRCODE_DATATYPE_MISMATCH),
+                errmsg("column \"%s\" cannot be cast automatically to type %s", action->name,
+                       format_type_be(type)),
+                errhint("Add USING with an explicit cast."));
+    assign_expr_collations(parser, value);
+    return value;
 }
 
 // Django adds USING column::type to a change of the type.
-static void remove_plain_cast(AlterTableCmd *action) {
+static bool is_plain_cast(AlterTableCmd *action) {
     ColumnDef *column = castNode(ColumnDef, action->def);
     TypeCast *cast = (TypeCast *)column->raw_default;
-    if (cast && IsA(cast, TypeCast) && equal(cast->typeName, column->typeName) &&
-        IsA(cast->arg, ColumnRef) &&
-        equal(((ColumnRef *)cast->arg)->fields, list_make1(makeString(action->name))))
-        column->raw_default = NULL;
+    return !cast || (IsA(cast, TypeCast) && equal(cast->typeName, column->typeName) &&
+                     IsA(cast->arg, ColumnRef) &&
+                     equal(((ColumnRef *)cast->arg)->fields, list_make1(makeString(action->name))));
+}
+
+// Whether only a length, a precision or the size of an integer changes. The stored values then stay
+// as they are, in a table of any size, and each has to fit the new type exactly.
+static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action) {
+    ColumnDef *column = castNode(ColumnDef, action->def);
+    Oid type = typenameTypeId(NULL, column->typeName), old, collation;
+    int32 modifier;
+    get_atttypetypmodcoll(relation, number, &old, &modifier, &collation);
+    Encoding encoding = encoding_of(type, GetColumnDefCollation(NULL, column, type));
+    return is_plain_cast(action) && encoding == encoding_of(getBaseType(old), collation) &&
+           (encoding == AS_INTEGER || encoding == AS_TEXT || encoding == AS_DECIMAL ||
+            encoding == AS_PADDED);
+}
+
+static void change_type(const Alteration *alteration, AlterTableCmd *action) {
+    Oid relation = alteration->relation;
+    AttrNumber number = get_attnum(relation, action->name);
+    Tuplestorestate *rows = NULL;
+    // PostgreSQL reports a column that does not exist.
+    if (number > 0 && !keeps_values(relation, number, action)) {
+        // In PostgreSQL, USING sees the row as it was before all actions of the statement.
+        if (!is_plain_cast(action) && action != linitial(alteration->statement->cmds))
+            refuse("an expression in USING after another action", "Use two statements.");
+        if (!is_plain_cast(action) && get_attgenerated(relation, number))
+            refuse("USING for a generated column", "Omit USING.");
+        rows = take_rows(relation, number, conversion(alteration, action));
+    }
+    castNode(ColumnDef, action->def)->raw_default = NULL;
+    drop_obstructing_keys(relation, list_make1(action));
+    change_columns(alteration, action);
+    copy_key_constraints(relation);
+    if (rows)
+        put_rows(relation, rows);
+    else
+        revisit_rows(relation, InvalidAttrNumber);
 }
 
 static void perform(const Alteration *alteration, AlterTableCmd *action) {
@@ -103,10 +150,7 @@ static void perform(const Alteration *alteration, AlterTableCmd *action) {
     case AT_AddColumn: add_column(alteration, action); break;
     case AT_AddConstraint: add_table_constraint(alteration, action); break;
     case AT_SetNotNull: require_not_null(alteration, list_make1(makeString(action->name))); break;
-    case AT_AlterColumnType:
-        remove_plain_cast(action);
-        change_type(alteration, action);
-        break;
+    case AT_AlterColumnType: change_type(alteration, action); break;
     case AT_DropConstraint:
         if (!drop_constraint(alteration->relation, action->name))
             change_columns(alteration, action);
@@ -164,10 +208,18 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
 }
 
 bool handle_rename(const Command *command, RenameStmt *statement) {
-    if (statement->renameType != OBJECT_COLUMN) return false;
+    ObjectType kind = statement->renameType;
+    if (!statement->relation || kind == OBJECT_TRIGGER) return false;
     Oid relation = lock_martlet_table(statement->relation, AccessExclusiveLock);
-    if (!OidIsValid(relation)) return false;
+    if (!OidIsValid(relation))
+        return (kind == OBJECT_INDEX || kind == OBJECT_TABLE) &&
+               rename_index(statement->relation, statement->newname);
+    const char *name = statement->subname, *new_name = statement->newname;
+    if (kind == OBJECT_TABCONSTRAINT && rename_key(relation, name, new_name)) return true;
+    if (!name) require_new_name(relation, new_name);
     run_locally(command, statement);
-    adopt_columns(relation, statement->subname, statement->newname);
+    if (!name) change_table(relation, (MartletChange){.kind = CHANGE_RENAME, .name = new_name});
+    bool is_column = kind == OBJECT_COLUMN || kind == OBJECT_ATTRIBUTE;
+    adopt_columns(relation, name, is_column ? new_name : NULL);
     return true;
 }

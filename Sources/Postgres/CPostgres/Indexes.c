@@ -78,11 +78,15 @@ static char *choose_name(Oid relation, List *columns, const char *label) {
     }
 }
 
+void require_new_name(Oid relation, const char *name) {
+    if (is_taken(relation, name))
+        ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
+                errmsg("relation \"%s\" already exists", name), errhint("Choose another name."));
+}
+
 static void add_index(Oid relation, const char *name, List *columns, bool is_unique,
                       MartletConstraint constraint, bool is_concurrent) {
-    if (name && is_taken(relation, name))
-        ereport(ERROR, errcode(ERRCODE_DUPLICATE_TABLE),
-                errmsg("relation \"%s\" already exists", name));
+    if (name) require_new_name(relation, name);
     if (list_length(columns) > INDEX_MAX_KEYS)
         ereport(ERROR, errcode(ERRCODE_TOO_MANY_COLUMNS),
                 errmsg("cannot use more than %d columns in an index", INDEX_MAX_KEYS));
@@ -140,6 +144,25 @@ bool drop_constraint(Oid relation, const char *name) {
                                .kind = is_index ? CHANGE_DROP_INDEX : CHANGE_DROP_FOREIGN_KEY,
                                .name = name});
     return true;
+}
+
+bool rename_key(Oid relation, const char *name, const char *new_name) {
+    Table *table = read_table(relation);
+    if (!path_named(table, name) && !has_foreign_key(table, name)) return false;
+    require_new_name(relation, new_name);
+    lock_when_idle(relation);
+    // A view may rely on the copy in pg_constraint.
+    const MartletPath *path = path_named(table, name);
+    if (path && path->constraint != FOR_NO_CONSTRAINT && path->is_ready)
+        RenameConstraintById(get_relation_constraint_oid(relation, name, false), new_name);
+    change_table(relation,
+                 (MartletChange){.kind = CHANGE_RENAME_KEY, .name = name, .new_name = new_name});
+    return true;
+}
+
+bool rename_index(RangeVar *name, const char *new_name) {
+    NamedIndex index = lock_index(name);
+    return index.path && rename_key(index.relation, index.path->name, new_name);
 }
 
 // Directions, operator classes and included columns only affect speed, so they are ignored. In a

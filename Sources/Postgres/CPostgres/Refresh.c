@@ -169,6 +169,25 @@ static bool mentions(const char *text, const char *name) {
     return strstr(text, pnstrdup(name, strcspn(name, "\"'\\\n\r\t")));
 }
 
+// A renamed table keeps its views, triggers and privileges. Returns the first such table, which
+// may have freed the name for another.
+static Oid follow_rename(Oid schema, const MartletDescription *tables, int count) {
+    ListCell *cell;
+    foreach (cell, tables_in_schema(schema)) {
+        Oid relation = lfirst_oid(cell);
+        const char *generation = read_table(relation)->description.generation;
+        for (int i = 0; i < count; i++) {
+            if (strcmp(generation, tables[i].generation) != 0) continue;
+            if (OidIsValid(get_relname_relid(tables[i].name, schema))) break;
+            run_import(relation, psprintf("ALTER TABLE %s RENAME TO %s",
+                                          full_name(schema, get_rel_name(relation)),
+                                          quote_identifier(tables[i].name)));
+            return relation;
+        }
+    }
+    return InvalidOid;
+}
+
 // Refreshes one table, or all if `only` is InvalidOid.
 static void refresh(Oid schema, Oid only) {
     const MartletCluster *cluster = schema_cluster(schema);
@@ -182,10 +201,13 @@ static void refresh(Oid schema, Oid only) {
     MartletTexts texts;
     require(martlet_list_tables(cluster, schema_name, &texts));
     MartletDescription *tables = palloc(sizeof(MartletDescription) * texts.count);
-    for (int i = 0; i < texts.count; i++) {
+    for (int i = 0; i < texts.count; i++)
         require(martlet_describe(cluster, schema_name, texts.texts[i], &tables[i]));
+    List *wanted = list_make1_oid(only);
+    for (Oid renamed; OidIsValid(renamed = follow_rename(schema, tables, texts.count));)
+        wanted = lappend_oid(wanted, renamed);
+    for (int i = 0; i < texts.count; i++)
         missing = list_delete_oid(missing, get_relname_relid(tables[i].name, schema));
-    }
     // The default of another table may use such a sequence until that table has been imported.
     ListCell *cell;
     foreach (cell, obsolete)
@@ -201,7 +223,8 @@ static void refresh(Oid schema, Oid only) {
         import_sequence(schema, &sequences[i], InvalidOid);
     for (int i = 0; i < texts.count; i++) {
         Oid relation = get_relname_relid(tables[i].name, schema);
-        if ((OidIsValid(only) && relation != only) || is_current(relation, texts.texts[i]))
+        if ((OidIsValid(only) && !list_member_oid(wanted, relation)) ||
+            is_current(relation, texts.texts[i]))
             continue;
         for (int j = 0; j < count && OidIsValid(only); j++)
             if (mentions(texts.texts[i], sequences[j].name))

@@ -78,6 +78,49 @@ static Loader open_loader(Oid table) {
     return loader;
 }
 
+Tuplestorestate *take_rows(Oid oid, AttrNumber column, Node *value) {
+    change_table(oid, (MartletChange){.kind = CHANGE_PREPARE_REWRITE});
+    Relation relation = table_open(oid, NoLock);
+    Table *table = open_table(relation);
+    TupleDesc converted = CreateTupleDescCopy(RelationGetDescr(relation));
+    TupleDescInitEntry(converted, column, NULL, exprType(value), -1, 0);
+    Tuplestorestate *rows = tuplestore_begin_heap(false, false, work_mem);
+    EState *estate = CreateExecutorState();
+    ExprState *expression = ExecPrepareExpr((Expr *)redirect_functions(value), estate);
+    ExprContext *context = GetPerTupleExprContext(estate);
+    TupleTableSlot *slot = context->ecxt_scantuple =
+        MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
+    MartletRef scan =
+        scan_all_rows(table, estate, all_columns(table), table->description.column_count);
+    MemoryContext outer = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
+    for (MartletRow row;; ResetExprContext(context)) {
+        CHECK_FOR_INTERRUPTS();
+        require(martlet_scan_next(scan, &row));
+        if (!row.cells) break;
+        fill_slot(table, &row, slot);
+        bool is_null;
+        slot->tts_values[column - 1] = ExecEvalExpr(expression, context, &is_null);
+        slot->tts_isnull[column - 1] = is_null;
+        tuplestore_putvalues(rows, converted, slot->tts_values, slot->tts_isnull);
+    }
+    MemoryContextSwitchTo(outer);
+    ExecDropSingleTupleTableSlot(slot);
+    FreeExecutorState(estate);
+    table_close(relation, NoLock);
+    change_table(oid, (MartletChange){.kind = CHANGE_TRUNCATE});
+    return rows;
+}
+
+void put_rows(Oid relation, Tuplestorestate *rows) {
+    Loader loader = open_loader(relation);
+    TupleTableSlot *slot = MakeSingleTupleTableSlot(
+        RelationGetDescr(loader.target->ri_RelationDesc), &TTSOpsMinimalTuple);
+    while (tuplestore_gettupleslot(rows, true, false, slot)) load_row(slot, &loader.receiver);
+    ExecDropSingleTupleTableSlot(slot);
+    tuplestore_end(rows);
+    close_target(loader.target, loader.estate);
+}
+
 static List *columns_for(TupleDesc result, List *names) {
     if (!result)
         ereport(ERROR, errcode(ERRCODE_WRONG_OBJECT_TYPE),

@@ -126,10 +126,9 @@ static void refuse_unsupported(Node *statement) {
             (rename->renameType == OBJECT_FOREIGN_SERVER &&
                 is_martlet_server(strVal(rename->object))))
             refuse("renaming an attached schema", "Its name is the prefix of its keys.");
-        if (rename->renameType != OBJECT_COLUMN && rename->renameType != OBJECT_TRIGGER &&
-            is_in_martlet(rename->relation))
-            refuse("renaming a table, sequence or constraint",
-                   "Create a new one. Copy rows with INSERT ... SELECT.");
+        if (rename->relation &&
+            is_martlet_sequence(RangeVarGetRelid(rename->relation, NoLock, true)))
+            refuse("renaming a sequence", "Create a new one, and use setval.");
         break;
     }
     case T_VariableSetStmt: {

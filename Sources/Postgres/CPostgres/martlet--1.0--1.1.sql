@@ -49,3 +49,36 @@ BEGIN
         EXECUTE head || 'SET DEFAULT ' || martlet.fragment(new->>'default');
     END IF;
 END $$;
+
+-- Drops and renames local columns until they are the first columns of the description. Their order
+-- matters for SELECT * and INSERT. Columns that stay keep their privileges and views.
+CREATE OR REPLACE FUNCTION martlet.align_columns(target text, description jsonb) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    wanted jsonb := description->'columns';
+    present jsonb := martlet.columns(target);
+    old jsonb;
+    new jsonb;
+    kept integer := 0;
+    obsolete text[] := '{}';
+    name text;
+BEGIN
+    FOR old IN SELECT jsonb_array_elements(present) LOOP
+        new := wanted->kept;
+        IF old->'name' = new->'name' AND (old ? 'generated' OR NOT new ? 'generated') THEN
+            kept := kept + 1;
+        ELSIF old->'encoding' = new->'encoding' AND old ? 'generated' = new ? 'generated'
+            AND NOT description->'dropped' ? (old->>'name')
+            AND NOT wanted @> jsonb_build_array(jsonb_build_object('name', old->'name'))
+            AND NOT present @> jsonb_build_array(jsonb_build_object('name', new->'name'))
+        THEN
+            EXECUTE format('ALTER TABLE %s RENAME %I TO %I', target, old->>'name', new->>'name');
+            kept := kept + 1;
+        ELSE
+            obsolete := (old->>'name') || obsolete;
+        END IF;
+    END LOOP;
+    FOREACH name IN ARRAY obsolete LOOP
+        EXECUTE format('ALTER TABLE %s DROP %I', target, name);
+    END LOOP;
+END $$;

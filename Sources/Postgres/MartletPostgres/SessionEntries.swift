@@ -149,6 +149,10 @@ extension SchemaChange {
         case CHANGE_DROP_FOREIGN_KEY: return try dropForeignKey(name ?? [], from: table)
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
+        case CHANGE_RENAME_KEY:
+            return try renameKey(name ?? [], to: request.new_name.map(Bytes.init(c:)) ?? [], in: table)
+        case CHANGE_RENAME: return try rename(table, to: name ?? [])
+        case CHANGE_PREPARE_REWRITE: try prepareRewrite(of: table)
         case CHANGE_WATCH_ROWS: try watchRows(of: table)
         case CHANGE_DROP: try drop(table)
         default: throw SQLError(.internalError, "unknown change of a table")

@@ -14,7 +14,9 @@ extension SchemaChange {
     /// get a unique index.
     /// - Parameter allowsSteps: the index of a large table may be returned unready, as is
     ///   any index that is passed so. The caller then commits, and calls `fill` and `finish`.
-    package func add(_ index: TableDescription.Index, to table: Table, allowsSteps: Bool = false) throws(SQLError) -> Table {
+    package func add(_ index: TableDescription.Index, to table: Table, allowsSteps: Bool = false)
+        throws(SQLError) -> Table
+    {
         try table.checkIsUsable()
         try check(index, for: table)
         var new = table.description
@@ -150,13 +152,16 @@ extension SchemaChange {
             guard let position = table.position(of: name) else {
                 throw SQLError(.undefinedColumn, "column \(quoted(name)) does not exist")
             }
-            guard description.columns[position].encoding.canBeKey else {
-                throw SQLError(
-                    .featureNotSupported,
-                    "the type or collation of column \(quoted(name)) cannot be part of a key",
-                    hint: "Index a generated column of a number, text, time or uuid type instead.")
-            }
+            try Self.checkCanBeKey(description.columns[position])
         }
+    }
+
+    static func checkCanBeKey(_ column: TableDescription.Column) throws(SQLError) {
+        guard !column.encoding.canBeKey else { return }
+        throw SQLError(
+            .featureNotSupported,
+            "the type or collation of column \(quoted(column.name)) cannot be part of a key",
+            hint: "Index a generated column of a number, text, time or uuid type instead.")
     }
 
     private func build(

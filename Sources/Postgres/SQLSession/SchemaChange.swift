@@ -18,6 +18,11 @@ package struct SchemaChange {
         var description = TableDescription(
             name: name, generation: transaction.cluster.transport.uniqueName())
         guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
+        return try create(description, in: schema)
+    }
+
+    private func create(_ description: TableDescription, in schema: Bytes) throws(SQLError) -> Table
+    {
         let table = try Table(schema: schema, text: description.text)
         try transaction.reserve(table.descriptionKey, for: table.description.name, at: stamp)
         try transaction.store(table, exists: true, at: stamp)
@@ -33,7 +38,7 @@ package struct SchemaChange {
         return table
     }
 
-    /// Adopts changed columns and checks. The caller fills and validates the rows.
+    /// Adopts changed columns and checks. The caller fills, converts and validates the rows.
     package func alter(
         _ table: Table, catalog: Bytes, renaming rename: (from: Bytes, to: Bytes)? = nil
     ) throws(SQLError) -> Table {
@@ -79,6 +84,48 @@ package struct SchemaChange {
         var new = table.description
         new.foreignKeys.removeAll { $0 == name }
         return try publish(new, replacing: table)
+    }
+
+    /// Renames an index or a key. Its entries stay where they are.
+    package func renameKey(_ name: Bytes, to newName: Bytes, in table: Table) throws(SQLError)
+        -> Table
+    {
+        var new = table.description
+        if new.keyName == name { new.keyName = newName }
+        new.foreignKeys = new.foreignKeys.map { $0 == name ? newName : $0 }
+        for number in new.indexes.indices where new.indexes[number].name == name {
+            new.indexes[number].name = newName
+        }
+        return try publish(new, replacing: table)
+    }
+
+    /// Moves the rows, because the name of a table is the prefix of their keys.
+    package func rename(_ old: Table, to name: Bytes) throws(SQLError) -> Table {
+        try prepareRewrite(of: old)
+        var description = old.description
+        description.name = name
+        let table = try create(description, in: old.schema)
+        try transaction.forEach(under: old.rowPrefix, of: old, in: transaction.view()) {
+            page throws(SQLError) in
+            for row in page {
+                let suffix = row.key.bytes.dropFirst(old.rowPrefix.bytes.count)
+                try append(.write(Key(table.rowPrefix.bytes + suffix), row.value))
+            }
+        }
+        try drop(old)
+        return try reindex(nil, of: table)
+    }
+
+    /// Precedes a change that reads all rows and writes them anew.
+    package func prepareRewrite(of table: Table) throws(SQLError) {
+        try table.checkIsUsable()
+        try watchRows(of: table)
+        let rows = Limits.sqlKeysPerTransaction / table.paths.count
+        guard try storedKeys(under: table.rowPrefix, of: table) > rows else { return }
+        throw SQLError(
+            .programLimitExceeded,
+            "table \(quoted(table.description.name)) is too large to rewrite in one transaction",
+            hint: "Create a new table or column, and fill it in several transactions.")
     }
 
     package func drop(_ table: Table) throws(SQLError) {
@@ -142,7 +189,10 @@ package struct SchemaChange {
             try storedKeys(under: prefixes[0], of: table)
             &+ storedKeys(under: prefixes[1], of: table)
         try confirm(table)
-        if keys > Limits.sqlKeysClearedAtOnce { try append(.purge(table.descriptionKey)) }
+        if keys > Limits.sqlKeysClearedAtOnce {
+            try transaction.store(table, exists: true, at: stamp)
+            try append(.purge(table.descriptionKey))
+        }
         for prefix in prefixes { try append(.clear(prefix)) }
     }
 
@@ -179,13 +229,9 @@ package struct SchemaChange {
                 throw SQLError(
                     .invalidTableDefinition, "column \(quoted(column.name)) is in a primary key")
             }
-            guard let position = table.position(of: column.name),
-                table.description.columns[position].encoding != column.encoding
-            else { continue }
-            throw SQLError(
-                .featureNotSupported,
-                "the new type of column \(quoted(column.name)) is stored differently",
-                hint: "Add a column of the new type, fill it with UPDATE, and drop the old one.")
+            if (new.key + new.indexes.flatMap(\.columns)).contains(column.name) {
+                try Self.checkCanBeKey(column)
+            }
         }
     }
 

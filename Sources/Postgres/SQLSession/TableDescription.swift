@@ -81,7 +81,8 @@ package struct TableDescription: Sendable {
 
     package var name: Bytes
     /// Random, and new whenever the sequences start again, so that sessions drop cached numbers.
-    var generation: Bytes
+    /// A renamed table keeps it, and other servers recognize the table by it.
+    package var generation: Bytes
     /// True while the rows of a large table are deleted in batches. It cannot be used meanwhile.
     var isClearing = false
     package private(set) var columns: [Column] = []

@@ -76,6 +76,14 @@ def test_view_that_prevents_a_reload_is_named(sql, other, change):
     until(lambda: other.outcome("TABLE t") == [])
 
 
+def test_view_survives_a_rename_and_a_conversion_on_another_server(sql, other):
+    sql.run("CREATE TABLE t (v int UNIQUE, id serial PRIMARY KEY); INSERT INTO t VALUES (7)")
+    other.run("CALL martlet.refresh(current_schema); CREATE VIEW ids AS SELECT id FROM t")
+    sql.run("ALTER TABLE t ALTER v TYPE text; ALTER TABLE t RENAME TO u")
+    until(lambda: other.outcome("TABLE ids") != "40001")
+    assert other.run("SELECT * FROM u JOIN ids USING (id) WHERE v LIKE '7'") == [("1", "7")]
+
+
 def test_duplicates_between_servers(sql, other):
     sql.run("CREATE TABLE t (id serial PRIMARY KEY, v int UNIQUE)")
     other.run("CALL martlet.refresh(current_schema)")

@@ -69,7 +69,7 @@ typedef struct {
 // The id is valid until the end of the transaction. The first path is the row key.
 typedef struct {
     int64_t id;
-    const char *name;
+    const char *name, *generation;
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
     const MartletPath *paths;
@@ -134,6 +134,9 @@ typedef enum {
     CHANGE_REINDEX,          // name, or none for all
     CHANGE_ADD_FOREIGN_KEY,  // name
     CHANGE_DROP_FOREIGN_KEY, // name
+    CHANGE_RENAME_KEY,       // name, new_name
+    CHANGE_RENAME,           // name
+    CHANGE_PREPARE_REWRITE,
     CHANGE_WATCH_ROWS,
     CHANGE_TRUNCATE,
     CHANGE_TRUNCATE_AND_RESTART,

@@ -147,6 +147,9 @@ void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle);
 
 // Rewrites.c
 void revisit_rows(Oid relation, AttrNumber new_column);
+// Empties a table, and returns its rows with new values in one column.
+Tuplestorestate *take_rows(Oid relation, AttrNumber column, Node *value);
+void put_rows(Oid relation, Tuplestorestate *rows);
 
 // Constraints.c
 void copy_key_constraints(Oid relation);
@@ -198,6 +201,9 @@ bool handle_alter_table(const Command *command, AlterTableStmt *statement);
 bool handle_rename(const Command *command, RenameStmt *statement);
 void add_constraint(Oid relation, Constraint *constraint);
 bool drop_constraint(Oid relation, const char *name);
+void require_new_name(Oid relation, const char *name);
+bool rename_key(Oid relation, const char *name, const char *new_name);
+bool rename_index(RangeVar *name, const char *new_name);
 bool handle_create_index(IndexStmt *statement);
 bool handle_drop_index(const Command *command, DropStmt *statement);
 bool handle_reindex(ReindexStmt *statement);
