@@ -28,6 +28,7 @@ void _PG_init(void) {
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
     install_query_hooks();
+    install_statistics_hook();
     install_inlining_hook();
     install_utility_hook();
     install_dependency_hook();

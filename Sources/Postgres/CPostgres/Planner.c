@@ -19,8 +19,6 @@
 #define REQUEST_COST 25.0
 #define LOOKUP_COST 5.0 // a further key in the same round trip
 #define ROW_COST 0.2
-// The assumed size of a table without statistics: large enough to prefer its indexes.
-#define DEFAULT_ROWS 10000
 // A query returns only the keys of rows that are needed whole, and each then costs a lookup.
 #define WHOLE_ROWS_SHARE_MAX (ROW_COST / LOOKUP_COST)
 
@@ -270,12 +268,10 @@ static void name_row_type(List *expressions, RelOptInfo *rel, Oid table) {
 }
 
 static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
-    Relation relation = table_open(oid, NoLock);
-    Table *table = rel->fdw_private = open_table(relation);
-    table_close(relation, NoLock);
+    Table *table = rel->fdw_private;
     name_row_type(rel->reltarget->exprs, rel, oid);
     name_row_type(get_tlist_exprs(root->processed_tlist, true), rel, oid);
-    if (rel->tuples <= 0) rel->tuples = DEFAULT_ROWS;
+    if (rel->tuples <= 0) rel->tuples = estimate_rows(root, rel);
     set_baserel_size_estimates(root, rel);
     for (int number = 0; number < table->description.path_count; number++) {
         Access *access = choose_access(root, rel, number, rel->baserestrictinfo);

@@ -134,6 +134,7 @@ Table *open_table(Relation relation) {
         column->modifier = attribute->atttypmod;
         column->type = getBaseTypeAndTypmod(attribute->atttypid, &column->modifier);
         column->encoding = encoding_of(column->type, attribute->attcollation);
+        column->collation = attribute->attcollation;
         column->is_not_null = attribute->attnotnull;
         if (strcmp(described->name, NameStr(attribute->attname)) != 0 ||
             strcmp(described->encoding, encoding_names[column->encoding]) != 0)

@@ -189,6 +189,7 @@ static bool handle(const Command *command, Node *statement) {
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
     case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
     case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));
+    case T_VacuumStmt: return handle_vacuum(command, (void *)copyObject(statement));
     case T_CallStmt:
     case T_ExecuteStmt: return handle_arguments(command, copyObject(statement));
     case T_DiscardStmt: {

@@ -150,7 +150,8 @@ extension SchemaChange {
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
         case CHANGE_RENAME_KEY:
-            return try renameKey(name ?? [], to: request.new_name.map(Bytes.init(c:)) ?? [], in: table)
+            return try renameKey(
+                name ?? [], to: request.new_name.map(Bytes.init(c:)) ?? [], in: table)
         case CHANGE_RENAME: return try rename(table, to: name ?? [])
         case CHANGE_PREPARE_REWRITE: try prepareRewrite(of: table)
         case CHANGE_WATCH_ROWS: try watchRows(of: table)
@@ -158,6 +159,14 @@ extension SchemaChange {
         default: throw SQLError(.internalError, "unknown change of a table")
         }
         return table
+    }
+}
+
+@_cdecl("martlet_estimate_rows")
+func estimateRows(_ number: Int64, _ rows: UnsafeMutablePointer<Int64>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, access) = try backend.table(number)
+        rows.pointee = try backend.reader(on: access).cluster.estimateRows(of: table)
     }
 }
 

@@ -46,6 +46,8 @@ package final class Cluster {
     /// The newest version of a write that this session has read.
     var seenVersion: UInt64 = 0
     var descriptions = KnownDescriptions()
+    /// Estimated rows by the prefixes of their tables, each with the time at which it expires.
+    var sizes: [Key: (rows: Int64, expiry: Int)] = [:]
 
     package init(_ access: ClusterAccess, transport: any Transport) throws(SQLError) {
         nodes = try NodeAddress.list(access)

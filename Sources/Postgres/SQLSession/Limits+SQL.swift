@@ -53,6 +53,10 @@ extension Limits {
     static let sqlTokenFileBytes = 1 << 10
     /// Differences that a check of a table reports. More would not change the remedy.
     static let sqlReportedDifferences = 10_000
+    /// Rows from whose length the size of a table is estimated.
+    static let sqlSampledRows = 16
+    /// How long a session keeps the estimated size of a table.
+    static let sqlSizeMilliseconds = 60_000
     /// Tables whose last description a session remembers. Each takes a few KiB.
     static let sqlKnownDescriptions = 256
 }

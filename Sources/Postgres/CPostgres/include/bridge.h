@@ -205,6 +205,7 @@ bool martlet_create_table(const MartletCluster *cluster, const char *schema, con
                           const char *NULLABLE *NONNULL text);
 bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t command,
                           const char *NULLABLE *NONNULL text);
+bool martlet_estimate_rows(int64_t table, int64_t *rows);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
 

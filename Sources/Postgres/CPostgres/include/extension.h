@@ -62,7 +62,7 @@ typedef enum {
 typedef struct {
     AttrNumber number;
     Encoding encoding;
-    Oid type;
+    Oid type, collation;
     int32 modifier;
     bool is_not_null;
 } Column;
@@ -210,6 +210,10 @@ bool handle_reindex(ReindexStmt *statement);
 bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
 const MartletPath *path_named(const Table *table, const char *name);
+
+// Statistics.c
+void install_statistics_hook(void);
+bool handle_vacuum(const Command *command, VacuumStmt *statement);
 
 // Builds.c
 // Takes the exclusive lock without making other sessions wait behind a long transaction.

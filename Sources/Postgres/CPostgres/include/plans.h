@@ -82,6 +82,10 @@ bool is_lookup(const Table *table, const Access *access);
 double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
                        Cost *total);
 
+// Statistics.c
+// The size of a table that has not been analyzed.
+double estimate_rows(PlannerInfo *root, RelOptInfo *rel);
+
 // Filters.c
 // Whether a query to the nodes pays for a scan with these values.
 bool suits_query(PlannerInfo *root, RelOptInfo *rel, const Access *access);

@@ -1,0 +1,90 @@
+// What the planner knows about a table: its unique keys and its size.
+#include "plans.h"
+
+#include "commands/defrem.h"
+#include "optimizer/plancat.h"
+#include "utils/typcache.h"
+
+// The assumed size of a table that is empty or was not measured.
+#define DEFAULT_ROWS 10000
+// A small table may grow while its plans are kept, so it counts as large enough for its indexes.
+#define ESTIMATED_ROWS_MIN 1000
+
+static get_relation_info_hook_type next_relation_info;
+
+// The planner makes no paths from the indexes of a foreign table, and opens no hypothetical one.
+static IndexOptInfo *unique_index(RelOptInfo *rel, const Table *table, const MartletPath *path) {
+    IndexOptInfo *index = makeNode(IndexOptInfo);
+    int count = index->ncolumns = index->nkeycolumns = path->column_count;
+    index->rel = rel;
+    index->unique = index->immediate = index->hypothetical = true;
+    index->indexkeys = palloc(sizeof(int) * count);
+    index->opfamily = palloc(sizeof(Oid) * count);
+    index->opcintype = palloc(sizeof(Oid) * count);
+    index->indexcollations = palloc(sizeof(Oid) * count);
+    for (int i = 0; i < count; i++) {
+        const Column *column = &table->columns[path->columns[i]];
+        TypeCacheEntry *type = lookup_type_cache(column->type, TYPECACHE_BTREE_OPFAMILY);
+        index->indexkeys[i] = column->number;
+        index->opfamily[i] = type->btree_opf;
+        index->opcintype[i] = type->btree_opintype;
+        index->indexcollations[i] = column->collation;
+    }
+    return index;
+}
+
+static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOptInfo *rel) {
+    if (next_relation_info) next_relation_info(root, oid, is_parent, rel);
+    if (!rel->fdwroutine || rel->fdwroutine->ExecForeignTruncate != truncate_tables) return;
+    Relation relation = table_open(oid, NoLock);
+    Table *table = rel->fdw_private = open_table(relation);
+    table_close(relation, NoLock);
+    for (int i = 0; i < table->description.path_count; i++) {
+        const MartletPath *path = &table->description.paths[i];
+        if (path->is_unique && path->is_ready)
+            rel->indexlist = lappend(rel->indexlist, unique_index(rel, table, path));
+    }
+}
+
+double estimate_rows(PlannerInfo *root, RelOptInfo *rel) {
+    Table *table = rel->fdw_private;
+    // A lookup wins at any size, and is not worth a request.
+    for (int number = 0; number < table->description.path_count; number++) {
+        Access *access = choose_access(root, rel, number, rel->baserestrictinfo);
+        if (access && is_lookup(table, access)) return DEFAULT_ROWS;
+    }
+    int64_t rows;
+    require(martlet_estimate_rows(table->description.id, &rows));
+    return rows == 0 ? DEFAULT_ROWS : Max(rows, ESTIMATED_ROWS_MIN);
+}
+
+// VACUUM skips a foreign table together with its analysis.
+bool handle_vacuum(const Command *command, VacuumStmt *statement) {
+    VacuumStmt *analysis = makeNode(VacuumStmt);
+    bool analyzes = false;
+    ListCell *cell;
+    foreach (cell, statement->is_vacuumcmd ? statement->options : NIL) {
+        DefElem *option = lfirst(cell);
+        if (strcmp(option->defname, "analyze") == 0) analyzes = defGetBoolean(option);
+        if (strcmp(option->defname, "verbose") == 0 || strcmp(option->defname, "skip_locked") == 0)
+            analysis->options = lappend(analysis->options, option);
+    }
+    if (!analyzes || !may_commit) return false;
+    foreach (cell, statement->rels) {
+        VacuumRelation *named = lfirst(cell);
+        if (!is_martlet_table(RangeVarGetRelid(named->relation, NoLock, true))) continue;
+        analysis->rels = lappend(analysis->rels, named);
+        statement->rels = foreach_delete_current(statement->rels, cell);
+    }
+    if (analysis->rels == NIL) return false;
+    run_locally(command, analysis);
+    // The memory of the statement has to outlast the transactions of VACUUM.
+    MemoryContextSwitchTo(GetMemoryChunkContext(statement));
+    if (statement->rels != NIL) run_locally(command, statement);
+    return true;
+}
+
+void install_statistics_hook(void) {
+    next_relation_info = get_relation_info_hook;
+    get_relation_info_hook = describe_relation;
+}
