@@ -33,10 +33,33 @@ bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
            ((Var *)node)->varattno == column->number && ((Var *)node)->varlevelsup == 0;
 }
 
+// Reads `a = 1 OR a = 2` as `a IN (1, 2)`.
+static bool is_choice(PlannerInfo *root, RelOptInfo *rel, List *arms, const Column *column,
+                      Condition *result) {
+    ArrayExpr *array = makeNode(ArrayExpr);
+    ListCell *cell;
+    foreach (cell, arms) {
+        if (!IsA(lfirst(cell), RestrictInfo) ||
+            !is_comparison(root, rel, lfirst(cell), column, result) || result->is_list ||
+            result->strategy != BTEqualStrategyNumber)
+            return false;
+        Oid type = exprType((Node *)result->value);
+        if (array->elements != NIL && type != array->element_typeid) return false;
+        array->element_typeid = type;
+        array->elements = lappend(array->elements, result->value);
+    }
+    array->array_typeid = get_array_type(array->element_typeid);
+    array->array_collid = exprCollation((Node *)result->value);
+    result->value = (Expr *)eval_const_expressions(root, (Node *)array);
+    return result->is_list = true;
+}
+
 // Whether a clause compares a column, with the operators of its type, with a value that is fixed
 // during a scan and has the same key segments.
 bool is_comparison(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
                    Condition *result) {
+    if (clause->orclause)
+        return is_choice(root, rel, ((BoolExpr *)clause->orclause)->args, column, result);
     List *arguments;
     Oid operator, collation;
     result->is_list = IsA(clause->clause, ScalarArrayOpExpr);
@@ -285,6 +308,7 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
 static void get_paths(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED) {
     ListCell *cell;
     foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
+    add_union_paths(root, rel);
 }
 
 static List *needed_attributes(RelOptInfo *rel, List *conditions) {
@@ -312,10 +336,11 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
     bool exact = true, is_limited = false;
     if (access.kind == SCAN_OF_ROWS) {
         conditions = extract_actual_clauses(clauses, false);
+        if (access.part) conditions = lappend(conditions, access.part);
         outputs = needed_attributes(rel, conditions);
-        exact = is_exact(rel, &access, clauses);
+        exact = is_exact(rel, &access, clauses) && !access.part;
         if (!exact && !path->path.param_info) filter_on_nodes(root, rel, &access, outputs);
-        is_limited = is_exact(rel, &access, clauses) && root->limit_tuples > 0 &&
+        is_limited = is_exact(rel, &access, clauses) && !access.part && root->limit_tuples > 0 &&
                      bms_membership(root->all_baserels) == BMS_SINGLETON &&
                      pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
     }
@@ -330,6 +355,7 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         [PLAN_IS_REVERSE] = access.is_reverse,
         [PLAN_LIMIT] = is_limited ? (int)Min(root->limit_tuples, INT_MAX) : 0,
         [PLAN_IS_EXACT] = exact,
+        [PLAN_IS_PART] = access.part != NULL,
     };
     List *numbers = NIL, *values = list_copy(access.values);
     for (int i = 0; i < PLAN_MEMBERS; i++) numbers = lappend_int(numbers, members[i]);

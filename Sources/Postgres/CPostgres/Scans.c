@@ -12,7 +12,7 @@ typedef struct {
     MartletScanOptions options;
     List *values;
     // The scan applies the plan's conditions itself, so that only rows that pass get a handle.
-    ExprState *conditions;
+    ExprState *conditions, *recheck;
     bool needs_handles, locks_early, is_open;
     MartletRef scan;
     // The groups that the nodes have aggregated, their memory, and the next one.
@@ -67,6 +67,11 @@ static void begin_scan(ForeignScanState *node, int flags) {
         state->group_memory =
             AllocSetContextCreate(estate->es_query_cxt, "Martlet groups", ALLOCSET_DEFAULT_SIZES);
     }
+    // A changed row is offered only to the first scan of a union, which judges it for all.
+    state->recheck = state->conditions;
+    if (planned(plan, PLAN_IS_PART) && estate->es_epq_active)
+        state->recheck =
+            ExecInitQual(list_delete_last(list_copy(plan->scan.plan.qual)), &node->ss.ps);
     state->locks_early = planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
                          list_member_int(estate->es_plannedstmt->resultRelations,
                                          plan->scan.scanrelid);
@@ -190,7 +195,7 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
 }
 
 static bool recheck_row(ForeignScanState *node, TupleTableSlot *slot UNUSED) {
-    return ExecQual(((TableScan *)node->fdw_state)->conditions, node->ss.ps.ps_ExprContext);
+    return ExecQual(((TableScan *)node->fdw_state)->recheck, node->ss.ps.ps_ExprContext);
 }
 
 static void close_scan(ForeignScanState *node) {

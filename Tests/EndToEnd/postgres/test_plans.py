@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 
 def plan(sql, query):
     return "\n".join(line for (line,) in sql.run(f"EXPLAIN {query}"))
@@ -18,3 +20,35 @@ def test_planner_knows_keys_and_sizes(sql):
     assert "Join" not in plan(sql, "SELECT t.id FROM t LEFT JOIN t p ON p.id = t.parent")
     sql.run("VACUUM ANALYZE t, own, t")
     assert rows("SELECT FROM t WHERE parent = 1") == 2000
+
+
+@pytest.fixture
+def keyed(sql):
+    for table in ("TABLE t", "TEMP TABLE own"):
+        sql.run(f"CREATE {table} (a int, b int, u text UNIQUE, n int, PRIMARY KEY (a, b))")
+    sql.run("INSERT INTO t SELECT i / 3, i % 3, nullif(i, 4), 0 FROM generate_series(0, 20) i")
+    sql.run("INSERT INTO own TABLE t")
+
+
+def test_or_uses_the_keys(sql, keyed):
+    for condition in [
+        "a = 1 OR 2 = a OR a = 1",
+        "a = 1 OR a = 5000000000",
+        "u = '3' OR u = (SELECT '5')",
+        "u = '3' OR a = 1",
+        "(a, b) IN ((1, 1), (2, 0))",
+        "a = 1 AND n = 1 OR u IN ('3', '9')",
+    ]:
+        for result in ("*", "count(*), sum(b)"):
+            query = f"SELECT {result} FROM {{}} WHERE {condition}".format
+            assert "full scan" not in plan(sql, query("t")), condition
+            assert sorted(sql.run(query("t"))) == sorted(sql.run(query("own")))
+
+
+def test_union_rechecks_a_changed_row(sql, peer, keyed):
+    update = "UPDATE t SET n = n + 1 WHERE (a, b) = (0, 0) OR u = '9' RETURNING n"
+    assert "Append" in plan(sql, update)
+    sql.run(f"BEGIN; {update}")
+    assert sql.blocks(peer, update)
+    sql.run("COMMIT")
+    assert peer.receive() == [("2",), ("2",)]

@@ -24,6 +24,7 @@ enum {
     PLAN_IS_REVERSE,
     PLAN_LIMIT,
     PLAN_IS_EXACT, // the path selects exactly the rows that the conditions select
+    PLAN_IS_PART,  // the last condition of the plan is Access.part
     PLAN_MEMBERS
 };
 
@@ -66,6 +67,8 @@ typedef struct {
     List *clauses;
     bool is_reverse;
     List *filters, *filter_values;
+    // For one scan of a union: the condition that excludes the rows of the other scans.
+    Expr *part;
     // For a count or an aggregation: its results, their Functions, and the conditions of HAVING.
     List *results, *outputs, *having;
 } Access;
@@ -81,6 +84,9 @@ bool is_lookup(const Table *table, const Access *access);
 // How many entries a scan reads.
 double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
                        Cost *total);
+
+// Unions.c
+void add_union_paths(PlannerInfo *root, RelOptInfo *rel);
 
 // Statistics.c
 // The size of a table that has not been analyzed.

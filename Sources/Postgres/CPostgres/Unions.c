@@ -1,0 +1,63 @@
+// Reads a table with several scans, one after the other: one for each arm of an OR. Every scan has
+// all conditions, and one more that excludes the rows of the other scans.
+#include "plans.h"
+
+#include "optimizer/clauses.h"
+#include "optimizer/optimizer.h"
+#include "optimizer/pathnode.h"
+#include "optimizer/restrictinfo.h"
+
+// The size of the plan grows with the square of this number.
+#define ARMS_MAX 100
+
+static Path *path_for(PlannerInfo *root, RelOptInfo *rel, Access *access, Expr *part) {
+    Cost startup, total;
+    double rows = estimate_access(root, rel, access, &startup, &total);
+    access->part = part;
+    return (Path *)create_foreignscan_path(root, rel, NULL, rows, startup, total, NIL, NULL, NULL,
+                                           list_make1(access));
+}
+
+static Path *cheapest_path(PlannerInfo *root, RelOptInfo *rel, List *clauses, Expr *part) {
+    Path *best = NULL;
+    for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
+        Access *access = choose_access(root, rel, number, clauses);
+        Path *path = access ? path_for(root, rel, access, part) : NULL;
+        if (!best || (path && path->total_cost < best->total_cost)) best = path;
+    }
+    return best;
+}
+
+static bool can_split(RelOptInfo *rel) {
+    Node *conditions = (Node *)extract_actual_clauses(rel->baserestrictinfo, false);
+    return rel->reloptkind == RELOPT_BASEREL && !rel->lateral_relids &&
+           !contain_volatile_functions(conditions) && !contain_subplans(conditions) &&
+           !contain_subplans((Node *)rel->reltarget->exprs);
+}
+
+static void add_union(RelOptInfo *rel, List *paths, List *order) {
+    if (list_member_ptr(paths, NULL)) return;
+    add_path(rel, (Path *)create_append_path(NULL, rel, paths, NIL, order, NULL, 0, false,
+                                             rel->rows));
+}
+
+void add_union_paths(PlannerInfo *root, RelOptInfo *rel) {
+    ListCell *cell, *arm;
+    foreach (cell, rel->baserestrictinfo) {
+        BoolExpr *choice = (BoolExpr *)lfirst_node(RestrictInfo, cell)->orclause;
+        if (!choice || list_length(choice->args) > ARMS_MAX || !can_split(rel)) continue;
+        List *paths = NIL, *earlier = NIL;
+        foreach (arm, choice->args) {
+            List *clauses = is_andclause(lfirst(arm)) ? ((BoolExpr *)lfirst(arm))->args
+                                                      : list_make1(lfirst(arm));
+            Expr *own = make_ands_explicit(get_actual_clauses(clauses));
+            Expr *part = make_ands_explicit(lcons(own, list_copy(earlier)));
+            clauses = list_concat_copy(rel->baserestrictinfo, clauses);
+            paths = lappend(paths, cheapest_path(root, rel, clauses, part));
+            BooleanTest *missed = makeNode(BooleanTest);
+            *missed = (BooleanTest){{T_BooleanTest}, own, IS_NOT_TRUE, -1};
+            earlier = lappend(earlier, missed);
+        }
+        add_union(rel, paths, NIL);
+    }
+}
