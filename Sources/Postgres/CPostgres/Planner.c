@@ -19,13 +19,10 @@
 #define REQUEST_COST 25.0
 #define LOOKUP_COST 5.0 // a further key in the same round trip
 #define ROW_COST 0.2
+// A scan in the order of a text reads its keys several times.
+#define TEXT_ORDER_FACTOR 3
 // A query returns only the keys of rows that are needed whole, and each then costs a lookup.
 #define WHOLE_ROWS_SHARE_MAX (ROW_COST / LOOKUP_COST)
-
-static bool is_ordered(const Column *column) {
-    return column->encoding == AS_INTEGER || column->encoding == AS_DATE ||
-           column->encoding == AS_TIMESTAMP;
-}
 
 bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
     while (IsA(node, RelabelType)) node = (Node *)((RelabelType *)node)->arg;
@@ -141,7 +138,7 @@ static bool extend(PlannerInfo *root, RelOptInfo *rel, List *clauses, const Colu
     return false;
 }
 
-Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
+Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
     Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];
     Access *access = palloc0(sizeof(Access));
@@ -149,6 +146,13 @@ Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clau
     access->list_position = -1;
     for (int i = 0; i < path->column_count; i++)
         if (!extend(root, rel, clauses, &table->columns[path->columns[i]], access)) break;
+    return access;
+}
+
+Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
+    Table *table = rel->fdw_private;
+    const MartletPath *path = &table->description.paths[number];
+    Access *access = partial_access(root, rel, number, clauses);
     // A unique index has no entry for a row with a NULL.
     int restricted = list_length(access->values) + (access->lower || access->upper);
     for (int i = restricted; path->is_unique && i < path->column_count; i++)
@@ -172,29 +176,6 @@ bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
     return true;
 }
 
-static List *order_of(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
-    Table *table = rel->fdw_private;
-    const MartletPath *path = &table->description.paths[access->path];
-    List *keys = NIL;
-    for (int i = 0; i < path->column_count; i++) {
-        const Column *column = &table->columns[path->columns[i]];
-        if (i < list_length(access->values) && i != access->list_position) continue;
-        if (!is_ordered(column)) break;
-        Oid type, collation;
-        int32 modifier;
-        get_atttypetypmodcoll(table->oid, column->number, &type, &modifier, &collation);
-        Var *var = makeVar(rel->relid, column->number, type, modifier, collation, 0);
-        TypeCacheEntry *cache = lookup_type_cache(column->type,
-            TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);
-        Oid operator = access->is_reverse ? cache->gt_opr : cache->lt_opr;
-        List *key = build_expression_pathkey(root, (Expr *)var, NULL, operator, rel->relids, false);
-        if (key == NIL) break;
-        if (!EC_MUST_BE_REDUNDANT(((PathKey *)linitial(key))->pk_eclass))
-            keys = list_concat_unique_ptr(keys, key);
-    }
-    return truncate_useless_pathkeys(root, rel, keys);
-}
-
 bool is_lookup(const Table *table, const Access *access) {
     const MartletPath *path = &table->description.paths[access->path];
     return path->is_unique && list_length(access->values) == path->column_count;
@@ -212,6 +193,7 @@ double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access,
     *startup = REQUEST_COST * (by_key ? 1 : 2) + (access->path > 0 ? REQUEST_COST : 0);
     *total = *startup + Max(probes - 1, 0) * (by_key ? LOOKUP_COST : REQUEST_COST) +
              rows * (ROW_COST + rel->baserestrictcost.per_tuple + (access->path ? LOOKUP_COST : 0));
+    if (access->sorts_text) *total += (TEXT_ORDER_FACTOR - 1) * rows * ROW_COST;
     return rows;
 }
 
@@ -220,12 +202,13 @@ static void add_paths(PlannerInfo *root, RelOptInfo *rel, Relids outer) {
     List *clauses = list_concat_copy(rel->baserestrictinfo,
                                      parameters ? parameters->ppi_clauses : NIL);
     for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
-        for (int is_reverse = 0; is_reverse < 2; is_reverse++) {
+        // The direction 0 promises no order, which is cheaper for text.
+        for (int direction = 1; direction >= -1; direction--) {
             Access *access = choose_access(root, rel, number, clauses);
             if (!access) break;
-            access->is_reverse = is_reverse;
-            List *order = order_of(root, rel, access);
-            if (order == NIL && (is_reverse || (number > 0 && access->clauses == NIL))) continue;
+            access->is_reverse = direction < 0;
+            List *order = direction ? order_of(root, rel, access) : NIL;
+            if (order == NIL && (direction || (number > 0 && access->clauses == NIL))) continue;
             Cost startup, total;
             double rows = estimate_access(root, rel, access, &startup, &total);
             rows = Min(rows, parameters ? parameters->ppi_rows : rel->rows);
@@ -322,7 +305,9 @@ static List *needed_attributes(RelOptInfo *rel, List *conditions) {
 }
 
 static void filter_on_nodes(PlannerInfo *root, RelOptInfo *rel, Access *access, List *attributes) {
-    if (access->path != 0 || access->is_reverse || !suits_query(root, rel, access)) return;
+    if (access->path != 0 || access->is_reverse || access->sorts_text ||
+        !suits_query(root, rel, access))
+        return;
     Access filtered = *access;
     Selectivity share = add_filters(root, rel, &filtered);
     if (share <= WHOLE_ROWS_SHARE_MAX || !needs_whole_rows(rel->fdw_private, attributes))
@@ -353,6 +338,7 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         [PLAN_LOWER_STRATEGY] = access.lower_strategy,
         [PLAN_UPPER_STRATEGY] = access.upper_strategy,
         [PLAN_IS_REVERSE] = access.is_reverse,
+        [PLAN_SORTS_TEXT] = access.sorts_text,
         [PLAN_LIMIT] = is_limited ? (int)Min(root->limit_tuples, INT_MAX) : 0,
         [PLAN_IS_EXACT] = exact,
         [PLAN_IS_PART] = access.part != NULL,

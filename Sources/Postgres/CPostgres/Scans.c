@@ -56,6 +56,7 @@ static void begin_scan(ForeignScanState *node, int flags) {
     state->options = (MartletScanOptions){.path = planned(plan, PLAN_PATH),
                                           .command = estate->es_snapshot->curcid,
                                           .is_reverse = planned(plan, PLAN_IS_REVERSE),
+                                          .sorts_text = planned(plan, PLAN_SORTS_TEXT),
                                           .limit = planned(plan, PLAN_LIMIT)};
     state->values = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
     bool has_rows = planned(plan, PLAN_KIND) == SCAN_OF_ROWS;

@@ -1,5 +1,5 @@
-// Reads a table with several scans, one after the other: one for each arm of an OR. Every scan has
-// all conditions, and one more that excludes the rows of the other scans.
+// Reads a table with several scans, one after the other, such as one for each arm of an OR. Every
+// scan has all conditions, and one more that excludes the rows of the other scans.
 #include "plans.h"
 
 #include "optimizer/clauses.h"
@@ -41,7 +41,30 @@ static void add_union(RelOptInfo *rel, List *paths, List *order) {
                                              rel->rows));
 }
 
+// A unique index has no entries for NULL. These rows sort last, so a scan for them can follow the
+// index, and a LIMIT seldom reaches it.
+static void add_index_with_nulls(PlannerInfo *root, RelOptInfo *rel, int number) {
+    Table *table = rel->fdw_private;
+    const MartletPath *path = &table->description.paths[number];
+    if (root->limit_tuples <= 0 || !path->is_ready || path->column_count != 1 || !can_split(rel) ||
+        choose_access(root, rel, number, rel->baserestrictinfo))
+        return;
+    Access *access = partial_access(root, rel, number, NIL);
+    List *order = order_of(root, rel, access);
+    if (order == NIL) return;
+    NullTest *test = makeNode(NullTest);
+    test->arg = (Expr *)variable_of(rel, &table->columns[path->columns[0]]);
+    test->nulltesttype = IS_NULL;
+    Path *values = path_for(root, rel, access, NULL);
+    Path *nulls = cheapest_path(root, rel, rel->baserestrictinfo, (Expr *)test);
+    if (!nulls) return;
+    values->pathkeys = nulls->pathkeys = order;
+    add_union(rel, list_make2(values, nulls), order);
+}
+
 void add_union_paths(PlannerInfo *root, RelOptInfo *rel) {
+    for (int number = 1; number < ((Table *)rel->fdw_private)->description.path_count; number++)
+        add_index_with_nulls(root, rel, number);
     ListCell *cell, *arm;
     foreach (cell, rel->baserestrictinfo) {
         BoolExpr *choice = (BoolExpr *)lfirst_node(RestrictInfo, cell)->orclause;

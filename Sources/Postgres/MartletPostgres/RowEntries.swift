@@ -16,6 +16,7 @@ func openScan(
             table, path: Int(options.path), in: transaction, view: statement.view,
             before: options.command, isReverse: options.is_reverse,
             limit: options.limit > 0 ? Int(options.limit) : nil)
+        rows.sortsText = options.sorts_text
         if options.is_only_read { rows.company = options.is_written ? .writeOfItsRows : .nothing }
         result.pointee = MartletRef(statement: owner, number: backend.newNumber())
         statement.scans[result.pointee.number] = Backend.Scan(

@@ -30,6 +30,8 @@ struct RangeScan {
         limit = max(1, min(firstPage, Limits.entriesPerPage))
     }
 
+    var hasEnded: Bool { rest == nil }
+
     /// nil at the end. A page before it may be empty.
     mutating func nextPage() throws(SQLError) -> [StoredRow]? {
         guard var covered = rest, !covered.isEmpty else { return nil }
@@ -106,6 +108,8 @@ package final class RowScan {
 
     package let table: Table
     package var company = Company.otherReads
+    /// Whether the rows are ordered by the text column that follows the selected values.
+    package var sortsText = false
     private let transaction: SQLTransaction
     private let path: Table.Path
     private let view: ReadView
@@ -118,6 +122,7 @@ package final class RowScan {
     private var isStarted = false
     private var query: RowQuery
     private var current: RangeScan?
+    private var sorted: TextOrderScan?
     /// Entries whose rows have not been read, and rows that have not been returned.
     private var entries: ArraySlice<StoredRow> = []
     private var rows: ArraySlice<StoredRow> = []
@@ -238,12 +243,21 @@ package final class RowScan {
             keys = page.reversed().map(\.key)
             return []
         }
+        if let page = try sorted?.nextPage(opening: open) { return page }
         guard let range = ranges.popLast() else { return nil }
-        current = RangeScan(
-            range, under: path.prefix, of: table, in: transaction, view: view, before: command,
-            isReverse: isReverse, firstPage: firstPage)
+        if sortsText {
+            sorted = TextOrderScan(range, isReverse: isReverse)
+            return []
+        }
+        current = open(range, isReverse: isReverse, firstPage: firstPage)
         if !query.filters.isEmpty, !isIndex, !isReverse { current?.query = query }
         return []
+    }
+
+    private func open(_ range: KeyRange, isReverse: Bool, firstPage: Int) -> RangeScan {
+        RangeScan(
+            range, under: path.prefix, of: table, in: transaction, view: view, before: command,
+            isReverse: isReverse, firstPage: firstPage)
     }
 
     /// An entry that a write through HTTP has made obsolete is skipped.

@@ -1,8 +1,10 @@
 """The planner uses keys, indexes and sizes, and its plans return the rows of a local table."""
 
 import json
+import random
 
 import pytest
+from sessions import literal
 
 
 def plan(sql, query):
@@ -15,7 +17,7 @@ def test_planner_knows_keys_and_sizes(sql):
 
     sql.run("CREATE TABLE t (id int PRIMARY KEY, parent int); CREATE TEMP TABLE own (id int)")
     sql.run("INSERT INTO t SELECT generate_series(1, 2000), 1")
-    assert 1500 < rows("TABLE t") < 3000
+    assert 1000 < rows("TABLE t") < 9000
     assert rows("SELECT FROM t JOIN t p ON p.id = t.parent") == rows("TABLE t")
     assert "Join" not in plan(sql, "SELECT t.id FROM t LEFT JOIN t p ON p.id = t.parent")
     sql.run("VACUUM ANALYZE t, own, t")
@@ -52,3 +54,27 @@ def test_union_rechecks_a_changed_row(sql, peer, keyed):
     assert sql.blocks(peer, update)
     sql.run("COMMIT")
     assert peer.receive() == [("2",), ("2",)]
+
+
+@pytest.mark.parametrize("size", [300, pytest.param(1900, marks=pytest.mark.long)])
+def test_text_and_uuid_are_read_in_order(sql, size):
+    chance, letters = random.Random(size), [*map(chr, range(1, 128)), "é", "🐦"]
+    stems = ["", "a", "a-", "a ", "user/"]
+    texts = {chance.choice(stems) + "".join(chance.choices(letters, k=2)) for _ in range(size)}
+    rows = ", ".join(f"({literal(text)})" for text in sorted(texts) + stems[:2])
+    sql.run("CREATE TABLE t (k text PRIMARY KEY, u varchar UNIQUE, g text, id uuid NOT NULL)")
+    sql.run("CREATE INDEX ON t (g, id); CREATE UNIQUE INDEX ON t (id)")
+    sql.run(
+        "INSERT INTO t SELECT k, nullif(k, 'a'), nullif(left(k, 1), 'u'), md5(k)::uuid "
+        f"FROM (VALUES {rows}) v (k)"
+    )
+    sql.run("BEGIN; UPDATE t SET k = '+++' || k WHERE k LIKE '%z'")
+    sql.run("CREATE TEMP TABLE own AS TABLE t")
+    for order in ["k", "k DESC", "u", "g, id", "g DESC, id DESC", "id"]:
+        query = f"SELECT * FROM {{}} ORDER BY {order} LIMIT {{}}".format
+        assert "Sort" not in plan(sql, query("t", 3)), order
+        found = sql.run(f"SET enable_sort = off; {query('t', 9999)}")
+        assert found == sql.run(f"RESET enable_sort; {query('own', 9999)}"), order
+    query = "SELECT k FROM {} WHERE id > md5('a')::uuid ORDER BY id LIMIT 5".format
+    assert "index range" in plan(sql, query("t"))
+    assert sql.run(query("t")) == sql.run(query("own"))

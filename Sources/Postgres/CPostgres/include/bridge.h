@@ -90,6 +90,8 @@ typedef struct {
     int path;
     uint32_t command;
     bool is_reverse;
+    // Whether the rows are ordered by the text column that follows the selected values.
+    bool sorts_text;
     // Whether the statement reads nothing else, and whether it writes each row of the scan.
     bool is_only_read, is_written;
     // How many rows the query probably needs, or 0.

@@ -22,6 +22,7 @@ enum {
     PLAN_LOWER_STRATEGY, // a B-tree strategy, or 0
     PLAN_UPPER_STRATEGY,
     PLAN_IS_REVERSE,
+    PLAN_SORTS_TEXT,
     PLAN_LIMIT,
     PLAN_IS_EXACT, // the path selects exactly the rows that the conditions select
     PLAN_IS_PART,  // the last condition of the plan is Access.part
@@ -65,7 +66,7 @@ typedef struct {
     Expr *lower, *upper;
     // The conditions that the path and the filters fulfil exactly.
     List *clauses;
-    bool is_reverse;
+    bool is_reverse, sorts_text;
     List *filters, *filter_values;
     // For one scan of a union: the condition that excludes the rows of the other scans.
     Expr *part;
@@ -77,13 +78,21 @@ typedef struct {
 bool is_column(Node *node, RelOptInfo *rel, const Column *column);
 bool is_comparison(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
                    Condition *result);
-// Returns NULL if the path may lack a selected row.
+Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int path, List *clauses);
+// The same, but NULL if the path may lack a selected row.
 Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int path, List *clauses);
 bool is_exact(RelOptInfo *rel, const Access *access, List *clauses);
 bool is_lookup(const Table *table, const Access *access);
 // How many entries a scan reads.
 double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access, Cost *startup,
                        Cost *total);
+
+// Orders.c
+// Whether the key segments of a column sort like its values.
+bool is_ordered(const Column *column);
+Var *variable_of(RelOptInfo *rel, const Column *column);
+// Returns the useful path keys, and sets `sorts_text` if they need it.
+List *order_of(PlannerInfo *root, RelOptInfo *rel, Access *access);
 
 // Unions.c
 void add_union_paths(PlannerInfo *root, RelOptInfo *rel);
