@@ -19,10 +19,11 @@ static bool refuse_system_columns(Node *node, List *queries) {
                                  lcons(node, list_copy(queries)), 0);
     if (!IsA(node, Var)) return expression_tree_walker(node, refuse_system_columns, queries);
     Var *var = (Var *)node;
-    if (var->varattno >= 0 || var->varattno == TableOidAttributeNumber) return false;
+    if (var->varattno >= 0) return false;
     RangeTblEntry *entry =
         rt_fetch(var->varno, ((Query *)list_nth(queries, var->varlevelsup))->rtable);
-    if (entry->rtekind == RTE_RELATION && is_martlet_table(entry->relid))
+    if (is_martlet_sequence(entry->relid) ||
+        (is_martlet_table(entry->relid) && var->varattno != TableOidAttributeNumber))
         refuse("system columns such as ctid and xmax", "Identify a row by its primary key.");
     return false;
 }

@@ -7,6 +7,7 @@
 #include "catalog/pg_proc.h"
 #include "optimizer/optimizer.h"
 #include "parser/parse_coerce.h"
+#include "parser/parsetree.h"
 #include "utils/fmgroids.h"
 #include "utils/syscache.h"
 
@@ -46,7 +47,9 @@ static bool is_sequence_entry(const RangeTblEntry *entry) {
 static Query *redirect_sequence_scans(Query *query) {
     for (int i = list_length(query->rtable) - 1; i >= 0; i--) {
         RangeTblEntry *old = list_nth(query->rtable, i);
-        if (!is_sequence_entry(old) || query->resultRelation == i + 1) continue;
+        if (!is_sequence_entry(old) || query->resultRelation == i + 1 ||
+            get_parse_rowmark(query, i + 1))
+            continue;
         require_update();
         RangeTblFunction *function = makeNode(RangeTblFunction);
         function->funcexpr =

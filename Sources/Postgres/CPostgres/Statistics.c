@@ -35,6 +35,10 @@ static IndexOptInfo *unique_index(RelOptInfo *rel, const Table *table, const Mar
 
 static void describe_relation(PlannerInfo *root, Oid oid, bool is_parent, RelOptInfo *rel) {
     if (next_relation_info) next_relation_info(root, oid, is_parent, rel);
+    // Redirects.c has missed this scan, which would read the exhausted local sequence.
+    if (is_martlet_sequence(oid) && (int)rel->relid != root->parse->resultRelation)
+        refuse("locking a sequence, or reading it in an inlined function",
+               "Omit FOR UPDATE, or declare the function VOLATILE.");
     if (!rel->fdwroutine || rel->fdwroutine->ExecForeignTruncate != truncate_tables) return;
     Relation relation = table_open(oid, NoLock);
     Table *table = rel->fdw_private = open_table(relation);

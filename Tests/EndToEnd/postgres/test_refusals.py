@@ -32,6 +32,10 @@ UNSUPPORTED = [
     "ALTER SEQUENCE t_id_seq CYCLE",
     "CREATE TABLE n (a int GENERATED ALWAYS AS IDENTITY (CYCLE))",
     "SELECT ctid FROM t",
+    "SELECT tableoid FROM t_id_seq",
+    "TABLE t_id_seq FOR UPDATE",
+    "CREATE FUNCTION f() RETURNS SETOF bool STABLE LANGUAGE sql "
+    "AS 'SELECT is_called FROM t_id_seq'; SELECT * FROM f()",
     "DELETE FROM t WHERE ctid = '(0,1)'",
     "BEGIN; LOCK TABLE t",
     f"BEGIN; {WRITE}; PREPARE TRANSACTION 'p'",
