@@ -63,7 +63,12 @@ extension World {
         case .freeze: perform(faults.drawFreeze(of: node.id))
         case .targeted: injectTargetedFault(presentLeader ?? node)
         case .wallJump:
-            let jump = drawnJump()
+            var jump = drawnJump()
+            // A single node keeps its outcomes for one pause after a leap of its clock. It cannot
+            // tell a second leap from the end of that pause.
+            if nodes.count == 1, !versioned.clients.isEmpty, node.clock.hasLeapt {
+                jump = min(jump, SimClock.leapMilliseconds)
+            }
             node.clock.jump(byMilliseconds: jump, at: events.now)
             // On a single node, other cores may read the clock before core 0 does.
             for replica in node.replicas { noteTime(of: replica, node) }

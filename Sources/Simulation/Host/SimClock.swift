@@ -3,6 +3,10 @@
 package import Base
 
 package struct SimClock: Sendable {
+    /// A longer jump ahead is a leap.
+    static let leapMilliseconds: Int64 = 4_000
+
+    private(set) var hasLeapt = false
     /// Parts per million by which both clocks run fast.
     private let drift: Int64
     /// When the wall clock was set last, and to what.
@@ -36,6 +40,7 @@ package struct SimClock: Sendable {
     }
 
     mutating func jump(byMilliseconds jump: Int64, at instant: Instant) {
+        if jump > Self.leapMilliseconds { hasLeapt = true }
         let before = Int64(wall(at: instant).milliseconds)
         set = (instant, WallTime(milliseconds: UInt64(max(before + jump, 1))))
     }
