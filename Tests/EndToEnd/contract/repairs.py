@@ -104,3 +104,18 @@ def without(fields, *names):
     for name in names:
         fields.pop(name, None)
         fields.pop(f"{name}_base64", None)
+
+
+def repaired_rule(query):
+    """So that a lone node can answer it."""
+    query = dict(query)
+    query.pop("at", None)
+    if query.get("consistency") != "stale":
+        query.pop("max_staleness_seconds", None)
+    if query.get("replica") == "follower":
+        query["replica"] = "any"
+    if "min_version" in query:
+        query["min_version"] = "0"
+    if "timeout_ms" in query:
+        query["timeout_ms"] = 30_000
+    return query

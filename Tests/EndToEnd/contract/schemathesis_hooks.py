@@ -17,7 +17,7 @@ from operation_fields import (  # noqa: E402
     ADDRESS, BODIES, BOUNDS, CONDITIONS, KEY_BYTES, LISTS, OWN_TAG, QUERIES, RAW, READS_ONLY, RULE,
     TAGS, TWINS, VALUES, VALUE_BYTES, is_version)
 from query_samples import QUERY_PATHS, is_sample, repaired_query  # noqa: E402
-from repairs import repaired, repaired_undo, repaired_lists  # noqa: E402
+from repairs import repaired, repaired_undo, repaired_lists, repaired_rule  # noqa: E402
 
 
 class Wrong(Exception):
@@ -71,21 +71,6 @@ def judge_rule(query):
         raise Wrong("a version is one that an answer told")
     if "timeout_ms" in query:
         raise Wrong("a time that is too short is over")
-
-
-def repaired_rule(query):
-    """So that a lone node can answer it."""
-    query = dict(query)
-    query.pop("at", None)
-    if query.get("consistency") != "stale":
-        query.pop("max_staleness_seconds", None)
-    if query.get("replica") == "follower":
-        query["replica"] = "any"
-    if "min_version" in query:
-        query["min_version"] = "0"
-    if "timeout_ms" in query:
-        query["timeout_ms"] = 30_000
-    return query
 
 
 def judge(space, op, raw, conditions=()):

@@ -275,4 +275,5 @@ def test_a_node_without_replicas_shows_the_whole_cluster(page, start):
     page.wait(".listing .size", lambda texts: len(texts) == 1 and texts[0].endswith("iB"))
 
     first.kill()
-    page.wait(VERDICT, "No majority: this node cannot reach store 1")
+    page.wait(VERDICT, "At least one region has no majority.")
+    page.wait(VERDICT, "Start store 1")
