@@ -58,7 +58,8 @@ final class LocalCluster {
 
     /// Asks the leader for a number. Where the new store is it says itself, when it has a port.
     func join(as number: Int, timeout: String = "10") async throws -> Joined {
-        let body = #"{"address":"http://127.0.0.1:9","nonce":"n\#(number)"}"#
+        // With a shared address, this store would replace one that has not connected yet.
+        let body = #"{"address":"http://127.0.0.\#(number):9","nonce":"n\#(number)"}"#
         let answer = try await send("POST", "/v1/stores", body, timeout, at: try await leader())
         try #require(answer.status == 200, "\(answer.text)")
         return try JSONDecoder().decode(Joined.self, from: Data(answer.body))

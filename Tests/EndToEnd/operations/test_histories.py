@@ -17,6 +17,7 @@ def test_a_base_from_an_undone_history_is_refused(start):
     (node.folder / "snapshot").rename(node.data)
     for _ in range(2):
         node.start()
+        node.succeed("PUT", "/v1/kv/b", b"later")
         assert node.send("GET", f"/v1/backup?since={undone}").code == "backup_chain"
         assert node.send("GET", f"/v1/backup?since={kept}").status == 200
         node.stop()
