@@ -6,9 +6,9 @@ import { capitalised, counted, named, size } from "./format.js";
  * @typedef {{store_id: string, address: string, role: string, reachable: boolean,
  *   draining?: boolean, disk_full?: boolean, system_voter?: boolean, state?: string,
  *   regions?: number, leaders?: number, bytes?: number, free_bytes?: number,
- *   labels?: string[]}} Store
+ *   labels?: string[], regions_behind?: number}} Store
  * @typedef {{placement_active?: boolean, partial?: boolean, regions?: number, moves?: number,
- *   regions_lacking_replicas?: number, tolerated_failures?: number}} Placement
+ *   regions_lacking_replicas?: number, tolerated_failures?: number, health?: string}} Placement
  * @typedef {{region_id: string, start_space?: string, end_space?: string, leader_store_id?: string,
  *   system?: boolean, term: number, commit_index: number, applied_index: number, bytes?: number,
  *   replicas: {store_id: string, role: string}[]}} Region
@@ -25,6 +25,7 @@ import { capitalised, counted, named, size } from "./format.js";
 const DISK_SHARE_LOW = 0.1;
 /** More changes of one kind between two reports are combined into one event. */
 const CHANGES_LISTED_MAX = 3;
+const UNKNOWN_MARGIN = "It is not known how many stores may fail.";
 
 /** @param {Store[]} stores */
 function idsOf(stores) {
@@ -38,18 +39,23 @@ function sentenceAbout(stores, singular, plural) {
 }
 
 /**
- * How many more voters may fail in the weakest region; negative if it has no majority.
+ * How many more voters may fail in the weakest region; negative if it has no majority, and
+ * undefined if that is not known.
  * @param {Cluster} cluster
  */
-function spareVoters({ stores, regions, placement }) {
+export function spareVoters({ stores, regions, placement }) {
   const reachable = new Set(idsOf(stores.filter((store) => store.reachable)));
   const first = placement.placement_active ? stores.filter((store) => store.system_voter) : stores;
   const groups = [first, ...regions.map((region) => region.replicas)];
-  return groups.reduce((least, members) => {
+  const spare = groups.reduce((least, members) => {
     const voters = members.filter((member) => member.role !== "learner");
     const alive = voters.filter((voter) => reachable.has(voter.store_id)).length;
     return voters.length ? Math.min(least, alive - Math.floor(voters.length / 2) - 1) : least;
   }, placement.tolerated_failures ?? Infinity);
+  // With placement, the lists of this node can show an outage, but cannot rule one out.
+  const isUnknown = placement.health === "unknown" ||
+    placement.placement_active && placement.tolerated_failures === undefined;
+  return isUnknown && spare >= 0 ? undefined : spare;
 }
 
 /** @param {Cluster} cluster @returns {Verdict | undefined} */
@@ -61,7 +67,18 @@ function outage(cluster) {
     return { level: "bad", text: "This store is not in the cluster.", next: outsider.detail };
   }
   const away = stores.filter((store) => !store.reachable);
-  if (spareVoters(cluster) < 0 && away.length) {
+  const { placement_active: isPlaced, tolerated_failures: tolerated = 0 } = cluster.placement;
+  if (tolerated < 0 && (isPlaced || !away.length)) {
+    return {
+      level: "bad",
+      text: "At least one region has no majority.",
+      next: "Requests for its keys fail. " + (away.length
+        ? `Start ${named("store", idsOf(away))}, or repair the network. ` +
+          "If the data is lost, run martlet recover --help."
+        : "All stores are reachable now; if this lasts, read the logs of the nodes."),
+    };
+  }
+  if ((spareVoters(cluster) ?? 0) < 0 && away.length) {
     return {
       level: "bad",
       text: `No majority: this node cannot reach ${named("store", idsOf(away))}.`,
@@ -100,11 +117,12 @@ function warning(cluster) {
   const away = stores.filter((store) => !store.reachable);
   if (away.length) {
     const spare = spareVoters(cluster);
-    const risk = spare > 0 ? `${counted(spare, "more store")} may fail` : "no other store may fail";
+    const risk = spare === undefined ? UNKNOWN_MARGIN : "A majority remains, and " +
+      `${spare > 0 ? counted(spare, "more store") : "no other store"} may fail.`;
     const addresses = away.map((store) => store.address).filter(Boolean).join(", ");
     return {
       text: sentenceAbout(away, "is unreachable.", "are unreachable."),
-      next: `A majority remains, and ${risk}. Check ${addresses || "the network"}.`,
+      next: `${risk} Check ${addresses || "the network"}.`,
     };
   }
   const full = stores.filter((store) => store.disk_full);
@@ -127,6 +145,11 @@ function warning(cluster) {
   if (learners.length) {
     const next = "A store votes once it has all data. Keep the other nodes running until then.";
     return { text: sentenceAbout(learners, "is joining.", "are joining."), next };
+  }
+  const behind = stores.filter((store) => store.regions_behind);
+  if (behind.length) {
+    const text = sentenceAbout(behind, "has not caught up.", "have not caught up.");
+    return { text, next: "Stop no other node. If this lasts, read the log there." };
   }
   const lacking = cluster.placement.regions_lacking_replicas;
   if (lacking) {
@@ -154,10 +177,11 @@ export function verdictOn(cluster) {
   const { placement_active: isPlaced, moves } = cluster.placement;
   const risk = isPlaced ? "No store may fail."
     : "Some regions are still being copied: keep all nodes running.";
-  const margin = (spare > 0 ? `${counted(spare, "store")} may fail without an outage.` : risk) +
-    (moves ? ` ${counted(moves, "move")} in progress.` : "");
+  const margin = spare === undefined ? UNKNOWN_MARGIN
+    : spare > 0 ? `${counted(spare, "store")} may fail without an outage.` : risk;
+  const moving = moves ? ` ${counted(moves, "move")} in progress.` : "";
   const text = `All ${count} stores are healthy.`;
-  return { level: "good", text, next: `Every region has a leader. ${margin}` };
+  return { level: "good", text, next: `Every region has a leader. ${margin}${moving}` };
 }
 
 /** @param {Store[]} before @param {Store[]} after */

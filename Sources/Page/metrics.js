@@ -5,8 +5,9 @@
 /** @typedef {(labels: Record<string, string>) => boolean} Filter */
 /**
  * The averages from `from` until `to`, in milliseconds since 1970. A latency is null if nothing was
- * measured.
- * @typedef {{from: number, to: number, values: Record<string, number | null>}} Point
+ * measured. The first point of a page covers the whole time since the node started.
+ * @typedef {{from: number, to: number, values: Record<string, number | null>,
+ *   isSinceStart?: boolean}} Point
  */
 
 /** The routes that inspect the cluster. They are left out, or the page would chart itself. */
@@ -73,6 +74,11 @@ export function quantile(buckets, share) {
 }
 
 /** @type {Filter} */
+function isRead({ method, route }) {
+  return method === "GET" || method === "HEAD" || route === "/v1/query";
+}
+
+/** @type {Filter} */
 function isForKeys({ route }) {
   return route.startsWith("/v1/") && !INSPECTION.test(route) && !LASTING.test(route);
 }
@@ -94,8 +100,8 @@ export function pointBetween(before, after, from, to) {
   const times = increases(before, after, "martlet_http_request_duration_seconds_bucket", isForKeys);
   const syncs = increases(before, after, "martlet_wal_fsync_duration_seconds_bucket", () => true);
   const values = {
-    reads: requests(({ method }) => method === "GET" || method === "HEAD"),
-    writes: requests(({ method }) => method !== "GET" && method !== "HEAD"),
+    reads: requests(isRead),
+    writes: requests((labels) => !isRead(labels)),
     failed: requests(({ code }) => code >= "500" || code === "429"),
     refused: requests(({ code }) => code[0] === "4" && code !== "429" && !EXPECTED.includes(code)),
     p50: quantile(times, 0.5),

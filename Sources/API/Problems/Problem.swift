@@ -38,6 +38,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case wrongCluster = "wrong_cluster"
     case wrongStore = "wrong_store"
     case storeConflict = "store_conflict"
+    case storeCopied = "store_copied"
     case storeRemoved = "store_removed"
     case storeLeftBehind = "store_left_behind"
     case peerVersion = "peer_version"
@@ -86,6 +87,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case replicaTooStale = "replica_too_stale"
     case noFollower = "no_follower"
     case storeOutdated = "store_outdated"
+    case storeNeeded = "store_needed"
     // 500, 504, 505, 507
     case `internal`
     case deadlineExceeded = "deadline_exceeded"
@@ -105,7 +107,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .lastAdmin: 409
         case .rateLimited: 429
         case .wrongCluster, .wrongStore, .storeConflict, .storeRemoved, .storeLeftBehind,
-            .peerVersion, .clocksDiffer:
+            .peerVersion, .clocksDiffer, .storeCopied:
             409
         case .backupInvalid: 400
         case .restoreNotFound: 404
@@ -127,7 +129,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .idempotencyKeyReused, .typeMismatch, .tooManyGroups: 422
         case .headersTooLarge: 431
         case .overloaded: 429
-        case .noLeader, .notReady, .replicaTooStale, .noFollower, .storeOutdated: 503
+        case .noLeader, .notReady, .replicaTooStale, .noFollower, .storeOutdated, .storeNeeded: 503
         case .internal: 500
         case .deadlineExceeded, .outcomeUnknown: 504
         case .versionNotSupported: 505
@@ -139,7 +141,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     package var retry: String {
         switch self {
         case .overloaded, .noLeader, .notReady, .replicaTooStale, .noFollower, .requestTimeout,
-            .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated:
+            .deadlineExceeded, .diskFull, .changeInProgress, .storeOutdated, .storeNeeded:
             "same_request"
         case .rateLimited: "same_request"
         case .unauthenticated, .permissionDenied, .tokenNotFound, .lastAdmin: "no"
@@ -160,7 +162,7 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
             .answerTooLarge, .targetTooLong, .expectationFailed, .headersTooLarge, .internal,
             .outcomeUnknown, .versionNotSupported, .idempotencyKeyReused, .outcomeExpired:
             "no"
-        case .historyLost: "no"
+        case .historyLost, .storeCopied: "no"
         }
     }
 

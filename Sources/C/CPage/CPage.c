@@ -40,6 +40,9 @@ static const unsigned char heat_js[] = {
 static const unsigned char index_html[] = {
 #embed "../../Page/index.html"
 };
+static const unsigned char json_js[] = {
+#embed "../../Page/json.js"
+};
 static const unsigned char key_js[] = {
 #embed "../../Page/key.js"
 };
@@ -64,11 +67,17 @@ static const unsigned char page_css[] = {
 static const unsigned char parts_js[] = {
 #embed "../../Page/parts.js"
 };
+static const unsigned char query_js[] = {
+#embed "../../Page/query.js"
+};
 static const unsigned char regions_js[] = {
 #embed "../../Page/regions.js"
 };
 static const unsigned char signin_js[] = {
 #embed "../../Page/signin.js"
+};
+static const unsigned char table_js[] = {
+#embed "../../Page/table.js"
 };
 static const unsigned char token_js[] = {
 #embed "../../Page/token.js"
@@ -96,6 +105,7 @@ static const struct cpage_file files[] = {
     {"format.js", format_js, sizeof format_js},
     {"heat.js", heat_js, sizeof heat_js},
     {"index.html", index_html, sizeof index_html},
+    {"json.js", json_js, sizeof json_js},
     {"key.js", key_js, sizeof key_js},
     {"keys.js", keys_js, sizeof keys_js},
     {"main.js", main_js, sizeof main_js},
@@ -104,8 +114,10 @@ static const struct cpage_file files[] = {
     {"overview.js", overview_js, sizeof overview_js},
     {"page.css", page_css, sizeof page_css},
     {"parts.js", parts_js, sizeof parts_js},
+    {"query.js", query_js, sizeof query_js},
     {"regions.js", regions_js, sizeof regions_js},
     {"signin.js", signin_js, sizeof signin_js},
+    {"table.js", table_js, sizeof table_js},
     {"token.js", token_js, sizeof token_js},
     {"transactions.js", transactions_js, sizeof transactions_js},
     {"undo.js", undo_js, sizeof undo_js},

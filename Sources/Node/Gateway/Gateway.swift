@@ -134,6 +134,7 @@ package struct Gateway {
             case .oracle(let call): askOracle(call, at: now, into: &effects)
             case .caughtUp: health.note(.caughtUp)
             case .drained(let isDrained): health.note(.drained(isDrained))
+            case .hungDisk(let isHung): health.note(.hungDisk(isHung))
             case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
             case .located(let locations): follow(locations, at: now, into: &effects)
             case .zones(let zones): routing.learn(zones: zones)
@@ -192,8 +193,10 @@ package struct Gateway {
         let context = ExchangeContext(
             exchange: exchange, method: request.method, route: routed.route,
             requestID: routed.requestID, startedAt: now.instant)
+        var sender = request.sender
+        if routed.route == .token, request.headers.isForwarded { sender.isLoopback = false }
         let permitted = admit(
-            routed, context, from: request.sender, bodyBytes: request.body?.count ?? 0, at: now,
+            routed, context, from: sender, bodyBytes: request.body?.count ?? 0, at: now,
             into: &effects)
         guard let permitted else { return nil }
         return begin(permitted, at: now, into: &effects)
@@ -207,14 +210,16 @@ package struct Gateway {
         switch routed.result {
         case .failure(let problem): refuse(context, problem, at: now, into: &effects)
         case .success(.commands(var request)):
-            request.date(now.wall, among: routing.levels)
+            let foreign = request.date(now.wall, in: info.cluster, among: routing.levels)
             if routing.isActive { request.inspectEveryRegion() }
-            if let problem = health.problemOfOutsider ?? request.misreadVersion(at: now.wall) {
+            if let problem = health.problemOfOutsider ?? foreign
+                ?? request.misreadVersion(at: now.wall)
+            {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
             }
             if request.isStreamed, let scan = request.stream(timeout: routed.timeout),
-                let problem = openScan(scan, context)
+                let problem = openScan(scan, context, at: now, into: &effects)
             {
                 refuse(context, problem, at: now, into: &effects)
                 return nil

@@ -8,6 +8,7 @@
 #include "commands/defrem.h"
 #include "commands/extension.h"
 #include "utils/guc.h"
+#include "utils/resowner.h"
 
 PG_MODULE_MAGIC;
 
@@ -27,7 +28,10 @@ void _PG_init(void) {
     MarkGUCPrefixReserved("martlet");
     install_transaction_hooks();
     install_query_hooks();
+    install_statistics_hook();
+    install_inlining_hook();
     install_utility_hook();
+    install_dependency_hook();
 }
 
 PG_FUNCTION_INFO_V1(martlet_handler);
@@ -65,7 +69,9 @@ Datum martlet_validator(PG_FUNCTION_ARGS) {
             require(martlet_check_urls(defGetString(option)));
         else if (catalog == ForeignServerRelationId && is_file)
             check_file(option, defGetString(option));
-        else if (catalog != ForeignTableRelationId || strcmp(option->defname, "description") != 0)
+        else if (catalog != ForeignTableRelationId ||
+                 (strcmp(option->defname, "description") != 0 &&
+                  strcmp(option->defname, "problem") != 0))
             ereport(ERROR, errcode(ERRCODE_FDW_INVALID_OPTION_NAME),
                     errmsg("invalid option \"%s\"", option->defname),
                     errhint("Use CALL martlet.attach(schema, url)."));
@@ -84,6 +90,18 @@ Datum martlet_require_hooks(PG_FUNCTION_ARGS UNUSED) {
     PG_RETURN_VOID();
 }
 
+static bool may_select(MartletTexts names) {
+    Oid table = get_relname_relid(names.texts[1], get_namespace_oid(names.texts[0], true));
+    if (!OidIsValid(table)) return false;
+    if (pg_class_aclcheck(table, GetUserId(), ACL_SELECT) == ACLCHECK_OK) return true;
+    for (int i = 2; i < names.count; i++) {
+        AttrNumber column = get_attnum(table, names.texts[i]);
+        if (!column || pg_attribute_aclcheck(table, column, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+            return false;
+    }
+    return true;
+}
+
 void require(bool succeeded) {
     if (succeeded) return;
     MartletError error;
@@ -94,6 +112,7 @@ void require(bool succeeded) {
     // a commit has failed whose outcome is unknown.
     if (code == ERRCODE_QUERY_CANCELED) CHECK_FOR_INTERRUPTS();
     if (code == ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) QueryCancelPending = false;
+    if (error.shown.count > 0 && !may_select(error.shown)) error.detail = NULL;
     if (error.stale_schema && error.stale_table)
         refresh_in_background(error.stale_schema, error.stale_table);
     ereport(ERROR, errcode(code),
@@ -101,6 +120,29 @@ void require(bool succeeded) {
             error.detail && *error.detail ? errdetail_internal("%s", error.detail) : 0,
             error.hint ? errhint("%s", error.hint) : 0,
             error.constraint ? err_generic_string(PG_DIAG_CONSTRAINT_NAME, error.constraint) : 0);
+}
+
+ErrorData *try_step(void (*step)(void *), void *argument) {
+    MemoryContext context = CurrentMemoryContext;
+    ResourceOwner owner = CurrentResourceOwner;
+    ErrorData *volatile error = NULL;
+    BeginInternalSubTransaction(NULL);
+    PG_TRY();
+    {
+        step(argument);
+        ReleaseCurrentSubTransaction();
+    }
+    PG_CATCH();
+    {
+        MemoryContextSwitchTo(context);
+        error = CopyErrorData();
+        FlushErrorState();
+        RollbackAndReleaseCurrentSubTransaction();
+    }
+    PG_END_TRY();
+    MemoryContextSwitchTo(context);
+    CurrentResourceOwner = owner;
+    return error;
 }
 
 void refuse(const char *what, const char *hint) {
@@ -114,8 +156,13 @@ void *martlet_host_allocate(size_t size) {
     return MemoryContextAllocExtended(CurrentMemoryContext, size, MCXT_ALLOC_NO_OOM);
 }
 
+bool martlet_host_allows_file(size_t size) {
+    return temp_file_limit < 0 || size / 1024 <= (size_t)temp_file_limit;
+}
+
 bool martlet_host_is_interrupted(void) {
-    return (QueryCancelPending || ProcDiePending) && INTERRUPTS_CAN_BE_PROCESSED();
+    return (QueryCancelPending || ProcDiePending) &&
+           (is_cleaning_up || INTERRUPTS_CAN_BE_PROCESSED());
 }
 
 int martlet_host_timeout_milliseconds(void) { return timeout_milliseconds; }

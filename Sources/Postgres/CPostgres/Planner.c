@@ -19,15 +19,10 @@
 #define REQUEST_COST 25.0
 #define LOOKUP_COST 5.0 // a further key in the same round trip
 #define ROW_COST 0.2
-// The assumed size of a table without statistics: large enough to prefer its indexes.
-#define DEFAULT_ROWS 10000
+// A scan in the order of a text reads its keys several times.
+#define TEXT_ORDER_FACTOR 3
 // A query returns only the keys of rows that are needed whole, and each then costs a lookup.
 #define WHOLE_ROWS_SHARE_MAX (ROW_COST / LOOKUP_COST)
-
-static bool is_ordered(const Column *column) {
-    return column->encoding == AS_INTEGER || column->encoding == AS_DATE ||
-           column->encoding == AS_TIMESTAMP;
-}
 
 bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
     while (IsA(node, RelabelType)) node = (Node *)((RelabelType *)node)->arg;
@@ -35,10 +30,33 @@ bool is_column(Node *node, RelOptInfo *rel, const Column *column) {
            ((Var *)node)->varattno == column->number && ((Var *)node)->varlevelsup == 0;
 }
 
+// Reads `a = 1 OR a = 2` as `a IN (1, 2)`.
+static bool is_choice(PlannerInfo *root, RelOptInfo *rel, List *arms, const Column *column,
+                      Condition *result) {
+    ArrayExpr *array = makeNode(ArrayExpr);
+    ListCell *cell;
+    foreach (cell, arms) {
+        if (!IsA(lfirst(cell), RestrictInfo) ||
+            !is_comparison(root, rel, lfirst(cell), column, result) || result->is_list ||
+            result->strategy != BTEqualStrategyNumber)
+            return false;
+        Oid type = exprType((Node *)result->value);
+        if (array->elements != NIL && type != array->element_typeid) return false;
+        array->element_typeid = type;
+        array->elements = lappend(array->elements, result->value);
+    }
+    array->array_typeid = get_array_type(array->element_typeid);
+    array->array_collid = exprCollation((Node *)result->value);
+    result->value = (Expr *)eval_const_expressions(root, (Node *)array);
+    return result->is_list = true;
+}
+
 // Whether a clause compares a column, with the operators of its type, with a value that is fixed
 // during a scan and has the same key segments.
 bool is_comparison(PlannerInfo *root, RelOptInfo *rel, RestrictInfo *clause, const Column *column,
                    Condition *result) {
+    if (clause->orclause)
+        return is_choice(root, rel, ((BoolExpr *)clause->orclause)->args, column, result);
     List *arguments;
     Oid operator, collation;
     result->is_list = IsA(clause->clause, ScalarArrayOpExpr);
@@ -120,7 +138,7 @@ static bool extend(PlannerInfo *root, RelOptInfo *rel, List *clauses, const Colu
     return false;
 }
 
-Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
+Access *partial_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
     Table *table = rel->fdw_private;
     const MartletPath *path = &table->description.paths[number];
     Access *access = palloc0(sizeof(Access));
@@ -128,6 +146,13 @@ Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clau
     access->list_position = -1;
     for (int i = 0; i < path->column_count; i++)
         if (!extend(root, rel, clauses, &table->columns[path->columns[i]], access)) break;
+    return access;
+}
+
+Access *choose_access(PlannerInfo *root, RelOptInfo *rel, int number, List *clauses) {
+    Table *table = rel->fdw_private;
+    const MartletPath *path = &table->description.paths[number];
+    Access *access = partial_access(root, rel, number, clauses);
     // A unique index has no entry for a row with a NULL.
     int restricted = list_length(access->values) + (access->lower || access->upper);
     for (int i = restricted; path->is_unique && i < path->column_count; i++)
@@ -151,29 +176,6 @@ bool is_exact(RelOptInfo *rel, const Access *access, List *clauses) {
     return true;
 }
 
-static List *order_of(PlannerInfo *root, RelOptInfo *rel, const Access *access) {
-    Table *table = rel->fdw_private;
-    const MartletPath *path = &table->description.paths[access->path];
-    List *keys = NIL;
-    for (int i = 0; i < path->column_count; i++) {
-        const Column *column = &table->columns[path->columns[i]];
-        if (i < list_length(access->values) && i != access->list_position) continue;
-        if (!is_ordered(column)) break;
-        Oid type, collation;
-        int32 modifier;
-        get_atttypetypmodcoll(table->oid, column->number, &type, &modifier, &collation);
-        Var *var = makeVar(rel->relid, column->number, type, modifier, collation, 0);
-        TypeCacheEntry *cache = lookup_type_cache(column->type,
-            TYPECACHE_LT_OPR | TYPECACHE_GT_OPR);
-        Oid operator = access->is_reverse ? cache->gt_opr : cache->lt_opr;
-        List *key = build_expression_pathkey(root, (Expr *)var, NULL, operator, rel->relids, false);
-        if (key == NIL) break;
-        if (!EC_MUST_BE_REDUNDANT(((PathKey *)linitial(key))->pk_eclass))
-            keys = list_concat_unique_ptr(keys, key);
-    }
-    return truncate_useless_pathkeys(root, rel, keys);
-}
-
 bool is_lookup(const Table *table, const Access *access) {
     const MartletPath *path = &table->description.paths[access->path];
     return path->is_unique && list_length(access->values) == path->column_count;
@@ -191,6 +193,7 @@ double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access,
     *startup = REQUEST_COST * (by_key ? 1 : 2) + (access->path > 0 ? REQUEST_COST : 0);
     *total = *startup + Max(probes - 1, 0) * (by_key ? LOOKUP_COST : REQUEST_COST) +
              rows * (ROW_COST + rel->baserestrictcost.per_tuple + (access->path ? LOOKUP_COST : 0));
+    if (access->sorts_text) *total += (TEXT_ORDER_FACTOR - 1) * rows * ROW_COST;
     return rows;
 }
 
@@ -199,12 +202,13 @@ static void add_paths(PlannerInfo *root, RelOptInfo *rel, Relids outer) {
     List *clauses = list_concat_copy(rel->baserestrictinfo,
                                      parameters ? parameters->ppi_clauses : NIL);
     for (int number = 0; number < ((Table *)rel->fdw_private)->description.path_count; number++) {
-        for (int is_reverse = 0; is_reverse < 2; is_reverse++) {
+        // The direction 0 promises no order, which is cheaper for text.
+        for (int direction = 1; direction >= -1; direction--) {
             Access *access = choose_access(root, rel, number, clauses);
             if (!access) break;
-            access->is_reverse = is_reverse;
-            List *order = order_of(root, rel, access);
-            if (order == NIL && (is_reverse || (number > 0 && access->clauses == NIL))) continue;
+            access->is_reverse = direction < 0;
+            List *order = direction ? order_of(root, rel, access) : NIL;
+            if (order == NIL && (direction || (number > 0 && access->clauses == NIL))) continue;
             Cost startup, total;
             double rows = estimate_access(root, rel, access, &startup, &total);
             rows = Min(rows, parameters ? parameters->ppi_rows : rel->rows);
@@ -258,11 +262,22 @@ static List *outer_candidates(PlannerInfo *root, RelOptInfo *rel) {
     return sets;
 }
 
+// PostgreSQL asks for the old row of an UPDATE as a `record`. A scan returns its whole row only
+// once, so a join that also uses the row with the table's type would fail.
+static void name_row_type(List *expressions, RelOptInfo *rel, Oid table) {
+    ListCell *cell;
+    foreach (cell, expressions) {
+        Var *var = lfirst(cell);
+        if (IsA(var, Var) && (Index)var->varno == rel->relid && var->varattno == 0)
+            var->vartype = get_rel_type_id(table);
+    }
+}
+
 static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
-    Relation relation = table_open(oid, NoLock);
-    Table *table = rel->fdw_private = open_table(relation);
-    table_close(relation, NoLock);
-    if (rel->tuples <= 0) rel->tuples = DEFAULT_ROWS;
+    Table *table = rel->fdw_private;
+    name_row_type(rel->reltarget->exprs, rel, oid);
+    name_row_type(get_tlist_exprs(root->processed_tlist, true), rel, oid);
+    if (rel->tuples <= 0) rel->tuples = estimate_rows(root, rel);
     set_baserel_size_estimates(root, rel);
     for (int number = 0; number < table->description.path_count; number++) {
         Access *access = choose_access(root, rel, number, rel->baserestrictinfo);
@@ -276,6 +291,7 @@ static void get_size(PlannerInfo *root, RelOptInfo *rel, Oid oid) {
 static void get_paths(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED) {
     ListCell *cell;
     foreach (cell, outer_candidates(root, rel)) add_paths(root, rel, lfirst(cell));
+    add_union_paths(root, rel);
 }
 
 static List *needed_attributes(RelOptInfo *rel, List *conditions) {
@@ -289,7 +305,9 @@ static List *needed_attributes(RelOptInfo *rel, List *conditions) {
 }
 
 static void filter_on_nodes(PlannerInfo *root, RelOptInfo *rel, Access *access, List *attributes) {
-    if (access->path != 0 || access->is_reverse || !suits_query(root, rel, access)) return;
+    if (access->path != 0 || access->is_reverse || access->sorts_text ||
+        !suits_query(root, rel, access))
+        return;
     Access filtered = *access;
     Selectivity share = add_filters(root, rel, &filtered);
     if (share <= WHOLE_ROWS_SHARE_MAX || !needs_whole_rows(rel->fdw_private, attributes))
@@ -303,10 +321,11 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
     bool exact = true, is_limited = false;
     if (access.kind == SCAN_OF_ROWS) {
         conditions = extract_actual_clauses(clauses, false);
+        if (access.part) conditions = lappend(conditions, access.part);
         outputs = needed_attributes(rel, conditions);
-        exact = is_exact(rel, &access, clauses);
+        exact = is_exact(rel, &access, clauses) && !access.part;
         if (!exact && !path->path.param_info) filter_on_nodes(root, rel, &access, outputs);
-        is_limited = is_exact(rel, &access, clauses) && root->limit_tuples > 0 &&
+        is_limited = is_exact(rel, &access, clauses) && !access.part && root->limit_tuples > 0 &&
                      bms_membership(root->all_baserels) == BMS_SINGLETON &&
                      pathkeys_contained_in(root->query_pathkeys, path->path.pathkeys);
     }
@@ -319,8 +338,10 @@ static ForeignScan *get_plan(PlannerInfo *root, RelOptInfo *rel, Oid oid UNUSED,
         [PLAN_LOWER_STRATEGY] = access.lower_strategy,
         [PLAN_UPPER_STRATEGY] = access.upper_strategy,
         [PLAN_IS_REVERSE] = access.is_reverse,
+        [PLAN_SORTS_TEXT] = access.sorts_text,
         [PLAN_LIMIT] = is_limited ? (int)Min(root->limit_tuples, INT_MAX) : 0,
         [PLAN_IS_EXACT] = exact,
+        [PLAN_IS_PART] = access.part != NULL,
     };
     List *numbers = NIL, *values = list_copy(access.values);
     for (int i = 0; i < PLAN_MEMBERS; i++) numbers = lappend_int(numbers, members[i]);

@@ -12,7 +12,7 @@ typedef struct {
     MartletScanOptions options;
     List *values;
     // The scan applies the plan's conditions itself, so that only rows that pass get a handle.
-    ExprState *conditions;
+    ExprState *conditions, *recheck;
     bool needs_handles, locks_early, is_open;
     MartletRef scan;
     // The groups that the nodes have aggregated, their memory, and the next one.
@@ -56,6 +56,7 @@ static void begin_scan(ForeignScanState *node, int flags) {
     state->options = (MartletScanOptions){.path = planned(plan, PLAN_PATH),
                                           .command = estate->es_snapshot->curcid,
                                           .is_reverse = planned(plan, PLAN_IS_REVERSE),
+                                          .sorts_text = planned(plan, PLAN_SORTS_TEXT),
                                           .limit = planned(plan, PLAN_LIMIT)};
     state->values = ExecInitExprList(plan->fdw_exprs, &node->ss.ps);
     bool has_rows = planned(plan, PLAN_KIND) == SCAN_OF_ROWS;
@@ -67,6 +68,11 @@ static void begin_scan(ForeignScanState *node, int flags) {
         state->group_memory =
             AllocSetContextCreate(estate->es_query_cxt, "Martlet groups", ALLOCSET_DEFAULT_SIZES);
     }
+    // A changed row is offered only to the first scan of a union, which judges it for all.
+    state->recheck = state->conditions;
+    if (planned(plan, PLAN_IS_PART) && estate->es_epq_active)
+        state->recheck =
+            ExecInitQual(list_delete_last(list_copy(plan->scan.plan.qual)), &node->ss.ps);
     state->locks_early = planned(plan, PLAN_IS_EXACT) && !IsolationUsesXactSnapshot() &&
                          list_member_int(estate->es_plannedstmt->resultRelations,
                                          plan->scan.scanrelid);
@@ -172,7 +178,7 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
     for (MartletRow row;; ResetExprContext(context)) {
         CHECK_FOR_INTERRUPTS();
         require(martlet_scan_next(state->scan, &row));
-        if (early_lock && !row.cells) unlock_last_key(early_lock);
+        if (early_lock && !row.cells) keep_key_locks(count_key_locks() - 1);
         if (early_lock && row.cells) state->statement->early_lock = early_lock;
         early_lock = 0;
         if (!row.cells) return ExecClearTuple(slot);
@@ -190,7 +196,7 @@ static TupleTableSlot *next_row(ForeignScanState *node) {
 }
 
 static bool recheck_row(ForeignScanState *node, TupleTableSlot *slot UNUSED) {
-    return ExecQual(((TableScan *)node->fdw_state)->conditions, node->ss.ps.ps_ExprContext);
+    return ExecQual(((TableScan *)node->fdw_state)->recheck, node->ss.ps.ps_ExprContext);
 }
 
 static void close_scan(ForeignScanState *node) {

@@ -2,22 +2,37 @@
 // reads, and the locks on keys.
 #include "extension.h"
 
+#include "access/parallel.h"
 #include "catalog/catalog.h"
+#include "storage/ipc.h"
 #include "storage/lock.h"
+#include "utils/resowner.h"
 
-// The lock table of PostgreSQL has room for 64 locks per connection by default. Further keys are
-// not locked, and a conflict on them fails the commit instead of waiting.
-#define KEY_LOCKS_MAX 64
+// The lock table of PostgreSQL has room for 64 locks per connection by default. A further write
+// keeps its lock only if it had to wait. Otherwise a later conflict on its key fails a commit.
+#define WRITE_LOCKS_MAX 64
+// FOR UPDATE and FOR SHARE keep every lock, but leave half of that table to other sessions.
+#define KEY_LOCKS_MAX (WRITE_LOCKS_MAX + max_locks_per_xact * MaxBackends / 2)
 // Tells these locks from the advisory locks of applications, which have 1 or 2 in this field.
 #define KEY_LOCK_CLASS 0x4D54
+
+typedef struct {
+    uint64 hash;
+    LOCKMODE mode;
+    // Its rollback releases the lock.
+    SubTransactionId subtransaction;
+    // How many of the locks up to this one were taken by writes.
+    int write_count;
+} HeldLock;
 
 static ExecutorStart_hook_type next_executor_start;
 static Statement *statements;
 static int64 last_statement;
-// The subtransaction in which each lock was taken. Its rollback releases the lock.
-static SubTransactionId key_locks[KEY_LOCKS_MAX];
+static HeldLock *key_locks;
 static int key_lock_count;
 static SubTransactionId first_local_write = InvalidSubTransactionId;
+static bool has_run_query;
+bool has_imported_snapshot, is_cleaning_up;
 
 static void release_statement(void *argument) {
     Statement *statement = argument;
@@ -57,24 +72,45 @@ static LOCKTAG tag_of(uint64 hash) {
     return tag;
 }
 
-KeyLock lock_key(uint64 hash, LOCKMODE mode, bool waits) {
+KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits) {
     LOCKTAG tag = tag_of(hash);
+    bool is_write = clause == LCS_NONE;
+    LOCKMODE mode = is_write || clause > LCS_FORSHARE ? ExclusiveLock : ShareLock;
     if (LockHeldByMe(&tag, mode)) return KEY_LOCKED;
-    if (key_lock_count == KEY_LOCKS_MAX) return KEY_OVER_BUDGET;
-    if (LockAcquire(&tag, mode, false, !waits) == LOCKACQUIRE_NOT_AVAIL) return KEY_BUSY;
-    key_locks[key_lock_count++] = GetCurrentSubTransactionId();
+    if (!key_locks)
+        key_locks = MemoryContextAlloc(TopMemoryContext, sizeof(HeldLock) * KEY_LOCKS_MAX);
+    int writes = key_lock_count ? key_locks[key_lock_count - 1].write_count : 0;
+    bool is_full = key_lock_count == KEY_LOCKS_MAX;
+    if (is_full && !is_write)
+        ereport(ERROR, errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+                errmsg("the transaction locks more than %d rows", KEY_LOCKS_MAX),
+                errhint("Lock fewer rows, or raise max_locks_per_transaction."));
+    bool is_busy = LockAcquire(&tag, mode, false, true) == LOCKACQUIRE_NOT_AVAIL;
+    if (is_busy && !waits) return KEY_BUSY;
+    if (is_busy) LockAcquire(&tag, mode, false, false);
+    if (is_full || (is_write && writes >= WRITE_LOCKS_MAX && !is_busy)) {
+        LockRelease(&tag, mode, false);
+        return KEY_OVER_BUDGET;
+    }
+    key_locks[key_lock_count++] =
+        (HeldLock){hash, mode, GetCurrentSubTransactionId(), writes + is_write};
     return KEY_LOCKED;
 }
 
 uint64 lock_key_early(uint64 hash) {
-    LOCKTAG tag = tag_of(hash);
-    if (hash == 0 || LockHeldByMe(&tag, ExclusiveLock)) return 0;
-    return lock_key(hash, ExclusiveLock, false) == KEY_LOCKED ? hash : 0;
+    int before = key_lock_count;
+    if (hash) lock_key(hash, LCS_NONE, false);
+    return key_lock_count > before ? hash : 0;
 }
 
-void unlock_last_key(uint64 hash) {
-    LOCKTAG tag = tag_of(hash);
-    if (LockRelease(&tag, ExclusiveLock, false)) key_lock_count--;
+int count_key_locks(void) { return key_lock_count; }
+
+void keep_key_locks(int count) {
+    while (key_lock_count > count) {
+        HeldLock *lock = &key_locks[--key_lock_count];
+        LOCKTAG tag = tag_of(lock->hash);
+        LockRelease(&tag, lock->mode, false);
+    }
 }
 
 // History: (1) a transaction writes a local table and one in Martlet; (2) Martlet commits; (3) the
@@ -101,7 +137,26 @@ void note_local_write(Oid relation) {
     note_local_rows();
 }
 
+// The first query of a transaction chooses its snapshot, even if it reads no table in Martlet. A
+// session without an attached schema in its search path does not depend on a cluster in this way.
+static void take_snapshot(const PlannedStmt *plan) {
+    if (has_run_query || !IsolationUsesXactSnapshot() || !IsTransactionBlock() ||
+        IsParallelWorker())
+        return;
+    has_run_query = true;
+    ListCell *cell;
+    foreach (cell, plan->relationOids)
+        if (is_martlet_table(lfirst_oid(cell))) return;
+    foreach (cell, fetch_search_path(false)) {
+        const MartletCluster *cluster = schema_cluster(lfirst_oid(cell));
+        if (!cluster) continue;
+        require(martlet_take_snapshot(cluster));
+        return;
+    }
+}
+
 static void start_executor(QueryDesc *query, int flags) {
+    take_snapshot(query->plannedstmt);
     if (!(flags & EXEC_FLAG_EXPLAIN_ONLY)) {
         ListCell *cell;
         foreach (cell, query->plannedstmt->resultRelations) {
@@ -114,12 +169,39 @@ static void start_executor(QueryDesc *query, int flags) {
     statement_of(query->estate);
 }
 
+// An error would tell the client that its transaction has failed.
+static void warn_of_leftovers(const char *message, const char *hint) {
+    MartletError error;
+    martlet_last_error(&error);
+    // Even a warning would act on a pending cancellation.
+    HOLD_INTERRUPTS();
+    ereport(WARNING, errmsg("%s", message), error.message ? errdetail("%s", error.message) : 0,
+            errhint("%s", hint));
+    RESUME_INTERRUPTS();
+}
+
+// Runs after the locks of a transaction were released, so that no session waits for it.
+static void clean_up(ResourceReleasePhase phase, bool is_commit UNUSED, bool is_top_level,
+                     void *argument UNUSED) {
+    if (phase != RESOURCE_RELEASE_AFTER_LOCKS || !is_top_level || proc_exit_inprogress) return;
+    is_cleaning_up = true;
+    bool is_done = martlet_delete_unused_indexes();
+    is_cleaning_up = false;
+    if (is_done) return;
+    QueryCancelPending = false;
+    warn_of_leftovers("the entries of an unused index remain in Martlet",
+                      "They only take space. TRUNCATE and DROP TABLE delete them.");
+}
+
 static void end_transaction(XactEvent event, void *argument UNUSED) {
     switch (event) {
     case XACT_EVENT_PRE_COMMIT:
         if (!martlet_has_writes()) break;
         refuse_after_local_write();
         require(martlet_commit());
+        if (!martlet_empty_marked_tables())
+            warn_of_leftovers("the transaction has committed, but a table is still being emptied",
+                              "Run CALL martlet.refresh(), then repeat the DROP or TRUNCATE.");
         // It is too late to cancel.
         QueryCancelPending = false;
         break;
@@ -131,6 +213,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     default:
         martlet_end_transaction();
         key_lock_count = 0;
+        has_run_query = has_imported_snapshot = false;
         first_local_write = InvalidSubTransactionId;
         // An executor that has failed may be freed later, when its snapshot's address is reused.
         for (Statement *open = statements; open; open = open->next) open->snapshot = NULL;
@@ -141,7 +224,8 @@ static void end_subtransaction(SubXactEvent event, SubTransactionId id,
                                SubTransactionId parent UNUSED, void *argument UNUSED) {
     if (event != SUBXACT_EVENT_ABORT_SUB) return;
     martlet_roll_back_subtransaction(id);
-    while (key_lock_count > 0 && key_locks[key_lock_count - 1] >= id) key_lock_count--;
+    while (key_lock_count > 0 && key_locks[key_lock_count - 1].subtransaction >= id)
+        key_lock_count--;
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;
     for (Statement *open = statements; open; open = open->next) {
         if (open->subtransaction >= id) open->snapshot = NULL;
@@ -153,5 +237,6 @@ void install_transaction_hooks(void) {
     next_executor_start = ExecutorStart_hook;
     ExecutorStart_hook = start_executor;
     RegisterXactCallback(end_transaction, NULL);
+    RegisterResourceReleaseCallback(clean_up, NULL);
     RegisterSubXactCallback(end_subtransaction, NULL);
 }

@@ -12,10 +12,24 @@ static bool is_inside;
 
 bool is_inside_utility_hook(void) { return is_inside; }
 
+static Oid martlet_table_named(RangeVar *name) {
+    Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
+    return OidIsValid(relation) && is_martlet_table(relation) ? relation : InvalidOid;
+}
+
 static void pass_on(const Command *command, PlannedStmt *planned, bool is_read_only) {
+    Node *statement = planned->utilityStmt;
+    Oid handled = martlet_table_named(
+        IsA(statement, AlterTableStmt) ? ((AlterTableStmt *)statement)->relation
+        : IsA(statement, RenameStmt)   ? ((RenameStmt *)statement)->relation
+                                       : NULL);
+    Effects noted = {.statement = statement, .memory = CurrentMemoryContext};
+    effects = &noted;
     (next_utility ? next_utility : standard_ProcessUtility)(
         planned, command->text, is_read_only, command->context, command->parameters,
         command->environment, command->destination, command->completion);
+    effects = NULL;
+    apply_effects(&noted, handled);
 }
 
 void run_locally(const Command *command, void *statement) {
@@ -25,16 +39,11 @@ void run_locally(const Command *command, void *statement) {
     CommandCounterIncrement();
 }
 
-static Oid martlet_table_named(RangeVar *name) {
-    Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
-    return OidIsValid(relation) && is_martlet_table(relation) ? relation : InvalidOid;
-}
-
-Oid lock_martlet_table(RangeVar *name) {
+Oid lock_martlet_table(RangeVar *name, LOCKMODE mode) {
     if (!OidIsValid(martlet_table_named(name))) return InvalidOid;
     PreventCommandIfReadOnly("a change of a table");
     PreventCommandDuringRecovery("a change of a table");
-    Oid oid = RangeVarGetRelidExtended(name, AccessExclusiveLock, RVR_MISSING_OK,
+    Oid oid = RangeVarGetRelidExtended(name, mode, RVR_MISSING_OK,
                                        RangeVarCallbackOwnsRelation, NULL);
     if (!OidIsValid(oid) || !is_martlet_table(oid)) return InvalidOid;
     Relation relation = table_open(oid, NoLock);
@@ -43,7 +52,7 @@ Oid lock_martlet_table(RangeVar *name) {
     return oid;
 }
 
-static bool is_created_in_martlet(RangeVar *name) {
+bool is_created_in_martlet(RangeVar *name) {
     return name->relpersistence != RELPERSISTENCE_TEMP &&
            schema_cluster(RangeVarGetCreationNamespace(name));
 }
@@ -51,9 +60,7 @@ static bool is_created_in_martlet(RangeVar *name) {
 // A table or a sequence.
 static bool is_in_martlet(RangeVar *name) {
     Oid relation = name ? RangeVarGetRelid(name, NoLock, true) : InvalidOid;
-    return OidIsValid(relation) &&
-           (is_martlet_table(relation) || (get_rel_relkind(relation) == RELKIND_SEQUENCE &&
-                                           schema_cluster(get_rel_namespace(relation))));
+    return is_martlet_table(relation) || is_martlet_sequence(relation);
 }
 
 static bool is_executed(Node *statement) {
@@ -68,13 +75,15 @@ static bool is_executed(Node *statement) {
 
 // These statements fill a local table that is not among the result relations of their plan.
 static void check_table_from_query(Node *statement) {
-    bool writes = is_executed(statement);
-    if (IsA(statement, ExplainStmt)) statement = ((ExplainStmt *)statement)->query;
+    bool writes = is_executed(statement), is_explained = IsA(statement, ExplainStmt);
+    if (is_explained) statement = ((ExplainStmt *)statement)->query;
     if (IsA(statement, Query)) statement = ((Query *)statement)->utilityStmt;
     if (!statement || !IsA(statement, CreateTableAsStmt)) return;
     CreateTableAsStmt *create = (CreateTableAsStmt *)statement;
-    if (create->objtype == OBJECT_TABLE && is_created_in_martlet(create->into->rel))
-        refuse("CREATE TABLE AS and SELECT INTO", "Use CREATE TABLE, then INSERT ... SELECT.");
+    if (create->objtype == OBJECT_TABLE && is_created_in_martlet(create->into->rel)) {
+        if (is_explained) refuse("EXPLAIN CREATE TABLE AS", "Explain its query alone.");
+        return;
+    }
     if (writes && !create->into->skipData &&
         create->into->rel->relpersistence != RELPERSISTENCE_TEMP &&
         !isAnyTempNamespace(RangeVarGetCreationNamespace(create->into->rel)))
@@ -95,9 +104,6 @@ static void refuse_drop(DropStmt *drop) {
         if (drop->removeType == OBJECT_SCHEMA && is_martlet_server(strVal(lfirst(cell))))
             refuse("DROP SCHEMA", "Delete its data with DROP TABLE, or keep it. Then run "
                                   "CALL martlet.detach(schema), and drop the schema.");
-        if (drop->removeType == OBJECT_SEQUENCE &&
-            is_in_martlet(makeRangeVarFromNameList(lfirst(cell))))
-            refuse("DROP SEQUENCE", "Drop the column that owns the sequence, or its default.");
     }
 }
 
@@ -108,14 +114,6 @@ static void refuse_unsupported(Node *statement) {
     case T_RefreshMatViewStmt: note_local_rows(); break;
     case T_AlterObjectSchemaStmt: refuse_move((AlterObjectSchemaStmt *)statement); break;
     case T_DropStmt: refuse_drop((DropStmt *)statement); break;
-    case T_CreateSeqStmt:
-        if (is_created_in_martlet(((CreateSeqStmt *)statement)->sequence))
-            refuse("CREATE SEQUENCE", "Use a serial or identity column.");
-        break;
-    case T_AlterSeqStmt:
-        if (is_in_martlet(((AlterSeqStmt *)statement)->sequence))
-            refuse("ALTER SEQUENCE", "Use setval to choose the next value.");
-        break;
     case T_CreateForeignTableStmt:
         if (is_martlet_server(((CreateForeignTableStmt *)statement)->servername))
             refuse("CREATE FOREIGN TABLE", "Use CREATE TABLE in an attached schema.");
@@ -128,10 +126,14 @@ static void refuse_unsupported(Node *statement) {
             (rename->renameType == OBJECT_FOREIGN_SERVER &&
                 is_martlet_server(strVal(rename->object))))
             refuse("renaming an attached schema", "Its name is the prefix of its keys.");
-        if (rename->renameType != OBJECT_COLUMN && rename->renameType != OBJECT_TRIGGER &&
-            is_in_martlet(rename->relation))
-            refuse("renaming a table, sequence or constraint",
-                   "Create a new one. Copy rows with INSERT ... SELECT.");
+        if (rename->relation &&
+            is_martlet_sequence(RangeVarGetRelid(rename->relation, NoLock, true)))
+            refuse("renaming a sequence", "Create a new one, and use setval.");
+        break;
+    }
+    case T_VariableSetStmt: {
+        VariableSetStmt *set = (VariableSetStmt *)statement;
+        has_imported_snapshot |= set->name && strcmp(set->name, "TRANSACTION SNAPSHOT") == 0;
         break;
     }
     case T_LockStmt: {
@@ -154,7 +156,7 @@ static void handle_truncate(const Command *command, TruncateStmt *statement) {
     run_locally(command, statement);
     foreach (cell, statement->relations) {
         Oid relation = martlet_table_named(lfirst(cell));
-        if (statement->restart_seqs && OidIsValid(relation)) exhaust_local_sequences(relation);
+        if (statement->restart_seqs && OidIsValid(relation)) restart_sequences(relation);
     }
 }
 
@@ -167,11 +169,34 @@ static bool handle_comment(const Command *command, CommentStmt *statement) {
     return true;
 }
 
+// The arguments of CALL and EXECUTE are evaluated without the planner.
+static bool handle_arguments(const Command *command, Node *statement) {
+    if (IsA(statement, CallStmt)) {
+        FuncExpr *call = ((CallStmt *)statement)->funcexpr;
+        call->args = (List *)redirect_functions((Node *)call->args);
+    } else {
+        redirect_raw_calls((Node *)((ExecuteStmt *)statement)->params, NULL);
+    }
+    run_locally(command, statement);
+    return true;
+}
+
 // The handlers change a copy, because a prepared statement keeps its tree.
 static bool handle(const Command *command, Node *statement) {
     switch (nodeTag(statement)) {
     case T_CreateStmt: return handle_create_table(command, (void *)copyObject(statement));
+    case T_CreateTableAsStmt: return handle_create_table_as(command, (void *)copyObject(statement));
     case T_AlterTableStmt: return handle_alter_table(command, (void *)copyObject(statement));
+    case T_CreateSeqStmt: return handle_create_sequence(command, (void *)copyObject(statement));
+    case T_AlterSeqStmt: return handle_alter_sequence(command, (void *)copyObject(statement));
+    case T_VacuumStmt: return handle_vacuum(command, (void *)copyObject(statement));
+    case T_CallStmt:
+    case T_ExecuteStmt: return handle_arguments(command, copyObject(statement));
+    case T_DiscardStmt: {
+        DiscardMode target = ((DiscardStmt *)statement)->target;
+        if (target == DISCARD_ALL || target == DISCARD_SEQUENCES) discard_last_values();
+        return false;
+    }
     case T_RenameStmt: return handle_rename(command, (void *)copyObject(statement));
     case T_IndexStmt: return handle_create_index((void *)copyObject(statement));
     case T_ReindexStmt: return handle_reindex((void *)copyObject(statement));
@@ -195,13 +220,17 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
     Node *statement = planned->utilityStmt;
     const bool was_inside = is_inside, could_commit = may_commit;
     const bool was_declaring = is_declaring_cursor;
+    Effects *const outer_effects = effects;
+    effects = NULL;
     is_inside = true;
     may_commit = !IsInTransactionBlock(context == PROCESS_UTILITY_TOPLEVEL);
     is_declaring_cursor = IsA(statement, DeclareCursorStmt);
     PG_TRY();
     {
-        // A subcommand, such as the sequence of a serial column, belongs to a handled statement.
-        bool is_local = context == PROCESS_UTILITY_SUBCOMMAND || is_importing || IsBinaryUpgrade;
+        // The handler of a statement also covers its subcommands, except those for sequences.
+        bool is_covered = context == PROCESS_UTILITY_SUBCOMMAND && !IsA(statement, CreateSeqStmt) &&
+                          !IsA(statement, AlterSeqStmt);
+        bool is_local = is_covered || is_importing || IsBinaryUpgrade;
         if (!is_local) refuse_unsupported(statement);
         if (is_importing && IsA(statement, AlterTableStmt)) {
             AlterTableStmt *alter = (AlterTableStmt *)statement;
@@ -212,6 +241,7 @@ static void process_utility(PlannedStmt *planned, const char *text, bool is_read
     PG_FINALLY();
     {
         is_inside = was_inside;
+        effects = outer_effects;
         may_commit = could_commit;
         is_declaring_cursor = was_declaring;
     }

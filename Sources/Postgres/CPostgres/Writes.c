@@ -9,7 +9,6 @@
 #include "commands/trigger.h"
 #include "executor/nodeModifyTable.h"
 #include "optimizer/appendinfo.h"
-#include "rewrite/rewriteHandler.h"
 #include "utils/snapmgr.h"
 
 // How often ON CONFLICT starts again because other transactions have changed the conflicting row.
@@ -22,16 +21,23 @@ typedef struct {
     uint64_t *hashes;
     ModifyTableState *node;
     AttrNumber handle_column;
+    // What produces the rows of an UPDATE or DELETE, and the last of them that was locked.
+    ExecProcNodeMtd next_candidate;
+    int64_t claimed;
     // The paths in which ON CONFLICT looks for a conflict.
     int *arbiters, arbiter_count;
-    // The rows after which COPY commits, and how many it has written since.
-    int batch_size, batch_fill;
+    // The rows after which COPY commits, and how many it has written.
+    int64 batch_size, copied;
 } Writer;
 
-void set_handle(TupleTableSlot *slot, int64 handle) { ItemPointerSet(&slot->tts_tid, handle, 1); }
+// The offset of a ctid must not be 0, so it has room for 15 bits.
+void set_handle(TupleTableSlot *slot, int64 handle) {
+    ItemPointerSet(&slot->tts_tid, handle >> 15, (handle & 0x7FFF) + 1);
+}
 
 static int64 handle_of(Datum ctid) {
-    return ItemPointerGetBlockNumberNoCheck((ItemPointer)DatumGetPointer(ctid));
+    ItemPointer pointer = (ItemPointer)DatumGetPointer(ctid);
+    return ((int64)ItemPointerGetBlockNumberNoCheck(pointer) << 15) + pointer->ip_posid - 1;
 }
 
 static Writer *open_writer(Relation relation, EState *estate, CommandId command) {
@@ -56,11 +62,11 @@ static void read_row(Writer *writer, int64 handle, TupleTableSlot *slot) {
 }
 
 // A row that is skipped because it is locked counts as deleted.
-static MartletFreshness lock_row(Writer *writer, int64_t *handle, LOCKMODE mode,
+static MartletFreshness lock_row(Writer *writer, int64_t *handle, LockClauseStrength clause,
                                  LockWaitPolicy policy) {
     uint64_t hash;
     require(martlet_row_hash(writer->ref, *handle, &hash));
-    KeyLock lock = lock_key(hash, mode, policy == LockWaitBlock);
+    KeyLock lock = lock_key(hash, clause, policy == LockWaitBlock);
     if (lock == KEY_BUSY && policy == LockWaitSkip) return ROW_DELETED;
     if (lock == KEY_BUSY)
         ereport(ERROR, errcode(ERRCODE_LOCK_NOT_AVAILABLE),
@@ -73,16 +79,38 @@ static MartletFreshness lock_row(Writer *writer, int64_t *handle, LOCKMODE mode,
     return freshness;
 }
 
+// Returns false if the statement skips the row.
+static bool is_writable(MartletFreshness freshness) {
+    if (freshness == ROW_CHANGED_BY_LATER_COMMAND)
+        ereport(ERROR, errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
+                errmsg("the row was already modified by an operation triggered by this command"),
+                errhint("Use an AFTER trigger to propagate changes to other rows."));
+    return freshness == ROW_UNCHANGED || freshness == ROW_CHANGED;
+}
+
+// A trigger or an expression may have changed the row since it was locked.
+static bool is_still_writable(Writer *writer, int64_t handle) {
+    MartletFreshness freshness;
+    require(martlet_row_refresh(writer->ref, &handle, false, &freshness));
+    return is_writable(freshness);
+}
+
 // Prepares a change, and locks the unique keys that it takes or frees.
 static void prepare(Writer *writer, TupleTableSlot *slot, int64 handle) {
     int count;
     require(martlet_writer_prepare(writer->ref, slot ? cells_of(writer->table, slot) : NULL, handle,
                                    writer->hashes, &count));
-    for (int i = 0; i < count; i++) lock_key(writer->hashes[i], ExclusiveLock, true);
+    for (int i = 0; i < count; i++) lock_key(writer->hashes[i], LCS_NONE, true);
+}
+
+void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle) {
+    Writer *writer = target->ri_FdwState;
+    prepare(writer, slot, handle);
+    require(martlet_writer_apply(writer->ref));
 }
 
 // PostgreSQL leaves the constraints of a foreign table to its server.
-static void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate) {
+void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate) {
     slot->tts_tableOid = RelationGetRelid(target->ri_RelationDesc);
     if (RelationGetDescr(target->ri_RelationDesc)->constr) ExecConstraints(target, slot, estate);
 }
@@ -110,13 +138,14 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
     ExecMaterializeSlot(slot);
     compute_generated(target, slot, estate, CMD_INSERT);
     check_row(target, slot, estate);
-    prepare(writer, slot, handle);
-    require(martlet_writer_apply(writer->ref));
+    if (!is_still_writable(writer, handle)) return NULL;
+    write_row(target, slot, handle);
     return slot;
 }
 
 static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *estate,
                               TupleTableSlot *slot) {
+    int earlier_locks = count_key_locks();
     for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {
         int64_t handle;
         prepare(writer, slot, NO_HANDLE);
@@ -126,8 +155,11 @@ static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *est
             require(martlet_writer_apply(writer->ref));
             return slot;
         }
-        if (!target->ri_onConflict) return NULL;
-        MartletFreshness freshness = lock_row(writer, &handle, ExclusiveLock, LockWaitBlock);
+        if (!target->ri_onConflict) {
+            keep_key_locks(earlier_locks);
+            return NULL;
+        }
+        MartletFreshness freshness = lock_row(writer, &handle, LCS_NONE, LockWaitBlock);
         if (freshness == ROW_UNCHANGED)
             return update_conflict(writer, target, estate, slot, handle);
         if (freshness != ROW_CHANGED && freshness != ROW_DELETED)
@@ -151,82 +183,71 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
         // The next row must not conflict with a row that turns out to be a duplicate.
         require(martlet_writer_finish(writer->ref, false));
     } else {
-        prepare(writer, slot, NO_HANDLE);
-        require(martlet_writer_apply(writer->ref));
+        write_row(target, slot, NO_HANDLE);
     }
-    if (writer->batch_size > 0 && ++writer->batch_fill == writer->batch_size) {
+    if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) {
         refuse_after_local_write();
         require(martlet_writer_finish(writer->ref, true));
-        writer->batch_fill = 0;
     }
     MemoryContextSwitchTo(outer);
     return slot;
 }
 
-static bool has_row_triggers(ResultRelInfo *target, CmdType command) {
-    TriggerDesc *triggers = target->ri_TrigDesc;
-    if (!triggers) return false;
-    return command == CMD_INSERT   ? triggers->trig_insert_after_row
-           : command == CMD_UPDATE ? triggers->trig_update_before_row ||
-               triggers->trig_update_after_row
-                                   : triggers->trig_delete_before_row ||
-                                       triggers->trig_delete_after_row;
-}
-
-// Locks the row of an UPDATE or DELETE. Returns false if the statement skips it. If the row has
-// changed, *slot becomes what an UPDATE makes of the new row.
-static bool claim_row(Writer *writer, ResultRelInfo *target, EState *estate, int64_t *handle,
-                      TupleTableSlot **slot) {
-    switch (lock_row(writer, handle, ExclusiveLock, LockWaitBlock)) {
-    case ROW_UNCHANGED: return true;
-    case ROW_DELETED:
-    case ROW_CHANGED_BY_THIS_COMMAND: return false;
-    case ROW_CHANGED_BY_LATER_COMMAND:
-        ereport(ERROR, errcode(ERRCODE_TRIGGERED_DATA_CHANGE_VIOLATION),
-                errmsg("the row was already modified by an operation triggered by this command"),
-                errhint("Use an AFTER trigger to propagate changes to other rows."));
-    case ROW_CHANGED: break;
-    }
-    // PostgreSQL has already chosen the old row for the triggers.
-    if (has_row_triggers(target, writer->node->operation))
-        ereport(ERROR, errcode(ERRCODE_T_R_SERIALIZATION_FAILURE),
-                errmsg("could not serialize access due to concurrent update"),
-                errhint("Repeat the transaction."));
-    EPQState *recheck = &writer->node->mt_epqstate;
-    Relation relation = target->ri_RelationDesc;
-    TupleTableSlot *newest = EvalPlanQualSlot(recheck, relation, target->ri_RangeTableIndex);
-    read_row(writer, *handle, newest);
-    if (slot) ExecCopySlot(target->ri_oldTupleSlot, newest);
-    // The first recheck creates an executor inside the current context, which has to last.
-    MemoryContext row_context = MemoryContextSwitchTo(estate->es_query_cxt);
-    TupleTableSlot *result = EvalPlanQual(recheck, relation, target->ri_RangeTableIndex, newest);
-    MemoryContextSwitchTo(row_context);
-    if (TupIsNull(result)) return false;
-    if (slot) {
-        *slot = ExecGetUpdateNewTuple(target, result, target->ri_oldTupleSlot);
-        ExecMaterializeSlot(*slot);
-        compute_generated(target, *slot, estate, CMD_UPDATE);
-    }
-    return true;
-}
-
 static TupleTableSlot *change_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,
-                                  TupleTableSlot *plan_slot) {
+                                  TupleTableSlot *plan_slot UNUSED) {
     Writer *writer = target->ri_FdwState;
-    bool is_update = writer->node->operation == CMD_UPDATE, is_null;
-    Datum ctid = ExecGetJunkAttribute(plan_slot, writer->handle_column, &is_null);
-    if (is_null) elog(ERROR, "the row has no handle");
-    int64_t handle = handle_of(ctid);
+    bool is_update = writer->node->operation == CMD_UPDATE;
     MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(estate));
-    bool is_claimed = claim_row(writer, target, estate, &handle, is_update ? &slot : NULL);
-    if (is_claimed) {
-        if (is_update) check_row(target, slot, estate);
-        if (!is_update && target->ri_projectReturning) read_row(writer, handle, slot);
-        prepare(writer, is_update ? slot : NULL, handle);
-        require(martlet_writer_apply(writer->ref));
+    if (is_update) check_row(target, slot, estate);
+    bool is_written = is_still_writable(writer, writer->claimed);
+    if (is_written) {
+        if (!is_update && target->ri_projectReturning) read_row(writer, writer->claimed, slot);
+        write_row(target, is_update ? slot : NULL, writer->claimed);
     }
     MemoryContextSwitchTo(outer);
-    return is_claimed ? slot : NULL;
+    return is_written ? slot : NULL;
+}
+
+static Writer *writer_above(PlanState *source) {
+    ListCell *cell;
+    foreach (cell, source->state->es_opened_result_relations) {
+        ResultRelInfo *target = lfirst(cell);
+        Writer *writer = target->ri_FdwState;
+        if (writer && target->ri_FdwRoutine->ExecForeignUpdate == change_row &&
+            outerPlanState(writer->node) == source)
+            return writer;
+    }
+    elog(ERROR, "the plan has no writer");
+}
+
+// Evaluates the statement again on the newest version of the claimed row.
+static TupleTableSlot *recheck_claimed(Writer *writer, TupleTableSlot *candidate) {
+    EPQState *recheck = &writer->node->mt_epqstate;
+    Relation relation = writer->node->resultRelInfo->ri_RelationDesc;
+    Index index = writer->node->resultRelInfo->ri_RangeTableIndex;
+    TupleTableSlot *newest = EvalPlanQualSlot(recheck, relation, index);
+    MemoryContext outer = MemoryContextSwitchTo(GetPerTupleMemoryContext(writer->node->ps.state));
+    read_row(writer, writer->claimed, newest);
+    MemoryContextSwitchTo(outer);
+    EvalPlanQualSetSlot(recheck, candidate);
+    return EvalPlanQual(recheck, relation, index, newest);
+}
+
+// Replaces the plan below an UPDATE or DELETE, and returns only rows that are locked and current.
+// PostgreSQL has no callback between that plan and the BEFORE triggers.
+static TupleTableSlot *claim_next_row(PlanState *source) {
+    Writer *writer = writer_above(source);
+    for (;;) {
+        TupleTableSlot *slot = writer->next_candidate(source);
+        if (TupIsNull(slot)) return slot;
+        bool is_null;
+        Datum ctid = ExecGetJunkAttribute(slot, writer->handle_column, &is_null);
+        if (is_null) elog(ERROR, "the row has no handle");
+        writer->claimed = handle_of(ctid);
+        MartletFreshness freshness = lock_row(writer, &writer->claimed, LCS_NONE, LockWaitBlock);
+        if (freshness == ROW_CHANGED) slot = recheck_claimed(writer, slot);
+        if (is_writable(freshness) && !TupIsNull(slot)) return slot;
+    }
 }
 
 static void add_handle_column(PlannerInfo *root, Index index, RangeTblEntry *entry UNUSED,
@@ -249,14 +270,19 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *ar
     Writer *writer = open_writer(target->ri_RelationDesc, estate, estate->es_output_cid);
     target->ri_FdwState = writer;
     writer->node = node;
-    if (node->operation != CMD_INSERT)
-        writer->handle_column =
-            ExecFindJunkAttributeInTlist(outerPlanState(node)->plan->targetlist, "ctid");
+    if (node->operation != CMD_INSERT) {
+        PlanState *source = outerPlanState(node);
+        writer->handle_column = ExecFindJunkAttributeInTlist(source->plan->targetlist, "ctid");
+        writer->next_candidate = source->ExecProcNodeReal;
+        ExecSetExecProcNode(source, claim_next_row);
+    }
     writer->arbiters = palloc(sizeof(int) * list_length(arbiters));
     ListCell *cell;
     foreach (cell, arbiters) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
-    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
-        (has_row_triggers(target, CMD_INSERT) || has_row_triggers(target, CMD_UPDATE)))
+    TriggerDesc *triggers = target->ri_TrigDesc;
+    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE && triggers &&
+        (triggers->trig_insert_after_row || triggers->trig_update_before_row ||
+         triggers->trig_update_after_row))
         refuse("ON CONFLICT DO UPDATE on a table with row triggers",
                "Use UPDATE, and INSERT if it has changed no row.");
 }
@@ -274,7 +300,8 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
 static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
     Writer *writer = target->ri_FdwState;
     if (!writer) return;
-    require(martlet_writer_finish(writer->ref, false));
+    // The last part is committed too, so that a further COPY does not depend on it.
+    require(martlet_writer_finish(writer->ref, writer->copied > writer->batch_size));
     martlet_close(writer->ref);
 }
 
@@ -291,8 +318,7 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     Writer *writer = mark->ermExtra;
     bool is_shared = mark->markType == ROW_MARK_SHARE;
     int64_t handle = handle_of(ctid);
-    MartletFreshness freshness =
-        lock_row(writer, &handle, is_shared ? ShareLock : ExclusiveLock, mark->waitPolicy);
+    MartletFreshness freshness = lock_row(writer, &handle, mark->strength, mark->waitPolicy);
     ExecClearTuple(slot);
     *is_changed = freshness == ROW_CHANGED;
     if (freshness != ROW_UNCHANGED && freshness != ROW_CHANGED) return;
@@ -302,44 +328,18 @@ static void lock_selected_row(EState *estate, ExecRowMark *mark, Datum ctid, Tup
     MemoryContextSwitchTo(outer);
 }
 
-// Checks all rows against the constraints of their table, for ALTER TABLE. First gives a new column
-// its default or generated value, if it has one.
-void revisit_rows(Oid oid, AttrNumber new_column) {
-    change_table(oid, (MartletChange){.kind = CHANGE_WATCH_ROWS});
-    Relation relation = table_open(oid, NoLock);
-    EState *estate = CreateExecutorState();
-    estate->es_snapshot = GetActiveSnapshot();
-    Writer *writer = open_writer(relation, estate, GetCurrentCommandId(true));
+ResultRelInfo *open_target(Oid table, EState *estate) {
     ResultRelInfo *target = makeNode(ResultRelInfo);
-    InitResultRelInfo(target, relation, 0, NULL, 0);
-    Node *initial = new_column ? build_column_default(relation, new_column) : NULL;
-    ExprState *filler = ExecPrepareExpr((Expr *)redirect_functions(initial), estate);
-    TupleTableSlot *slot = MakeSingleTupleTableSlot(RelationGetDescr(relation), &TTSOpsVirtual);
-    // A new column is the last one.
-    MartletRef scan = scan_all_rows(writer->table, estate, all_columns(writer->table),
-                                    writer->table->description.column_count - (filler != NULL));
-    ExprContext *context = GetPerTupleExprContext(estate);
-    MemoryContext outer = MemoryContextSwitchTo(context->ecxt_per_tuple_memory);
-    for (MartletRow row;; ResetExprContext(context)) {
-        CHECK_FOR_INTERRUPTS();
-        require(martlet_scan_next(scan, &row));
-        if (!row.cells) break;
-        fill_slot(writer->table, &row, slot);
-        context->ecxt_scantuple = slot;
-        if (filler)
-            slot->tts_values[new_column - 1] =
-                ExecEvalExpr(filler, context, &slot->tts_isnull[new_column - 1]);
-        check_row(target, slot, estate);
-        if (!filler || slot->tts_isnull[new_column - 1]) continue;
-        int64_t handle;
-        require(martlet_scan_keep(scan, &handle));
-        prepare(writer, slot, handle);
-        require(martlet_writer_apply(writer->ref));
-    }
-    MemoryContextSwitchTo(outer);
-    ExecDropSingleTupleTableSlot(slot);
+    InitResultRelInfo(target, table_open(table, NoLock), 0, NULL, 0);
+    estate->es_snapshot = GetActiveSnapshot();
+    target->ri_FdwState = open_writer(target->ri_RelationDesc, estate, GetCurrentCommandId(true));
+    return target;
+}
+
+void close_target(ResultRelInfo *target, EState *estate) {
+    end_modify(estate, target);
     FreeExecutorState(estate);
-    table_close(relation, NoLock);
+    table_close(target->ri_RelationDesc, NoLock);
     CommandCounterIncrement();
 }
 

@@ -10,7 +10,7 @@ final class Backend {
     /// What the executors with one PostgreSQL snapshot share.
     final class Statement {
         let view: ReadView
-        var handles = RowHandles()
+        let handles = RowHandles()
         var scans: [Int64: Scan] = [:]
         var writers: [Int64: RowWriter] = [:]
 
@@ -37,6 +37,10 @@ final class Backend {
     var sequences = Sequences()
     var statements: [Int64: Statement] = [:]
     private(set) var current: (access: ClusterAccess, transaction: SQLTransaction)?
+    /// A transaction that has only its snapshot. The session may still choose another cluster.
+    var early: (access: ClusterAccess, transaction: SQLTransaction)?
+    /// The last transaction, until its unused indexes have been deleted.
+    var ended: SQLTransaction?
     private let sockets = Sockets()
     private var cluster: (access: ClusterAccess, nodes: Cluster)?
     private var tables: [Int64: Attached] = [:]
@@ -61,12 +65,19 @@ final class Backend {
         let number = newNumber()
         tables[number] = (try Table(schema: schema, text: text), access)
         tableNumbers[fingerprint] = number
-        // The table may have new sequences with old names.
-        sequences.forget()
         return number
     }
 
     func table(_ number: Int64) throws(SQLError) -> Attached { try Self.found(tables[number]) }
+
+    /// The schema, the table and the columns whose values are part of a key, as far as known.
+    func names(in key: Key) -> [Bytes] {
+        for (_, (table, _)) in tables.sorted(by: { $0.key > $1.key }) {
+            guard let columns = table.columns(in: key) else { continue }
+            return [table.schema, table.description.name] + columns
+        }
+        return []
+    }
 
     /// The transaction, which begins with its first use.
     func transaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
@@ -80,9 +91,16 @@ final class Backend {
         }
         if sequenceAccess != access { sequences.forget() }
         sequenceAccess = access
-        let transaction = try separateTransaction(on: access)
+        let begun = early?.access == access ? early?.transaction : nil
+        let transaction = if let begun { begun } else { try separateTransaction(on: access) }
         current = (access, transaction)
         return transaction
+    }
+
+    /// A transaction for reading definitions, which does not tie the session to the cluster.
+    func reader(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
+        if let current, current.access == access { return current.transaction }
+        return try separateTransaction(on: access)
     }
 
     func separateTransaction(on access: ClusterAccess) throws(SQLError) -> SQLTransaction {
@@ -118,7 +136,8 @@ final class Backend {
     }
 
     func endTransaction() {
-        (current, statements, lastError) = (nil, [:], nil)
+        ended = current?.transaction
+        (current, early, statements, lastError) = (nil, nil, [:], nil)
         if tables.count > Self.cachedTablesMax { (tables, tableNumbers) = ([:], [:]) }
     }
 

@@ -9,11 +9,13 @@ func lastError(_ result: UnsafeMutablePointer<MartletError>) {
     // Without memory a text stays null, and the C layer reports that instead.
     func text(_ bytes: Bytes?) -> UnsafePointer<CChar>? { bytes.flatMap { try? exported($0) } }
     func string(_ value: String?) -> UnsafePointer<CChar>? { text(value.map { Bytes($0.utf8) }) }
+    // Without memory for the names, the detail is left out.
+    let shown = try? exported(error?.shownKey.map(Backend.shared.names) ?? [])
     result.pointee = MartletError(
         state: string(error?.state.rawValue), message: string(error?.message),
-        detail: string(error?.detail), hint: string(error?.hint),
+        detail: shown == nil ? nil : string(error?.detail), hint: string(error?.hint),
         constraint: text(error?.constraint), stale_schema: text(error?.staleTable?.schema),
-        stale_table: text(error?.staleTable?.description.name))
+        stale_table: text(error?.staleTable?.description.name), shown: shown ?? MartletTexts())
 }
 
 @_cdecl("martlet_check_urls")
@@ -29,12 +31,31 @@ func commit() -> Bool {
     succeeds { backend throws(SQLError) in try backend.current?.transaction.commit() }
 }
 
+@_cdecl("martlet_empty_marked_tables")
+func emptyMarkedTables() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.current?.transaction.emptyMarkedTables() }
+}
+
+@_cdecl("martlet_delete_unused_indexes")
+func deleteUnusedIndexes() -> Bool {
+    succeeds { backend throws(SQLError) in try backend.ended.take()?.deleteUnusedIndexes() }
+}
+
 @_cdecl("martlet_end_transaction")
 func endTransaction() { Backend.shared.endTransaction() }
 
 @_cdecl("martlet_roll_back_subtransaction")
 func rollBack(_ subtransaction: UInt32) {
     Backend.shared.current?.transaction.buffer.rollBack(subtransaction: subtransaction)
+}
+
+@_cdecl("martlet_take_snapshot")
+func takeSnapshot(_ cluster: UnsafePointer<MartletCluster>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let transaction = try backend.separateTransaction(on: ClusterAccess(cluster))
+        try transaction.fix(transaction.view())
+        backend.early = (ClusterAccess(cluster), transaction)
+    }
 }
 
 @_cdecl("martlet_fix_statement")
@@ -67,12 +88,7 @@ func listTables(
     _ result: UnsafeMutablePointer<MartletTexts>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let access = ClusterAccess(cluster)
-        let transaction =
-            if let current = backend.current, current.access == access { current.transaction } else
-            {
-                try backend.separateTransaction(on: access)
-            }
+        let transaction = try backend.reader(on: ClusterAccess(cluster))
         result.pointee = try exported(
             try transaction.descriptions(in: Bytes(c: schema)).map(\.text))
     }
@@ -87,8 +103,7 @@ func createTable(
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let change = SchemaChange(
-            in: try backend.transaction(on: ClusterAccess(cluster)), at: Stamp(current: command),
-            mayCommit: false)
+            in: try backend.transaction(on: ClusterAccess(cluster)), at: Stamp(current: command))
         let table = try change.create(
             schema: Bytes(c: schema), name: Bytes(c: name), catalog: Bytes(c: catalog))
         text.pointee = try exported(table.text)
@@ -97,15 +112,13 @@ func createTable(
 
 @_cdecl("martlet_change_table")
 func changeTable(
-    _ number: Int64, _ request: UnsafePointer<MartletChange>, _ command: UInt32, _ mayCommit: Bool,
+    _ number: Int64, _ request: UnsafePointer<MartletChange>, _ command: UInt32,
     _ text: UnsafeMutablePointer<UnsafePointer<CChar>?>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
         let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: access), at: Stamp(current: command),
-            mayCommit: mayCommit
-        )
+            in: try backend.transaction(on: access), at: Stamp(current: command))
         text.pointee = try exported(try change.perform(request.pointee, on: table).text)
     }
 }
@@ -121,18 +134,26 @@ extension SchemaChange {
         case CHANGE_ADD_INDEX:
             let columns = UnsafeBufferPointer(
                 start: request.columns, count: Int(request.column_count))
-            let index = TableDescription.Index(
+            var index = TableDescription.Index(
                 name: name ?? [], columns: columns.compactMap { $0.map(Bytes.init(c:)) },
                 isUnique: request.is_unique,
                 constraint: request.constraint == FOR_NO_CONSTRAINT
                     ? nil : request.constraint == FOR_PRIMARY_KEY ? .primary : .unique)
-            return try add(index, to: table)
+            index.isReady = !request.is_concurrent
+            return try add(index, to: table, allowsSteps: request.allows_steps)
+        case CHANGE_FILL_INDEX: try fill(name ?? [], of: table)
+        case CHANGE_FINISH_INDEX: return try finish(name ?? [], of: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
         case CHANGE_REINDEX: return try reindex(name, of: table)
         case CHANGE_ADD_FOREIGN_KEY: return try addForeignKey(name ?? [], to: table)
         case CHANGE_DROP_FOREIGN_KEY: return try dropForeignKey(name ?? [], from: table)
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
+        case CHANGE_RENAME_KEY:
+            return try renameKey(
+                name ?? [], to: request.new_name.map(Bytes.init(c:)) ?? [], in: table)
+        case CHANGE_RENAME: return try rename(table, to: name ?? [])
+        case CHANGE_PREPARE_REWRITE: try prepareRewrite(of: table)
         case CHANGE_WATCH_ROWS: try watchRows(of: table)
         case CHANGE_DROP: try drop(table)
         default: throw SQLError(.internalError, "unknown change of a table")
@@ -141,12 +162,20 @@ extension SchemaChange {
     }
 }
 
+@_cdecl("martlet_estimate_rows")
+func estimateRows(_ number: Int64, _ rows: UnsafeMutablePointer<Int64>) -> Bool {
+    succeeds { backend throws(SQLError) in
+        let (table, access) = try backend.table(number)
+        rows.pointee = try backend.reader(on: access).cluster.estimateRows(of: table)
+    }
+}
+
 @_cdecl("martlet_check_table")
 func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -> Bool {
     succeeds { backend throws(SQLError) in
         let (table, access) = try backend.table(number)
         let change = SchemaChange(
-            in: try backend.transaction(on: access), at: Stamp(), mayCommit: false)
+            in: try backend.transaction(on: access), at: Stamp())
         result.pointee = try exported(
             try change.differences(in: table).flatMap {
                 [printable($0.key), Bytes($0.problem.utf8)]
@@ -154,30 +183,53 @@ func checkTable(_ number: Int64, _ result: UnsafeMutablePointer<MartletTexts>) -
     }
 }
 
-@_cdecl("martlet_sequence_next")
-func nextInSequence(
-    _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
-    _ name: UnsafePointer<CChar>,
-    _ command: UInt32, _ position: UnsafeMutablePointer<Int64>
+@_cdecl("martlet_use_sequence")
+func useSequence(
+    _ pointer: UnsafeMutablePointer<MartletSequence>, _ use: MartletSequenceUse, _ command: UInt32
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: ClusterAccess(cluster))
-        position.pointee = try backend.sequences.next(
-            Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), in: transaction,
-            at: Stamp(current: command))
+        let (given, stamp) = (pointer.pointee, Stamp(current: command))
+        let access = ClusterAccess(given.cluster)
+        let transaction =
+            try use == SEQUENCE_READ ? backend.reader(on: access) : backend.transaction(on: access)
+        let local = SequenceDefinition(
+            schema: Bytes(c: given.schema), name: Bytes(c: given.name),
+            table: Bytes(c: given.table), width: given.width, start: given.start,
+            increment: given.increment, min: given.min, max: given.max)
+        var state = (value: given.value, isCalled: given.is_called)
+        switch use {
+        case SEQUENCE_NEXT:
+            state.value = try backend.sequences.next(
+                local, epoch: given.epoch, in: transaction, at: stamp)
+        case SEQUENCE_READ, SEQUENCE_READ_FOR_CHANGE:
+            state = try backend.sequences.state(
+                of: local, epoch: given.epoch, in: transaction,
+                before: use == SEQUENCE_READ ? nil : stamp)
+        case SEQUENCE_SET: try backend.sequences.set(local, to: state, in: transaction, at: stamp)
+        case SEQUENCE_CREATE: try Sequences.create(local, as: state, in: transaction, at: stamp)
+        case SEQUENCE_CHANGE: try Sequences.define(local, as: state, in: transaction, at: stamp)
+        case SEQUENCE_DROP: try Sequences.define(local, as: nil, in: transaction, at: stamp)
+        default: throw SQLError(.internalError, "unknown use of a sequence")
+        }
+        (pointer.pointee.value, pointer.pointee.is_called) = state
     }
 }
 
-@_cdecl("martlet_sequence_set")
-func setSequence(
+@_cdecl("martlet_list_sequences")
+func listSequences(
     _ cluster: UnsafePointer<MartletCluster>, _ schema: UnsafePointer<CChar>,
-    _ name: UnsafePointer<CChar>,
-    _ command: UInt32, _ count: Int64
+    _ result: UnsafeMutablePointer<UnsafeMutablePointer<MartletSequence>?>,
+    _ count: UnsafeMutablePointer<Int32>
 ) -> Bool {
     succeeds { backend throws(SQLError) in
-        let transaction = try backend.transaction(on: ClusterAccess(cluster))
-        try backend.sequences.set(
-            Sequences.key(schema: Bytes(c: schema), name: Bytes(c: name)), to: count,
-            in: transaction, at: Stamp(current: command))
+        let found = try backend.reader(on: ClusterAccess(cluster)).sequences(in: Bytes(c: schema))
+        count.pointee = Int32(clamping: found.count)
+        result.pointee = try exported(found) { each throws(SQLError) in
+            MartletSequence(
+                cluster: cluster, schema: schema, name: try exported(each.name),
+                table: try exported(each.table), width: each.width, start: each.start,
+                increment: each.increment, min: each.min, max: each.max, epoch: 0, value: 0,
+                is_called: false)
+        }
     }
 }

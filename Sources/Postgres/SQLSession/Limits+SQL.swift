@@ -4,10 +4,12 @@ package import Base
 extension Limits {
     /// Keys that one SQL transaction writes, index entries included: its commit is one request.
     package static let sqlKeysPerTransaction = operationsPerBatch
-    /// Bytes of the write buffer, and of the rows that one statement has read in order to change
-    /// them. Swift ends the process when memory runs out, and PostgreSQL then ends all sessions.
+    /// Bytes of the write buffer. Swift ends the process when memory runs out, and PostgreSQL then
+    /// ends all sessions.
     static let sqlBufferBytes = 256 << 20
-    /// Bytes that an entry of such a buffer needs beside its key and value.
+    /// Bytes in memory of the rows that a statement may change. Further rows go to a file.
+    package static let sqlCandidateBytes = 4 << 20
+    /// Bytes that an entry of the write buffer needs beside its key and value.
     static let sqlBytesPerEntry = 128
     /// Entries of the first page of a scan. Each further page is four times as large, so a query
     /// that stops early reads little and a full scan needs few requests.
@@ -18,8 +20,8 @@ extension Limits {
     static let sqlKeptResultBytes = 64 << 10
     /// Lookups that are sent before the first response is awaited.
     static let sqlLookupsAtOnce = 64
-    /// Rows that a transaction reads without a version. Its commit may confirm them in one request.
-    static let sqlUnversionedReads = 1_000
+    /// Expectations that are confirmed with one request.
+    static let sqlComparisonsAtOnce = 1_000
     /// New keys whose uniqueness is checked with one request.
     static let sqlUniqueChecksAtOnce = 500
     /// Rows of a table that is indexed inside a transaction: half of what that may write.
@@ -51,6 +53,10 @@ extension Limits {
     static let sqlTokenFileBytes = 1 << 10
     /// Differences that a check of a table reports. More would not change the remedy.
     static let sqlReportedDifferences = 10_000
+    /// Rows from whose length the size of a table is estimated.
+    static let sqlSampledRows = 16
+    /// How long a session keeps the estimated size of a table.
+    static let sqlSizeMilliseconds = 60_000
     /// Tables whose last description a session remembers. Each takes a few KiB.
     static let sqlKnownDescriptions = 256
 }

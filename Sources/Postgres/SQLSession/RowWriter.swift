@@ -42,6 +42,8 @@ package final class RowWriter {
     /// The keys of the prepared change that `findConflict` has found free.
     private var free: Set<Key> = []
     private var reliesOnDescription = false
+    /// The position in the buffer at which the writes of this command begin.
+    private var start: Int
     /// Generated keys are a unique name and a number, so they keep the order of insertion.
     private lazy var keyStem = transaction.cluster.transport.uniqueName()
     private var generatedKeys: UInt64 = 0
@@ -51,6 +53,7 @@ package final class RowWriter {
         self.table = table
         self.transaction = transaction
         self.command = command
+        start = transaction.buffer.count
     }
 
     /// Prepares an insertion, an update, or without cells a deletion.
@@ -118,7 +121,8 @@ package final class RowWriter {
             try transaction.buffer.append(.expect(old.key, .version(version)), at: stamp)
         }
         for (number, move) in change.moves.enumerated() {
-            if let from = move.from, from != move.to,
+            // An index that is not ready may lack a row whose entry would be too long.
+            if let from = move.from, from != move.to, from.bytes.count <= Limits.keyBytes,
                 try isOwned(from, in: move.path, change, stamp)
             {
                 try transaction.buffer.append(.write(from, nil), at: stamp)
@@ -144,6 +148,12 @@ package final class RowWriter {
             return
         }
         let (key, path, cells) = checks[failure]
+        // History: (1) two servers lock a counter and read the same number; (2) one commits a row
+        // with that key; (3) the other reports a duplicate, which its client does not repeat.
+        try transaction.confirm(
+            transaction.buffer.comparisons.filter {
+                $0.expectation != .absent && transaction.tables[$0.key] == nil
+            })
         if transaction.isolation == .serializable {
             // No serial order explains a duplicate that the snapshot does not contain.
             let result = try transaction.askNewest([], [.get(key)], of: table).results[0]
@@ -185,10 +195,11 @@ package final class RowWriter {
         try transaction.buffer.append(.hold(row.key, row.value), at: stamp)
     }
 
-    /// Commits what has been written so far, for a `COPY` in parts.
+    /// Commits what this command and its triggers have written, for a `COPY` in parts.
     package func commitPart() throws(SQLError) {
         try checkUniqueness()
-        try transaction.commit()
+        try transaction.commitEntries(from: start)
+        start = transaction.buffer.count
         reliesOnDescription = false
     }
 
@@ -231,34 +242,5 @@ package final class RowWriter {
         key.append(generatedKeys, digits: 10)
         generatedKeys += 1
         return Key(key)
-    }
-}
-
-/// The rows that a statement has read in order to change or lock them. PostgreSQL passes only a
-/// number from the scan to the change.
-package struct RowHandles: Sendable {
-    private var rows: [StoredRow] = []
-    private var bytes = 0
-
-    package init() {}
-
-    package mutating func add(_ row: StoredRow) throws(SQLError) -> Int {
-        bytes += row.key.bytes.count + row.value.count + Limits.sqlBytesPerEntry
-        guard bytes <= Limits.sqlBufferBytes else {
-            throw SQLError(
-                .programLimitExceeded,
-                "the statement reads more than \(Limits.sqlBufferBytes >> 20) MiB of rows "
-                    + "that it may change or lock",
-                hint: "Add a condition that selects fewer rows of the table.")
-        }
-        rows.append(row)
-        return rows.count - 1
-    }
-
-    package func row(_ handle: Int) throws(SQLError) -> StoredRow {
-        guard rows.indices.contains(handle) else {
-            throw SQLError(.internalError, "the statement has not read row \(handle)")
-        }
-        return rows[handle]
     }
 }

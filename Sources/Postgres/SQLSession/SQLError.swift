@@ -10,6 +10,8 @@ package struct SQLError: Error, Sendable {
         case protocolViolation = "08P01"
         case featureNotSupported = "0A000"
         case dataException = "22000"
+        case numericValueOutOfRange = "22003"
+        case sequenceLimitExceeded = "2200H"
         case invalidParameterValue = "22023"
         case notNullViolation = "23502"
         case uniqueViolation = "23505"
@@ -20,9 +22,11 @@ package struct SQLError: Error, Sendable {
         case invalidTableDefinition = "42P16"
         case diskFull = "53100"
         case outOfMemory = "53200"
+        case configurationLimitExceeded = "53400"
         case programLimitExceeded = "54000"
         case objectNotInPrerequisiteState = "55000"
         case queryCanceled = "57014"
+        case ioError = "58030"
         case configFileError = "F0000"
         case internalError = "XX000"
         case dataCorrupted = "XX001"
@@ -34,10 +38,16 @@ package struct SQLError: Error, Sendable {
     package var hint: String?
     /// The name of the violated constraint.
     package var constraint: Bytes?
+    /// The key whose values the detail shows, or the prefix of its path.
+    package var shownKey: Key?
     /// The table whose description has changed in the cluster, and has to be loaded again.
     package var staleTable: Table?
 
-    package init(_ state: State, _ message: String, detail: String? = nil, hint: String? = nil) {
+    package init(
+        _ state: State, _ message: String, detail: String? = nil, hint: String? = nil,
+        showing key: Key? = nil
+    ) {
+        shownKey = key
         self.state = state
         self.message = message
         self.detail = detail
@@ -48,7 +58,7 @@ package struct SQLError: Error, Sendable {
         SQLError(
             .serializationFailure, "could not serialize access due to concurrent update",
             detail: key.map { "Another transaction has changed the key \(quoted($0.bytes))." },
-            hint: "Repeat the transaction.")
+            hint: "Repeat the transaction.", showing: key)
     }
 
     static func stale(_ table: Table) -> SQLError {

@@ -9,19 +9,18 @@ private struct CommitPlan {
     var clears: [Key] = []
     var writes: [(key: Key, value: Bytes?)] = []
     var comparisons: [Comparison] = []
-    var watched: Set<KeyRange> = []
+    /// The version from which each prefix has to be unchanged.
+    var watched: [Key: UInt64] = [:]
 
     init(_ buffer: WriteBuffer) {
         writes = buffer.changes(in: .all, before: .max)
-        var (compared, held, prefixes) = (Set<Comparison>(), Set<Key>(), Set<Key>())
+        comparisons = buffer.comparisons
+        var (held, prefixes) = (Set<Key>(), Set<Key>())
         for entry in buffer.entries {
             switch entry {
-            case .write: break
+            case .write, .expect, .purge: break
             case .clear(let prefix): prefixes.insert(prefix)
-            case .watch(let prefix): watched.insert(KeyRange(prefix: prefix))
-            case .expect(let key, let expectation):
-                let comparison = Comparison(key: key, expectation: expectation)
-                if compared.insert(comparison).inserted { comparisons.append(comparison) }
+            case .watch(let prefix, let version): watched[prefix] = watched[prefix] ?? version
             case .hold(let key, let value):
                 guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
                 writes.append((key, value))
@@ -50,6 +49,7 @@ extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
     package func commit() throws(SQLError) {
         if buffer.hasWrites {
+            try markLargeTables()
             let plan = CommitPlan(buffer)
             guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
                 throw WriteBuffer.tooManyKeys
@@ -60,11 +60,40 @@ extension SQLTransaction {
                 plan.comparisons.count <= Limits.operationsPerBatch
             {
                 try commitByComparison(plan, guards)
+            } else if isolation == .readCommitted {
+                try commitAtNewVersion(plan, guards)
             } else {
-                try commitAtFirstVersion(plan, guards)
+                try commitAtSnapshot(plan, guards)
             }
         }
         reset()
+    }
+
+    /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
+    func commitEntries(from start: Int) throws(SQLError) {
+        let part = try buffer.filter { position, _ in position >= start }
+        var earlier = try buffer.filter { position, _ in position < start }
+        let refusal = SQLError(
+            .featureNotSupported,
+            "COPY cannot commit in parts, because it depends on earlier changes of its transaction",
+            hint: "Commit before the COPY, or set martlet.batch_rows to 0.")
+        for table in tables.values where part.hasWrites(under: table.rowPrefix) {
+            guard !hasDefined(table), !earlier.hasWrites(under: table.rowPrefix) else {
+                throw refusal
+            }
+            // Loaders such as pgbench truncate a table that is empty, which changes nothing.
+            for prefix in [table.rowPrefix, table.indexesPrefix] where earlier.isCleared(prefix) {
+                guard try count(KeyRange(prefix: prefix), of: table, in: view()) == 0 else {
+                    throw refusal
+                }
+                earlier = try earlier.filter { $1 != .clear(prefix) }
+            }
+        }
+        let written = part.changes(in: .all, before: .max)
+        guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { throw refusal }
+        buffer = part
+        defer { buffer = earlier }
+        try commit()
     }
 
     private func commitByComparison(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
@@ -83,30 +112,48 @@ extension SQLTransaction {
         try commitByComparison(plan, GuardChoice())
     }
 
-    private func commitAtFirstVersion(_ original: CommitPlan, _ guards: GuardChoice)
-        throws(SQLError)
-    {
+    /// A commit has one read version, and an early one would turn writes that the transaction has
+    /// seen into conflicts. So everything is first confirmed up to a new version.
+    private func commitAtNewVersion(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+        let version = try fix(view())
+        try confirm(plan.comparisons)
+        for (prefix, start) in plan.watched.sorted(by: { $0.key < $1.key }) {
+            // Only a commit checks a range, and it needs a write: that of a key that never exists.
+            var probe = CommitPlan(WriteBuffer())
+            let schema = Bytes(prefix.bytes.prefix { $0 != ascii("/") })
+            probe.writes = [(Key(schema + "/.probes/".utf8 + cluster.transport.uniqueName()), nil)]
+            probe.watched = [prefix: start]
+            try commit(probe, at: start, guards)
+        }
+        try commit(plan, at: version, guards)
+    }
+
+    private func commitAtSnapshot(_ original: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.
-        plan.writes.removeAll { $0.value == nil && changedCounters.contains($0.key) }
+        plan.writes.removeAll {
+            $0.value == nil && changedCounters.contains($0.key) && !SequenceDefinition.isKey($0.key)
+        }
         guard !plan.writes.contains(where: { changedCounters.contains($0.key) }) else {
             throw SQLError(
-                .featureNotSupported, "the transaction restarts a sequence that it has used",
-                hint: "Restart or create the sequence in a transaction of its own.")
+                .featureNotSupported, "the transaction changes a sequence that it has used",
+                hint: "Change the sequence in a transaction of its own.")
         }
-        // Every other expectation stems from a read at the first version or later.
+        // Every other expectation stems from a read at the snapshot or later.
         let unconfirmed = plan.comparisons.filter {
-            unversioned.contains($0.key)
-                || (tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0))
+            tables[$0.key] != nil && $0.expectation != .absent && !confirmed.contains($0)
         }
-        if !unconfirmed.isEmpty, let failure = try askNewest(unconfirmed, [], of: nil).failure {
-            throw conflict(on: [unconfirmed[failure].key])
-        }
-        let version = if let firstVersion { firstVersion } else { try fix(view()) }
+        try confirm(unconfirmed)
+        try commit(plan, at: try fix(view()), guards)
+    }
+
+    private func commit(
+        _ plan: CommitPlan, at version: UInt64, _ guards: GuardChoice
+    ) throws(SQLError) {
         let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
             .subtracting(plan.writes.map(\.key))
-        let ranges = reads.ranges.union(plan.watched).sorted {
+        let ranges = reads.ranges.union(plan.watched.keys.map { KeyRange(prefix: $0) }).sorted {
             ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
         }
         let reply = try sendOnce("/v1/commit") { json in
@@ -125,14 +172,32 @@ extension SQLTransaction {
         }
     }
 
+    /// Throws a conflict unless the comparisons are true now.
+    func confirm(_ comparisons: [Comparison]) throws(SQLError) {
+        for start in stride(from: 0, to: comparisons.count, by: Limits.sqlComparisonsAtOnce) {
+            let part = Array(comparisons[start...].prefix(Limits.sqlComparisonsAtOnce))
+            if let failure = try askNewest(part, [], of: nil).failure {
+                throw conflict(on: [part[failure].key])
+            }
+        }
+    }
+
     /// Sends a write that takes effect at most once.
-    func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError) -> Reply {
+    private func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError)
+        -> Reply
+    {
         var call = Call.post(path, members)
         guard call.body?.count ?? 0 <= Limits.bodyBytes else {
             throw WriteBuffer.tooLarge("writes more than \(Limits.bodyBytes >> 20) MiB")
         }
         call.idempotencyKey = cluster.transport.uniqueName()
-        return try cluster.exchange([call])[0]
+        do throws(SQLError) {
+            return try cluster.exchange([call])[0]
+        } catch  where error.state == .transactionResolutionUnknown {
+            // A commit that arrives late needs the indexes that were filled for it.
+            deletions = Deletions()
+            throw error
+        }
     }
 
     private func conflict(on keys: [Key]) -> SQLError {

@@ -22,8 +22,6 @@ package final class SQLTransaction {
     package let cluster: Cluster
     package let isolation: Isolation
     package var buffer = WriteBuffer()
-    /// The lowest version that was read. Everything read is valid if unchanged since then.
-    private(set) var firstVersion: UInt64?
     private(set) var reads = ReadSet()
     /// The tables in use, by the keys of their descriptions.
     private(set) var tables: [Key: Table] = [:]
@@ -31,8 +29,7 @@ package final class SQLTransaction {
     private(set) var confirmed: Set<Comparison> = []
     /// The counters of sequences that were changed at once, outside the buffer.
     var changedCounters: Set<Key> = []
-    /// The keys that were read without a version, and so perhaps before `firstVersion`.
-    var unversioned: Set<Key> = []
+    var deletions = Deletions()
     private var snapshot = ReadView()
 
     package init(cluster: Cluster, isolation: Isolation) {
@@ -46,7 +43,7 @@ package final class SQLTransaction {
     /// Forgets everything, after a commit.
     func reset() {
         (buffer, reads, snapshot) = (WriteBuffer(), ReadSet(), ReadView())
-        (firstVersion, confirmed, changedCounters, unversioned) = (nil, [], [], [])
+        (confirmed, changedCounters) = ([], [])
     }
 
     /// Makes the commit depend on the description of a table, so that a server with an old one
@@ -55,6 +52,16 @@ package final class SQLTransaction {
         tables[table.descriptionKey] = table
         guard !hasDefined(table) else { return }
         try buffer.append(.expect(table.descriptionKey, .value(table.text)), at: stamp)
+    }
+
+    /// Requires that the key for the definition of a new table or sequence is free.
+    func reserve(_ key: Key, for name: Bytes, at stamp: Stamp) throws(SQLError) {
+        guard try newest([key], of: nil)[0] == nil else {
+            throw SQLError(
+                .duplicateTable, "relation \(quoted(name)) already exists",
+                hint: "Another server has created it. Run CALL martlet.refresh() to use it.")
+        }
+        if buffer.change(of: key) == nil { try buffer.append(.expect(key, .absent), at: stamp) }
     }
 
     func hasDefined(_ table: Table) -> Bool {
@@ -71,7 +78,6 @@ package final class SQLTransaction {
             throw .unexpectedResponse("no version")
         }
         view.version = version
-        note(version)
         return version
     }
 
@@ -196,7 +202,6 @@ package final class SQLTransaction {
         }
         var verdict = try Verdict(
             try cluster.send(call), comparisons: all.count, reads: reads.count)
-        note(verdict.version)
         if let checked {
             guard verdict.failure != 0 else { throw .stale(checked) }
             confirmed.insert(checked.comparison)
@@ -211,8 +216,6 @@ package final class SQLTransaction {
     func noteRead(_ read: Read, of table: Table) {
         if isolation == .serializable { reads.insert(read, of: table) }
     }
-
-    private func note(_ version: UInt64) { firstVersion = min(firstVersion ?? version, version) }
 
     /// The rows that the buffer has, and the positions of the keys that only the cluster knows. A
     /// key that is too long has no value.

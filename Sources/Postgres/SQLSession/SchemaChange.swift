@@ -1,19 +1,16 @@
 /// DDL. A change is part of its transaction, like a write of rows, and returns the new table.
 ///
 /// A change that depends on the rows watches their range, so it fails if another server writes one
-/// meanwhile. Work that exceeds a transaction is committed in batches if the statement runs alone.
+/// meanwhile. No change commits its transaction.
 package import Base
 
 package struct SchemaChange {
     let transaction: SQLTransaction
     let stamp: Stamp
-    /// Whether the statement is its whole transaction.
-    let mayCommit: Bool
 
-    package init(in transaction: SQLTransaction, at stamp: Stamp, mayCommit: Bool) {
+    package init(in transaction: SQLTransaction, at stamp: Stamp) {
         self.transaction = transaction
         self.stamp = stamp
-        self.mayCommit = mayCommit
     }
 
     /// - Parameter catalog: the columns and checks, as JSON.
@@ -21,16 +18,14 @@ package struct SchemaChange {
         var description = TableDescription(
             name: name, generation: transaction.cluster.transport.uniqueName())
         guard description.adopt(catalog: catalog) else { throw Self.invalidCatalog }
+        return try create(description, in: schema)
+    }
+
+    private func create(_ description: TableDescription, in schema: Bytes) throws(SQLError) -> Table
+    {
         let table = try Table(schema: schema, text: description.text)
-        guard try transaction.newest([table.descriptionKey], of: nil)[0] == nil else {
-            throw SQLError(
-                .duplicateTable, "relation \(quoted(name)) already exists",
-                hint: "Another server has created it. Run CALL martlet.refresh() to use it.")
-        }
-        if transaction.buffer.change(of: table.descriptionKey) == nil {
-            try append(.expect(table.descriptionKey, .absent))
-        }
-        try store(table, exists: true)
+        try transaction.reserve(table.descriptionKey, for: table.description.name, at: stamp)
+        try transaction.store(table, exists: true, at: stamp)
         // DROP TABLE would delete these keys, although SQL has not written them.
         for prefix in [table.rowPrefix, table.indexesPrefix] {
             guard try isEmpty(prefix, of: table) else {
@@ -40,11 +35,10 @@ package struct SchemaChange {
             }
             try append(.clear(prefix))
         }
-        try setCounters(of: description.columns, in: table, to: "0")
         return table
     }
 
-    /// Adopts changed columns and checks. The caller fills and validates the rows.
+    /// Adopts changed columns and checks. The caller fills, converts and validates the rows.
     package func alter(
         _ table: Table, catalog: Bytes, renaming rename: (from: Bytes, to: Bytes)? = nil
     ) throws(SQLError) -> Table {
@@ -65,20 +59,18 @@ package struct SchemaChange {
         try checkColumns(of: table, becoming: new, removed: removed)
         for (index, path) in zip(new.indexes, table.indexes)
         where index.columns.contains(where: removed.contains) {
-            try append(.clear(path.prefix))
+            try deleteEntries(of: path, in: table)
         }
         new.indexes.removeAll { $0.columns.contains(where: removed.contains) }
         // Old rows still have the members of a dropped column, which a new one must not inherit.
         let reused = new.dropped.filter { name in after.contains { $0.name == name } }
         new.dropped = new.dropped.filter { !reused.contains($0) } + removed
+        if new.text == table.text {
+            try confirm(table)
+            return table
+        }
         let result = try publish(new, replacing: table)
         if !reused.isEmpty || rename != nil { try editMembers(of: result, reused, rename) }
-        try setCounters(
-            of: before.filter { old in !after.contains { $0.sequence == old.sequence } },
-            in: table, to: nil)
-        try setCounters(
-            of: after.filter { new in !before.contains { $0.sequence == new.sequence } },
-            in: table, to: "0")
         return result
     }
 
@@ -94,26 +86,65 @@ package struct SchemaChange {
         return try publish(new, replacing: table)
     }
 
+    /// Renames an index or a key. Its entries stay where they are.
+    package func renameKey(_ name: Bytes, to newName: Bytes, in table: Table) throws(SQLError)
+        -> Table
+    {
+        var new = table.description
+        if new.keyName == name { new.keyName = newName }
+        new.foreignKeys = new.foreignKeys.map { $0 == name ? newName : $0 }
+        for number in new.indexes.indices where new.indexes[number].name == name {
+            new.indexes[number].name = newName
+        }
+        return try publish(new, replacing: table)
+    }
+
+    /// Moves the rows, because the name of a table is the prefix of their keys.
+    package func rename(_ old: Table, to name: Bytes) throws(SQLError) -> Table {
+        try prepareRewrite(of: old)
+        var description = old.description
+        description.name = name
+        let table = try create(description, in: old.schema)
+        try transaction.forEach(under: old.rowPrefix, of: old, in: transaction.view()) {
+            page throws(SQLError) in
+            for row in page {
+                let suffix = row.key.bytes.dropFirst(old.rowPrefix.bytes.count)
+                try append(.write(Key(table.rowPrefix.bytes + suffix), row.value))
+            }
+        }
+        try drop(old)
+        return try reindex(nil, of: table)
+    }
+
+    /// Precedes a change that reads all rows and writes them anew.
+    package func prepareRewrite(of table: Table) throws(SQLError) {
+        try table.checkIsUsable()
+        try watchRows(of: table)
+        let rows = Limits.sqlKeysPerTransaction / table.paths.count
+        guard try storedKeys(under: table.rowPrefix, of: table) > rows else { return }
+        throw SQLError(
+            .programLimitExceeded,
+            "table \(quoted(table.description.name)) is too large to rewrite in one transaction",
+            hint: "Create a new table or column, and fill it in several transactions.")
+    }
+
     package func drop(_ table: Table) throws(SQLError) {
-        let emptied = try empty(table)
-        try store(emptied, exists: false)
-        try setCounters(of: emptied.description.columns, in: emptied, to: nil)
+        try empty(table)
+        try transaction.store(table, exists: false, at: stamp)
     }
 
     package func truncate(_ table: Table, restartsSequences: Bool) throws(SQLError) -> Table {
-        let emptied = try empty(table)
-        var new = emptied.description
+        try empty(table)
+        var new = table.description
         new.isClearing = false
-        if restartsSequences {
-            new.generation = transaction.cluster.transport.uniqueName()
-            try setCounters(of: new.columns, in: emptied, to: "0")
-        }
-        return new.text == emptied.text ? emptied : try publish(new, replacing: emptied)
+        if restartsSequences { new.generation = transaction.cluster.transport.uniqueName() }
+        return new.text == table.text ? table : try publish(new, replacing: table)
     }
 
-    /// Makes the commit fail if another transaction writes a row of the table.
+    /// Makes the commit fail if another transaction writes a row of the table from now on.
     package func watchRows(of table: Table) throws(SQLError) {
-        if !transaction.buffer.isCleared(table.rowPrefix) { try append(.watch(table.rowPrefix)) }
+        guard !transaction.buffer.isCleared(table.rowPrefix) else { return }
+        try append(.watch(table.rowPrefix, since: try transaction.fix(transaction.view())))
     }
 
     // MARK: Steps
@@ -125,13 +156,8 @@ package struct SchemaChange {
     func publish(_ description: TableDescription, replacing old: Table) throws(SQLError) -> Table {
         let table = try Table(schema: old.schema, text: description.text)
         try confirm(old)
-        try store(table, exists: true)
+        try transaction.store(table, exists: true, at: stamp)
         return table
-    }
-
-    private func store(_ table: Table, exists: Bool) throws(SQLError) {
-        try append(.write(table.descriptionKey, exists ? table.text : nil))
-        for key in table.guardKeys { try append(.write(key, exists ? table.guardValue : nil)) }
     }
 
     /// Fails now, and not only at the commit, if the table has another description in the cluster.
@@ -156,58 +182,18 @@ package struct SchemaChange {
         return try transaction.count(KeyRange(prefix: prefix), of: table, in: transaction.view())
     }
 
-    func requireOwnTransaction(_ table: Table, for work: String) throws(SQLError) {
-        guard !mayCommit else { return }
-        throw SQLError(
-            .programLimitExceeded,
-            "table \(quoted(table.description.name)) is too large to \(work) inside a transaction",
-            hint: "Run this change as a statement of its own, outside BEGIN and COMMIT.")
-    }
-
-    /// Deletes a prefix in transactions of their own, as long as the table keeps its description.
-    func deleteInBatches(_ prefix: Key, of table: Table) throws(SQLError) {
-        var rest: KeyRange? = KeyRange(prefix: prefix)
-        while let range = rest, !range.isEmpty {
-            let batch = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
-            var scan = RangeScan(
-                range, under: prefix, of: table, in: batch, view: batch.view(),
-                firstPage: Limits.sqlKeysPerClearBatch)
-            let page = try scan.nextPage() ?? []
-            try batch.rely(on: table, at: stamp)
-            for row in page { try batch.buffer.append(.write(row.key, nil), at: stamp) }
-            try batch.commit()
-            rest = page.last.map { KeyRange(start: $0.key.nextStorable, end: range.end) }
-        }
-    }
-
-    /// Deletes rows and index entries. A large table is marked first, so that no server reads a
-    /// part of it, and is returned with that mark.
-    private func empty(_ table: Table) throws(SQLError) -> Table {
-        var result = table
+    /// Deletes rows and index entries.
+    private func empty(_ table: Table) throws(SQLError) {
         let prefixes = [table.rowPrefix, table.indexesPrefix]
         let keys =
             try storedKeys(under: prefixes[0], of: table)
             &+ storedKeys(under: prefixes[1], of: table)
+        try confirm(table)
         if keys > Limits.sqlKeysClearedAtOnce {
-            try requireOwnTransaction(table, for: "delete")
-            var marked = table.description
-            marked.isClearing = true
-            result = try publish(marked, replacing: table)
-            try transaction.commit()
-            for prefix in prefixes { try deleteInBatches(prefix, of: result) }
+            try transaction.store(table, exists: true, at: stamp)
+            try append(.purge(table.descriptionKey))
         }
-        try confirm(result)
         for prefix in prefixes { try append(.clear(prefix)) }
-        return result
-    }
-
-    private func setCounters(
-        of columns: [TableDescription.Column], in table: Table, to value: String?
-    ) throws(SQLError) {
-        for name in columns.compactMap(\.sequence) {
-            let key = Sequences.key(schema: table.schema, name: name)
-            try append(.write(key, value.map { Bytes($0.utf8) }))
-        }
     }
 
     private func editMembers(
@@ -243,13 +229,9 @@ package struct SchemaChange {
                 throw SQLError(
                     .invalidTableDefinition, "column \(quoted(column.name)) is in a primary key")
             }
-            guard let position = table.position(of: column.name),
-                table.description.columns[position].encoding != column.encoding
-            else { continue }
-            throw SQLError(
-                .featureNotSupported,
-                "the new type of column \(quoted(column.name)) is stored differently",
-                hint: "Add a column of the new type, fill it with UPDATE, and drop the old one.")
+            if (new.key + new.indexes.flatMap(\.columns)).contains(column.name) {
+                try Self.checkCanBeKey(column)
+            }
         }
     }
 

@@ -9,8 +9,6 @@ package struct TableDescription: Sendable {
         package let name: Bytes
         package let encoding: Encoding
         package let isNotNull: Bool
-        /// The name of the sequence of a serial or identity column.
-        let sequence: Bytes?
         /// The type under which a node compares and groups the values as PostgreSQL does.
         package private(set) var comparableType: Bytes?
         fileprivate let json: JSON
@@ -23,7 +21,6 @@ package struct TableDescription: Sendable {
             self.encoding = encoding
             self.json = json
             isNotNull = object["not_null"]?.bool == true
-            sequence = object["sequence"]?.object?["name"]?.string
             let type = object["type"]?.string
             switch encoding {
             case .integer, .boolean, .date, .timestamp, .text, .padded, .bytes:
@@ -84,7 +81,8 @@ package struct TableDescription: Sendable {
 
     package var name: Bytes
     /// Random, and new whenever the sequences start again, so that sessions drop cached numbers.
-    var generation: Bytes
+    /// A renamed table keeps it, and other servers recognize the table by it.
+    package var generation: Bytes
     /// True while the rows of a large table are deleted in batches. It cannot be used meanwhile.
     var isClearing = false
     package private(set) var columns: [Column] = []

@@ -23,17 +23,19 @@ package enum Expectation: Hashable, Sendable {
 }
 
 package struct WriteBuffer: Sendable {
-    package enum Entry: Sendable {
+    package enum Entry: Equatable, Sendable {
         /// Writes a value, or deletes the key.
         case write(Key, Bytes?)
         /// Deletes all keys with a prefix.
         case clear(Key)
+        /// Notes that the table with this description is too large for its `clear` entries.
+        case purge(Key)
         case expect(Key, Expectation)
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
         /// this write, two servers could both lock the row and both commit.
         case hold(Key, Bytes)
-        /// Requires that no key with a prefix has changed since the transaction's first read.
-        case watch(Key)
+        /// Requires that no key with a prefix has changed since a version.
+        case watch(Key, since: UInt64)
     }
 
     /// The last change of a key by this transaction.
@@ -54,6 +56,16 @@ package struct WriteBuffer: Sendable {
     package var hasWrites: Bool { !writes.isEmpty || !clears.isEmpty }
     var entries: [Entry] { log.map(\.entry) }
 
+    /// The expectations, without repetitions.
+    var comparisons: [Comparison] {
+        var seen = Set<Comparison>()
+        return log.compactMap {
+            guard case .expect(let key, let expectation) = $0.entry else { return nil }
+            let comparison = Comparison(key: key, expectation: expectation)
+            return seen.insert(comparison).inserted ? comparison : nil
+        }
+    }
+
     package mutating func append(_ entry: Entry, at stamp: Stamp) throws(SQLError) {
         guard bytes + Self.size(of: entry) <= Limits.sqlBufferBytes else {
             throw Self.tooLarge("holds more than \(Limits.sqlBufferBytes >> 20) MiB of changes")
@@ -67,7 +79,7 @@ package struct WriteBuffer: Sendable {
             }
             writes[key, default: []].append(log.count)
         case .clear(let prefix): clears.append((prefix, log.count))
-        case .expect, .hold, .watch: break
+        case .expect, .hold, .watch, .purge: break
         }
         bytes += Self.size(of: entry)
         log.append((entry, stamp))
@@ -85,9 +97,21 @@ package struct WriteBuffer: Sendable {
                 writes[key] = nil
                 sortedKeys.remove(at: firstIndex(notBefore: key))
             case .clear: clears.removeLast()
-            case .expect, .hold, .watch: break
+            case .expect, .hold, .watch, .purge: break
             }
         }
+    }
+
+    var count: Int { log.count }
+    var keyCount: Int { writes.count }
+
+    /// The entries for which a condition on them and their position is true.
+    func filter(_ isIncluded: (Int, Entry) -> Bool) throws(SQLError) -> WriteBuffer {
+        var result = WriteBuffer()
+        for (position, (entry, stamp)) in log.enumerated() where isIncluded(position, entry) {
+            try result.append(entry, at: stamp)
+        }
+        return result
     }
 
     /// nil if no command before the given one has changed the key.
@@ -105,6 +129,12 @@ package struct WriteBuffer: Sendable {
     {
         sortedKeys[firstIndex(notBefore: range.start)...].prefix(while: range.contains)
             .compactMap { key in change(of: key, before: command).map { (key, $0.value) } }
+    }
+
+    func hasWrites(under prefix: Key) -> Bool {
+        changes(in: KeyRange(prefix: prefix), before: .max).contains {
+            $0.value != nil || !isCleared($0.key)
+        }
     }
 
     /// Whether the stored keys with this prefix are deleted.
@@ -132,7 +162,8 @@ package struct WriteBuffer: Sendable {
         case .write(let key, let value?), .hold(let key, let value),
             .expect(let key, .value(let value)):
             Limits.sqlBytesPerEntry + key.bytes.count + value.count
-        case .write(let key, nil), .clear(let key), .watch(let key), .expect(let key, _):
+        case .write(let key, nil), .clear(let key), .purge(let key), .watch(let key, _),
+            .expect(let key, _):
             Limits.sqlBytesPerEntry + key.bytes.count
         }
     }
@@ -145,7 +176,8 @@ package struct WriteBuffer: Sendable {
             .programLimitExceeded, "a row or its key is too large",
             detail: "The key begins with \(quoted(Bytes(key.bytes.prefix(100)))).",
             hint: "A row has at most \(Limits.valueBytes) bytes as JSON, and a key or index entry "
-                + "\(Limits.keyBytes). Shorten the values, or index a hash of them.")
+                + "\(Limits.keyBytes). Shorten the values, or index a hash of them.",
+            showing: key)
     }
 
     static let tooManyKeys = tooLarge(

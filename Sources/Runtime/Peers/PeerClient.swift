@@ -24,6 +24,12 @@ final class PeerClient {
     /// The last logged reason why the store cannot be reached. Repetitions are not logged.
     private var complaint: String?
     private var isSought = false
+    /// Whether the other store has accepted this one on probation.
+    private var hasAccepted = false
+    private var attemptedAt = Instant.origin
+    /// Whether an attempt has used up its time, which includes the lookup of the name.
+    private var hasTimedOut = false
+    private var sentMark: Lineage.Mark?
     private var wantedUntil = Clocks.monotonic()
     /// The program level of the other store, from the greeting of this connection.
     private var greetedLevel = ProgramLevel.first
@@ -42,17 +48,27 @@ final class PeerClient {
 
     var isOpen: Bool { link.isOpen }
 
+    /// Whether the last attempt has failed.
+    var hasFailed: Bool { !isOpen && complaint != nil }
+
     var level: ProgramLevel { attempt == nil ? .first : greetedLevel }
 
     /// The last time of an envelope, or the deadline of a request if that is later.
     var usedUntil: Instant { max(wantedUntil, attempt?.usedUntil ?? .origin) }
 
-    func want() { step(.wanted) }
+    func want() { if !hasAccepted || !hub.isOnProbation { step(.wanted) } }
 
     /// Connects until the store was reached once, even if there is nothing to send.
     func seek() {
         isSought = true
         want()
+    }
+
+    /// Replaces an attempt whose greeting was sent on probation.
+    func connectAnew() {
+        attempt.take()?.close()
+        link.stop()
+        seek()
     }
 
     /// The other store has connected to this one.
@@ -133,11 +149,16 @@ final class PeerClient {
 
     // MARK: Decisions of the link
 
-    private func step(_ event: PeerLink.Event) {
+    /// - Parameter failure: what it means on probation if the event ends an attempt.
+    private func step(_ event: PeerLink.Event, failure: Probation.Answer = .unreachable) {
         var effects: [PeerLink.Effect] = []
+        let wasAttempting = link.isAttempting
         link.step(event, at: Clocks.monotonic(), into: &effects)
+        if hub.isOnProbation, wasAttempting, !link.isAttempting {
+            hub.later { [store] in $0.take(failure, from: store) }
+        }
         for effect in effects { execute(effect) }
-        if held != nil, !link.isAttempting { releaseHeld() }
+        if held != nil, !link.isAttempting, !hub.isOnProbation { releaseHeld() }
         schedule()
     }
 
@@ -147,7 +168,7 @@ final class PeerClient {
         case .greet: attempt?.greet(PeerLane.standing.compactMap { hub.hello(to: store, $0) })
         case .opened:
             complaint = nil
-            isSought = false
+            (isSought, sentMark) = (false, nil)
             if hub.tokens?.guardsPeers == false { hub.prove(on: self) }
             hub.opened(store, level)
             attempt?.open()
@@ -165,7 +186,9 @@ final class PeerClient {
             last?.close()
             // A store whose greeting timed out was not reached.
             if isSought { want() }
-        case .ping: attempt?.ping()
+        case .ping:
+            attempt?.ping()
+            if let mark = hub.ownMark, mark != sentMark, send(.mark(mark)) { sentMark = mark }
         }
     }
 
@@ -193,11 +216,16 @@ final class PeerClient {
         // The address that the store sent may be older than the certificates of the cluster.
         origin.scheme = tls == nil ? .http : .https
         var options = ClientOptions(version: .http2)
+        // An IPv6 address has colons, and an IPv4 address no letters.
+        let isName = origin.host.contains(where: \.isLetter) && !origin.host.contains(":")
         options.connectTimeout = Limits.peerConnectTimeout
+        if isName, hasTimedOut { options.connectTimeout += Limits.peerLookupTimeout }
+        attemptedAt = Clocks.monotonic()
         attempt.connect(to: origin, options: options, tls: tls)
     }
 
     func failed(_ error: any Error) {
+        if Clocks.monotonic() >= attemptedAt + Limits.peerConnectTimeout { hasTimedOut = true }
         guard let error = error as? ClientError else { return ended("\(error)") }
         if case .certificateRejected = error {
             hub.counters.refused[PeerFault.unauthenticated("").label, default: 0] += 1
@@ -221,11 +249,20 @@ final class PeerClient {
 
     func isCurrent(_ attempt: PeerAttempt) -> Bool { attempt === self.attempt }
 
-    func connected() { step(.connected) }
+    func connected() {
+        hasTimedOut = Clocks.monotonic() >= attemptedAt + Limits.peerConnectTimeout
+        step(.connected)
+    }
 
     func heard() { step(.heard) }
 
     func welcomed(_ lane: PeerLane, by level: ProgramLevel) {
+        guard !hub.isOnProbation else {
+            (hasAccepted, complaint) = (true, nil)
+            attempt.take()?.close()
+            link.stop()
+            return hub.later { [store] in $0.take(.accepted, from: store) }
+        }
         greetedLevel = level
         step(.welcomed(lane))
     }
@@ -239,6 +276,15 @@ final class PeerClient {
             case .storeRemoved: hub.isRemoved(detail)
             case .storeLeftBehind:
                 hub.isOutside(OutsideClaim(reason: detail, refusesKeys: false))
+            case .storeCopied:
+                hub.giveWay(
+                    "it is a copy, or was put back to an earlier state: store \(store) has seen a "
+                        + "later state of store \(hub.settings.identity.store)")
+            case .storeConflict where hub.isOnProbation:
+                // The pause is short, because an ended process is soon noticed.
+                attempt.take()?.close()
+                step(.lost, failure: .occupied)
+                return want()
             default: break
             }
         }

@@ -6,12 +6,14 @@
 /// loss then, because nothing is in flight.
 internal import Base
 internal import HTTP
+internal import Logging
 internal import NIOCore
 internal import Node
 internal import Peers
 internal import Placement
 internal import Raft
 internal import Replication
+internal import Storage
 
 extension PeerHub {
     /// Connects to the stores with which this one shares a region, and to those of region 1.
@@ -38,9 +40,18 @@ extension PeerHub {
             addresses.learn(store, address)
         }
         guard idleCheck == nil else { return }
-        let pause = TimeAmount(Limits.peerIdleCheck)
-        idleCheck = loop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { [self] _ in
-            closeUnused(at: Clocks.monotonic())
+        idleCheck = every(Limits.peerIdleCheck) { $0.closeUnused(at: Clocks.monotonic()) }
+    }
+
+    /// Before the activation no state is sent around, but every store has it in its data.
+    func followStoredRate() {
+        do throws(StorageError) {
+            guard let state = try ClusterState.stored(in: settings.openView()) else { return }
+            snapshotPace.bytesPerSecond = state.settings.moveBytesPerSecond
+        } catch {
+            logger.error(
+                "the rate of moves cannot be read, so the last one stays",
+                metadata: ["event": "stores_unreadable", "error": "\(error)"])
         }
     }
 

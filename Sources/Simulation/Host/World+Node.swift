@@ -15,6 +15,7 @@ extension World {
 
     func start(_ node: SimNode) {
         guard node.hasStore else { return }
+        chooseDisk(of: node)
         var settings = ShardSettings(
             cores: shape.cores, unsyncedBytesLimit: shape.unsyncedBytesLimit,
             readsWaitingLimit: shape.readsWaitingLimit,
@@ -247,6 +248,13 @@ extension World {
             for unit in [UnitAddress.Unit.gateway, .shard] {
                 post(
                     .diskSpace(space), to: node.place(core.index), unit, from: -2, delay: 0)
+            }
+        }
+        if nodes.count > 1, node.status?.isServing == true {
+            let copies = surveyHealth(from: node).copies
+            // Only the planner acts on it, and a scenario decides itself what happens.
+            if shape.placement != nil, options.script == nil {
+                arrives(node.place(0), .shard, .placement(.surveyed(copies)))
             }
         }
         guard events.now < healsAt else { return }

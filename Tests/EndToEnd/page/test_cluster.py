@@ -17,7 +17,7 @@ MANY_REGIONS = """
         const regions = Array.from({length: 1000}, (_, index) => ({
             region_id: String(first + index + 1), leader_store_id: "1", term: 1, commit_index: 1,
             start: key(first + index), start_space: "kv", end: key(first + index + 1),
-            end_space: "kv", replicas: [{store_id: "1", role: "leader"}],
+            end_space: "kv", bytes: 0, replicas: [{store_id: "1", role: "leader"}],
         }));
         return Response.json({regions, next_cursor: first < 9000 ? `${first + 1000}` : undefined});
     };
@@ -28,6 +28,7 @@ def test_the_verdict_follows_failures(page, cluster):
     first = cluster[0]
     page.open(f"{first.url}/ui/")
     page.wait("#stores .state", ["Up"] * 3)
+    page.wait("#totals dd", lambda texts: texts[:3] == ["3 of 3", "1", "1"])
     # The machine's disk may really be slow or nearly full.
     page.wait(VERDICT, lambda texts: texts[0].startswith(("All 3 stores are healthy", "The disk")))
 
@@ -39,6 +40,7 @@ def test_the_verdict_follows_failures(page, cluster):
 
     cluster[1].kill()
     page.wait(VERDICT, "No majority: this node cannot reach stores 2 and 3")
+    page.wait("#totals dd", lambda texts: texts[:2] == ["1 of 3", "No majority"])
     page.send("/refresh", {})
     page.wait("#events", "Store 3 became unreachable")
     page.click("nav a", "Regions")
@@ -54,6 +56,24 @@ def test_the_verdict_follows_failures(page, cluster):
     page.wait("#events", "This node restarted")
 
 
+def test_the_verdict_promises_only_what_the_planner_knows(page, node):
+    page.open(f"{node.url}/ui/")
+    script = """
+        const [tolerated, away] = arguments;
+        const stores = ["1", "2", "3", "4"].map((id) =>
+            ({store_id: id, reachable: id !== away, system_voter: id !== "4"}));
+        const placement = {placement_active: true, tolerated_failures: tolerated ?? undefined};
+        return import("./cluster.js").then(({verdictOn}) => Object.values(verdictOn(
+            {status: {checks: [], store: {}}, stores, regions: [], placement})).join(" "));
+    """
+    for away in ("4", None):
+        assert page.run(script, -1, away).startswith("bad At least one region has no majority")
+        unknown = page.run(script, None, away)
+        assert "not known how many" in unknown and "majority remains" not in unknown
+    assert "No store may fail" in page.run(script, 0, None)
+    assert "1 more store may fail" in page.run(script, 1, "4")
+
+
 def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
     (node,) = cluster = new_cluster(1)
     cluster.split("<b>", "kv")
@@ -65,7 +85,9 @@ def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
         return texts and texts[0] not in ("–", "0", "0/s")
 
     page.wait("[data-line=writes] dd", shows_load)
-    assert page.texts("[data-line=reads] dd") == ["0/s"], "the page charts its own polling"
+    page.wait("#totals .facts div:last-child dd", shows_load)
+    # The page does not chart its own polling.
+    page.wait("[data-line=reads] dd", ["0/s"])
     page.click("nav a", "Regions")
     page.wait("#heat li", ["first key", "kv<b>", "kvm"])
     page.wait(f"{ROWS}:nth-child(2) td:last-child", shows_load)
@@ -81,6 +103,22 @@ def test_load_appears_in_the_charts_and_in_its_region(page, new_cluster):
     # The same key in the raw space is in the first region.
     page.type("#regions input", "hot")
     page.wait(f"{ROWS} td:nth-child(2)", ["first key", "kv<b>"])
+
+
+def test_the_charts_have_lines_after_the_first_poll(page, node):
+    node.succeed("PUT", "/v1/entry", {"key": "charted", "value": ""})
+    page.open(f"{node.url}/ui/")
+    script = """
+        sessionStorage.clear();
+        const monitor = new (await import("./monitor.js")).Monitor();
+        await monitor.poll();
+        const view = document.createElement("div");
+        view.append(...new (await import("./overview.js")).Overview()
+            .draw(monitor, monitor.cluster));
+        return [...view.querySelectorAll(".line")].map((line) => line.getAttribute("d"));
+    """
+    lines = page.run(f"return (async () => {{ {script} }})()")
+    assert len(lines) == 10 and all(lines)
 
 
 def test_a_region_that_is_gone_was_merged(page, node):
@@ -135,6 +173,7 @@ def test_ten_thousand_regions_are_paged(page, node):
     page.wait(f"{ROWS}:first-child b", ["51"])
     page.type("#regions input", "k09876x")
     page.wait(f"{ROWS} b", ["9877"])
+    assert page.texts(f"{ROWS} .bar")[0] == "–", "an estimate of 0 does not mean empty"
 
 
 @contextlib.contextmanager
@@ -174,10 +213,12 @@ def test_the_locks_of_a_waiting_transaction_are_listed(page, start):
 
 def test_every_view_fits_a_phone_in_the_dark(page, node):
     key = "wide" * 100
-    assert node.send("PUT", "/v1/entry", {"key": key, "value": key}).status == 200
+    value = f'{{"{key[:200]}":"{key}"}}'
+    assert node.send("PUT", "/v1/entry", {"key": key, "value": value}).status == 200
     views = {
         "": "#stores",
         f"keys?key={key}": "#key pre",
+        "keys?prefix=wide&as=table": "#table td",
         "regions": ROWS,
         "transactions": "#history",
         "access": "#tokens .notice",
@@ -234,4 +275,5 @@ def test_a_node_without_replicas_shows_the_whole_cluster(page, start):
     page.wait(".listing .size", lambda texts: len(texts) == 1 and texts[0].endswith("iB"))
 
     first.kill()
-    page.wait(VERDICT, "No majority: this node cannot reach store 1")
+    page.wait(VERDICT, "At least one region has no majority.")
+    page.wait(VERDICT, "Start store 1")

@@ -48,6 +48,21 @@ def test_folders_are_paged_filtered_and_followed(page, node):
     page.wait(LIST, "000")
 
 
+def test_a_folder_is_not_smaller_than_its_parts(page, node):
+    for key in ("sized/a/1", "sized/b/1"):
+        put(node, key, "")
+    page.open(f"{node.url}/ui/")
+    # A node answers like this once it has compressed the keys into a table.
+    page.run("""
+        const original = window.fetch;
+        window.fetch = async (url, options) => url.pathname.endsWith("/v1/sizes")
+            ? Response.json({sizes: [{bytes: 400}, {bytes: 300}, {bytes: 200}]})
+            : original(url, options);
+        location.hash = "#/keys?prefix=sized/";
+    """)
+    page.wait("#total", "About 500 B")
+
+
 def test_keys_and_values_stay_text(page, node):
     markup = "<img src=x onerror=document.title=1><script>document.title=1<\\script>"
     names = {
@@ -106,6 +121,38 @@ def test_an_edit_keeps_the_expiry_and_the_changes_of_others(page, node):
     page.click("button", "Save")
     page.wait(VALUE, ["mine é"])
     assert "expires_at" in node.get("/v1/entry?key=edit/a")
+
+
+def test_the_editor_formats_json_and_warns_before_it_is_broken(page, node):
+    stored = b'{"n":12345678901234567890.10,"n":"a, \\u0062"}'
+    formatted = '{\n  "n": 12345678901234567890.10,\n  "n": "a, \\u0062"\n}'
+    content = "return document.querySelector('textarea').value"
+    put(node, "json/a", stored)
+    page.open(f"{node.url}/ui/#/keys?prefix=json/&key=json/a")
+    page.click("button", "Edit")
+    assert page.run(content) == formatted
+    for text, warning in [("[]", "no longer a JSON object"), ('{"n":6', "no longer JSON")]:
+        page.type("textarea", text)
+        page.click("button", "Save")
+        page.wait("dialog .notice", warning)
+        # The confirmation does not apply to the next text.
+        page.click("[name=anyway]")
+    page.type("textarea", stored.decode())
+    page.click("button", "Format JSON")
+    assert page.run(content) == formatted
+    page.click("button", "Save")
+    page.wait("dialog", [])
+    assert value_of(node, "json/a") == stored
+
+    page.click("button", "New key")
+    page.type("[name=key]", "json/b")
+    page.type("textarea", "{ a")
+    page.click("button", "Save")
+    page.wait("dialog .notice", "This is not JSON")
+    assert value_of(node, "json/b") is None
+    page.click("[name=anyway]")
+    page.click("button", "Save")
+    page.wait(VALUE, ["{ a"])
 
 
 def test_raw_keys_are_created_edited_and_deleted(page, node):

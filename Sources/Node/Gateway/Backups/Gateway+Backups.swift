@@ -21,7 +21,12 @@ extension Gateway {
             if let problem = health.problemOfOutsider { throw problem }
             guard !health.isStopping else { throw .streamOfStoppingNode }
             job = Job(context: context, timeout: timeout, work: try work(for: operation, at: now))
-            guard backups.add(job) else { throw .tooManyBackups }
+            while !backups.add(job) {
+                guard context.route == .backup,
+                    let idle = streams.idlest(of: backups.exchanges, at: now.instant)
+                else { throw .tooManyBackups }
+                failJob(idle, .tooManyBackups, at: now, into: &effects)
+            }
         } catch {
             return refuse(context, error, at: now, into: &effects)
         }
@@ -54,6 +59,10 @@ extension Gateway {
         case .restore(let request):
             if request.addsTokens, access.copy?.table.head.isEnforced != true {
                 throw .restoreLacksAdmin
+            }
+            // It would close keys that can still be read, and then fail.
+            if health.isDiskFull, !request.isDryRun, request.id == nil {
+                throw Problem(.diskFull, "This node's disk is full. Nothing was done; make room.")
             }
             let run = RestoreRun(request, cluster: info.cluster, mutations: rules.mutations)
             return .restore(run, isAbandoning: false)
@@ -90,7 +99,12 @@ extension Gateway {
         guard var call = ended.job, var job = backups.take(client) else { return }
         var outcome = ended.batch.outcomes[0]
         if case .refused(let refusal) = outcome {
-            if call.isRepeated, refusal.isPassing, now.instant < ended.deadline {
+            var isWorthWaiting = call.isRepeated && refusal.isPassing
+            // A store that has just joined is a member before its node has started.
+            if case .notUnderstood(.unreachable) = refusal {
+                isWorthWaiting = now.instant < ended.context.startedAt + Limits.leaderWait
+            }
+            if isWorthWaiting, now.instant < ended.deadline {
                 backups.put(job)
                 call.refusal = refusal
                 let question = CommandQuestion(

@@ -31,10 +31,17 @@ typedef struct {
 } MartletCell;
 
 typedef struct {
+    const char *const NULLABLE *NULLABLE texts;
+    int count;
+} MartletTexts;
+
+typedef struct {
     const char *NULLABLE state, *NULLABLE message, *NULLABLE detail, *NULLABLE hint;
     const char *NULLABLE constraint;
     // The table that has another description in the cluster.
     const char *NULLABLE stale_schema, *NULLABLE stale_table;
+    // The schema, the table and the columns whose values the detail shows, or nothing.
+    MartletTexts shown;
 } MartletError;
 
 // The options of an attached schema. A missing one is empty.
@@ -62,7 +69,7 @@ typedef struct {
 // The id is valid until the end of the transaction. The first path is the row key.
 typedef struct {
     int64_t id;
-    const char *name;
+    const char *name, *generation;
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
     const MartletPath *paths;
@@ -83,6 +90,8 @@ typedef struct {
     int path;
     uint32_t command;
     bool is_reverse;
+    // Whether the rows are ordered by the text column that follows the selected values.
+    bool sorts_text;
     // Whether the statement reads nothing else, and whether it writes each row of the scan.
     bool is_only_read, is_written;
     // How many rows the query probably needs, or 0.
@@ -120,11 +129,16 @@ typedef enum {
 
 typedef enum {
     CHANGE_COLUMNS,          // catalog, and for a renamed column name and new_name
-    CHANGE_ADD_INDEX,        // name, columns, is_unique, constraint
+    CHANGE_ADD_INDEX,        // name, columns, constraint, and the Booleans
+    CHANGE_FILL_INDEX,       // name
+    CHANGE_FINISH_INDEX,     // name
     CHANGE_DROP_INDEX,       // name
     CHANGE_REINDEX,          // name, or none for all
     CHANGE_ADD_FOREIGN_KEY,  // name
     CHANGE_DROP_FOREIGN_KEY, // name
+    CHANGE_RENAME_KEY,       // name, new_name
+    CHANGE_RENAME,           // name
+    CHANGE_PREPARE_REWRITE,
     CHANGE_WATCH_ROWS,
     CHANGE_TRUNCATE,
     CHANGE_TRUNCATE_AND_RESTART,
@@ -136,19 +150,35 @@ typedef struct {
     const char *NULLABLE catalog, *NULLABLE name, *NULLABLE new_name;
     const char *const NULLABLE *NULLABLE columns;
     int column_count;
-    bool is_unique;
+    bool is_unique, allows_steps, is_concurrent;
     MartletConstraint constraint;
 } MartletChange;
 
+// See SequenceDefinition and Sequences. The last two members are the state that is read or written.
 typedef struct {
-    const char *const NULLABLE *NULLABLE texts;
-    int count;
-} MartletTexts;
+    const MartletCluster *cluster;
+    const char *schema, *name, *table;
+    int64_t width, start, increment, min, max;
+    uint64_t epoch;
+    int64_t value;
+    bool is_called;
+} MartletSequence;
+
+typedef enum {
+    SEQUENCE_NEXT,
+    SEQUENCE_READ,
+    SEQUENCE_SET,
+    SEQUENCE_CREATE,
+    SEQUENCE_READ_FOR_CHANGE,
+    SEQUENCE_CHANGE,
+    SEQUENCE_DROP,
+} MartletSequenceUse;
 
 #define NO_HANDLE (-1)
 
 // What Swift asks of PostgreSQL.
 void *NULLABLE martlet_host_allocate(size_t size);
+bool martlet_host_allows_file(size_t size);
 bool martlet_host_is_interrupted(void);
 int martlet_host_timeout_milliseconds(void);
 int martlet_host_isolation(void); // 0: read committed, 1: repeatable read, 2: serializable
@@ -159,8 +189,11 @@ void martlet_last_error(MartletError *error);
 bool martlet_check_urls(const char *urls);
 bool martlet_has_writes(void);
 bool martlet_commit(void);
+bool martlet_empty_marked_tables(void);
 void martlet_end_transaction(void);
+bool martlet_delete_unused_indexes(void);
 void martlet_roll_back_subtransaction(uint32_t subtransaction);
+bool martlet_take_snapshot(const MartletCluster *cluster);
 bool martlet_fix_statement(int64_t statement, int64_t table);
 void martlet_end_statement(int64_t statement);
 
@@ -173,15 +206,15 @@ bool martlet_create_table(const MartletCluster *cluster, const char *schema, con
                           const char *catalog, uint32_t command,
                           const char *NULLABLE *NONNULL text);
 bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t command,
-                          bool may_commit, const char *NULLABLE *NONNULL text);
+                          const char *NULLABLE *NONNULL text);
+bool martlet_estimate_rows(int64_t table, int64_t *rows);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
 
-// Sequences count positions from 1.
-bool martlet_sequence_next(const MartletCluster *cluster, const char *schema, const char *name,
-                           uint32_t command, int64_t *position);
-bool martlet_sequence_set(const MartletCluster *cluster, const char *schema, const char *name,
-                          uint32_t command, int64_t count);
+// Sequences.
+bool martlet_use_sequence(MartletSequence *sequence, MartletSequenceUse use, uint32_t command);
+bool martlet_list_sequences(const MartletCluster *cluster, const char *schema,
+                            MartletSequence *NULLABLE *NONNULL sequences, int *count);
 
 // Scans. At the end, a row has no cells. A handle names a row within its statement.
 bool martlet_scan_open(int64_t statement, int64_t table, const MartletScanOptions *options,

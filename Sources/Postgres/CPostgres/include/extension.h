@@ -38,6 +38,8 @@ extern bool pushes_down;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);
+// Runs a function in a subtransaction, and returns its error or NULL.
+ErrorData *try_step(void (*step)(void *), void *argument);
 
 // Values.c. The order is that of `encoding_names`.
 typedef enum {
@@ -60,7 +62,7 @@ typedef enum {
 typedef struct {
     AttrNumber number;
     Encoding encoding;
-    Oid type;
+    Oid type, collation;
     int32 modifier;
     bool is_not_null;
 } Column;
@@ -90,6 +92,9 @@ bool is_martlet_table(Oid relation);
 List *tables_in_schema(Oid schema);
 const char *stored_description(Oid relation);
 void store_description(Oid relation, const char *text);
+// Why the newest description could not be loaded, or an empty text. A new description resets it.
+const char *stored_problem(Oid relation);
+void store_problem(Oid relation, const char *problem);
 // Without columns, for a table whose catalog entry is being changed.
 Table *read_table(Oid relation);
 Table *open_table(Relation relation);
@@ -108,12 +113,18 @@ typedef struct Statement {
 
 typedef enum { KEY_LOCKED, KEY_BUSY, KEY_OVER_BUDGET } KeyLock;
 
+extern bool has_imported_snapshot;
+// Whether the work after a transaction runs. It can be cancelled, although interrupts are held.
+extern bool is_cleaning_up;
 void install_transaction_hooks(void);
 Statement *statement_of(EState *estate);
-KeyLock lock_key(uint64 hash, LOCKMODE mode, bool waits);
+// The clause of a write is LCS_NONE.
+KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits);
 // Returns the hash if the lock is new and needed no wait, and otherwise 0.
 uint64 lock_key_early(uint64 hash);
-void unlock_last_key(uint64 hash);
+int count_key_locks(void);
+// Releases all locks on keys but the oldest ones.
+void keep_key_locks(int count);
 void note_local_write(Oid relation);
 // The same for a table that the statement is about to create.
 void note_local_rows(void);
@@ -127,18 +138,33 @@ MartletRef scan_all_rows(const Table *table, EState *estate, const int *columns,
 // Writes.c
 void add_write_callbacks(FdwRoutine *routine);
 void set_handle(TupleTableSlot *slot, int64 handle);
+// A locked table that is written without a plan or triggers. Closing it frees the executor's state.
+ResultRelInfo *open_target(Oid table, EState *estate);
+void close_target(ResultRelInfo *target, EState *estate);
+void check_row(ResultRelInfo *target, TupleTableSlot *slot, EState *estate);
+// Inserts without a handle, and deletes without a slot.
+void write_row(ResultRelInfo *target, TupleTableSlot *slot, int64 handle);
+
+// Rewrites.c
 void revisit_rows(Oid relation, AttrNumber new_column);
+// Empties a table, and returns its rows with new values in one column.
+Tuplestorestate *take_rows(Oid relation, AttrNumber column, Node *value);
+void put_rows(Oid relation, Tuplestorestate *rows);
 
 // Constraints.c
 void copy_key_constraints(Oid relation);
 // Drops the copies on which the actions of an ALTER TABLE would fail. The caller copies them again.
 void drop_obstructing_keys(Oid relation, List *actions);
 
-// Queries.c, Redirects.c and Sequences.c
+// Queries.c and Redirects.c
 void install_query_hooks(void);
+// Raises an error if the SQL objects of the extension are older than its library.
+void require_update(void);
 // Makes an expression or a query use the sequences and constraints in Martlet.
 Node *redirect_functions(Node *node);
-void exhaust_local_sequences(Oid relation);
+// The same in place, for expressions that have not been analyzed.
+bool redirect_raw_calls(Node *node, void *context);
+void install_inlining_hook(void);
 
 // Utility.c
 typedef struct {
@@ -157,30 +183,75 @@ void install_utility_hook(void);
 bool is_inside_utility_hook(void);
 // Lets PostgreSQL run a statement in place of the command's.
 void run_locally(const Command *command, void *statement);
+bool is_created_in_martlet(RangeVar *name);
 // Locks a table that the user owns and that is not in use. InvalidOid unless it is in Martlet.
-Oid lock_martlet_table(RangeVar *name);
+Oid lock_martlet_table(RangeVar *name, LOCKMODE mode);
 
-// Definitions.c, Alterations.c, Indexes.c and Copy.c. A `handle` function returns false for a
-// statement that does not concern Martlet.
+// Definitions.c, Alterations.c, Rewrites.c, Indexes.c and Copy.c. A `handle` function returns false
+// for a statement that does not concern Martlet.
 void change_table(Oid relation, MartletChange change);
 const char *catalog_of(Oid relation);
 void adopt_columns(Oid relation, const char *old_name, const char *new_name);
 List *take_column_constraints(ColumnDef *column);
 bool handle_create_table(const Command *command, CreateStmt *statement);
+bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement);
 bool handle_drop_table(const Command *command, DropStmt *statement);
 void truncate_tables(List *relations, DropBehavior behavior, bool restarts_sequences);
 bool handle_alter_table(const Command *command, AlterTableStmt *statement);
 bool handle_rename(const Command *command, RenameStmt *statement);
 void add_constraint(Oid relation, Constraint *constraint);
 bool drop_constraint(Oid relation, const char *name);
+void require_new_name(Oid relation, const char *name);
+bool rename_key(Oid relation, const char *name, const char *new_name);
+bool rename_index(RangeVar *name, const char *new_name);
 bool handle_create_index(IndexStmt *statement);
 bool handle_drop_index(const Command *command, DropStmt *statement);
 bool handle_reindex(ReindexStmt *statement);
 bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
+const MartletPath *path_named(const Table *table, const char *name);
+
+// Statistics.c
+void install_statistics_hook(void);
+bool handle_vacuum(const Command *command, VacuumStmt *statement);
+
+// Builds.c
+// Takes the exclusive lock without making other sessions wait behind a long transaction.
+void lock_when_idle(Oid relation);
+// Commits, then fills or repairs an index. A new one is dropped if that fails.
+void build_in_steps(Oid relation, const char *index, bool is_new);
+
+// Sequences.c
+bool is_martlet_sequence(Oid oid);
+// NULL for a local sequence. Any one of the privileges suffices.
+MartletSequence *open_sequence(Oid oid, AclMode privileges);
+void use_sequence(MartletSequence *sequence, MartletSequenceUse use);
+Oid table_of_sequence(Oid oid);
+void exhaust_local_sequence(Oid oid);
+void restart_sequences(Oid table);
+void discard_last_values(void);
+bool handle_create_sequence(const Command *command, CreateSeqStmt *statement);
+bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement);
+
+// Dependencies.c
+// What a statement that PostgreSQL runs has changed beside its own object.
+typedef struct {
+    Node *statement;
+    MemoryContext memory;
+    List *tables, *dropped_sequences;
+} Effects;
+
+// The effects of the running utility statement, or NULL.
+extern Effects *effects;
+void install_dependency_hook(void);
+// The caller itself describes the table `handled` anew.
+void apply_effects(const Effects *noted, Oid handled);
 
 // Refresh.c
 extern bool is_importing;
+// Makes the description of a table follow a change of its local columns and checks.
+void share_catalog(Oid relation);
+// Raises an error if the last attempt has failed for a lasting reason.
 void refresh_in_background(const char *schema, const char *table);
 
 #pragma GCC visibility pop
