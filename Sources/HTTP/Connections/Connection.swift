@@ -56,6 +56,8 @@ final class Connection: ChannelDuplexHandler {
     var handedOver = 0
     /// The bytes of its responses in memory at that tick, and `handedOver` then.
     var lastSample: (tick: UInt32, held: Int, sent: Int) = (0, 0, 0)
+    /// The ticks in a row in which its client was too slow.
+    var slowTicks = 0
     var writeProgress = 0
     var writeProgressAt: UInt32 = 0
 

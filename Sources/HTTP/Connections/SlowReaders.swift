@@ -26,14 +26,18 @@ extension Front {
 }
 
 extension Connection {
+    /// Seconds. On a busy machine a good client may make no progress between two ticks.
+    private static let slowTicksMax = 3
+
     /// The bytes that it holds, if those of the last tick would outlast the stall timeout at the
     /// client's pace since.
     fileprivate func takeSlowBytes() -> Int? {
         let before = lastSample
         lastSample = (front.state.tick, heldBytes, handedOver)
         let reach = (handedOver - before.sent) * Int(Limits.stallTimeout.components.seconds)
-        guard before.tick &+ 1 == front.state.tick, reach < before.held else { return nil }
-        return lastSample.held
+        let isSlow = before.tick &+ 1 == front.state.tick && reach < before.held
+        slowTicks = isSlow ? slowTicks + 1 : 0
+        return slowTicks >= Self.slowTicksMax ? lastSample.held : nil
     }
 
     private var heldBytes: Int {
