@@ -361,6 +361,9 @@ def filter_failure(context, failure, case, response):
     if name == "ServerError" and response.status_code == 504 and re.search("merge|move", case.path):
         # It has waited for a move to a store that never starts, which is given up after 30 seconds.
         return not (joined and response.json()["code"] == "outcome_unknown")
+    if name == "ResponseTimeExceeded" and re.search("merge|move", case.path):
+        # The same wait.
+        return not joined
     if name == "ServerError" and response.status_code == 504:
         # The request has asked for it, with a time that is too short.
         return not re.fullmatch(r"\d{1,3}", str((case.query or {}).get("timeout_ms")))
