@@ -35,7 +35,8 @@ extension World {
             time: known, instant: node.clock.now(at: events.now).instant,
             isLeader: status.role == .leader, isServing: status.isServing)
         let found = time.check(reading, of: replica.group, on: node.id) {
-            leader(of: replica.group) === node
+            // A paused leader may begin to serve when its successor has led and crashed.
+            leader(of: replica.group) === node && status.term >= groups.lastTerm(of: replica.group)
         }
         report(found)
     }
