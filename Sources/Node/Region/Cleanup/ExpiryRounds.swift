@@ -6,6 +6,10 @@
 /// expiry takes latches like any other write, and gets a version above everything that was reported
 /// before. History that the latches prevent: (1) a search finds that `k` has expired, (2) a client
 /// puts `k`, (3) the expiry record hides the new value.
+///
+/// Every `Now` here has the time of versions, which only a timestamp tells outside region 1. So a
+/// wait ends with a search, whatever the region's clock shows. History otherwise: (1) that clock is
+/// a year behind region 1, (2) a value expires, (3) watches learn it a year later.
 package import Base
 
 package struct ExpiryRounds: Sendable {
@@ -51,17 +55,13 @@ package struct ExpiryRounds: Sendable {
     }
 
     /// Returns whether a search begins. It finds existing values; `note` reports later ones.
-    package mutating func beginSearchWhenDue(at now: Now) -> Bool {
-        guard deadline <= now.instant else { return false }
-        guard dueAt <= now.wall else {
-            plan(at: now)
-            return false
-        }
+    package mutating func beginSearchWhenDue(at now: Instant) -> Bool {
+        guard deadline <= now else { return false }
         phase = .searching
         start = min(start, lateStart)
         lateStart = Self.never
         dueAt = Self.never
-        retryAt = now.instant + pause
+        retryAt = now + pause
         return true
     }
 
@@ -96,7 +96,7 @@ package struct ExpiryRounds: Sendable {
         searchAt = retryAt
     }
 
-    /// The clock of the region may run faster than the monotonic clock by a tenth. A long wait
+    /// The time of versions may run faster than the monotonic clock by a tenth. A long wait
     /// therefore ends early, and is followed by a shorter one.
     private mutating func plan(at now: Now) {
         guard dueAt < Self.never else {

@@ -7,7 +7,9 @@ internal import Transactions
 
 extension Region {
     mutating func expireWhenDue(at now: Now, on shard: inout ShardState) {
-        guard cleansUp, leadership?.expiries.beginSearchWhenDue(at: now) == true else { return }
+        guard cleansUp, leadership?.expiries.beginSearchWhenDue(at: now.instant) == true else {
+            return
+        }
         if isOracle {
             searchExpiries(at: now, on: &shard)
         } else {
@@ -43,8 +45,9 @@ extension Region {
             return
 
         }
+        let searched = Now(instant: now.instant, wall: time.ofCommit(at: now))
         leadership?.expiries.found(
-            through: finding.due.last?.expiresAt, next: finding.next, at: now)
+            through: finding.due.last?.expiresAt, next: finding.next, at: searched)
         guard !finding.due.isEmpty else { return }
         // A child has its own entries for the keys that it has taken.
         let (keys, records) = (range.keys.versioned, group.records)

@@ -125,7 +125,10 @@ extension Region {
         let expiries = task.attempt.expiries
         leadership?.cleanup.noteWrite(max(settledAt, expiries?.upperBound ?? settledAt))
         leadership?.cleanup.noteOutcome()
-        if let first = expiries?.lowerBound { leadership?.expiries.noteLate(first, at: now) }
+        guard let first = expiries?.lowerBound else { return }
+        // The commit may be long ago, and a search that comes too early does no harm.
+        let latest = Now(instant: now.instant, wall: max(settledAt, now.wall))
+        leadership?.expiries.noteLate(first, at: latest)
     }
 
     @inline(__always)

@@ -188,7 +188,9 @@ extension Region {
         let expiries = decision.writes.expiries(from: version.wall)
         let (records, entry) = (group.records, proposals.nextEntry)
         leadership?.cleanup.noteWrite(expiries?.upperBound ?? version.wall)
-        if let first = expiries?.lowerBound { leadership?.expiries.note(first, at: now) }
+        if let first = expiries?.lowerBound {
+            leadership?.expiries.note(first, at: Now(instant: now.instant, wall: version.wall))
+        }
         if decision.writes.settings != nil { leadership?.cleanup.noteSettings(in: entry) }
         proposals.add { decision.writes.store(at: version, in: records, into: &$0) }
         noteCommit(of: decision.writes, at: version)
