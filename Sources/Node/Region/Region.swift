@@ -147,6 +147,7 @@ struct Region {
         answerPolls(at: now, on: &shard)
         admitWaitingFinishes(at: now, on: &shard)
         if isNextDue(), !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
+        if leadership?.drain.isOn(at: now.instant) == true { goOnWithDrain(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)
         askForIndex(at: now, on: &shard)
         promoteLearners(at: now, on: &shard)

@@ -83,7 +83,8 @@ struct Merge: Sendable {
         if !isFreezing, isAgreed, mayFreeze {
             (isFreezing, deadline) = (true, now + options.pauses(Limits.pausesPerMergeStep))
         }
-        for (place, source) in sources.enumerated() where isAwaited(source) {
+        for place in awaited {
+            let source = sources[place]
             guard let entry = map[source.id], let leader = entry.leader else { continue }
             let region = entry.record.region
             let step: MergeStep =
@@ -96,8 +97,11 @@ struct Merge: Sendable {
         }
     }
 
-    private func isAwaited(_ source: Source) -> Bool {
-        isFreezing ? source.part == nil : !source.isWilling
+    /// The regions of a merge by hand are asked one after the other (`MergeDrain`).
+    private var awaited: [Int] {
+        if isFreezing { return sources.indices.filter { sources[$0].part == nil } }
+        let unwilling = sources.indices.filter { !sources[$0].isWilling }
+        return quietFor == 0 ? Array(unwilling.prefix(1)) : unwilling
     }
 
     private func check(_ map: ClusterMap, _ moves: Moves, at now: Instant) throws(Failure) {
@@ -110,7 +114,7 @@ struct Merge: Sendable {
         }
         let refusing = sources.filter { $0.obstacle != nil }
         // The other answers are worth the wait: each refusal spares a further attempt.
-        let isHeard = sources.allSatisfy { $0.isWilling || $0.obstacle != nil }
+        let isHeard = isFreezing || awaited.allSatisfy { sources[$0].obstacle != nil }
         if let obstacle = refusing.first?.obstacle, isHeard || now >= deadline {
             throw Failure(regions: refusing.map(\.id), obstacle: obstacle)
         }
@@ -121,7 +125,7 @@ struct Merge: Sendable {
             throw Failure(regions: [sources[largest].id], obstacle: .tooLarge)
         }
         guard now < deadline || parts != nil else {
-            let silent = sources.filter(isAwaited).map(\.id)
+            let silent = awaited.map { sources[$0].id }
             throw Failure(regions: silent.isEmpty ? [.first] : silent, obstacle: .silent)
         }
     }

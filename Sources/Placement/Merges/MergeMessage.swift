@@ -15,11 +15,18 @@ package enum MergeMessage: Hashable, Sendable {
 
 package enum MergeStep: Hashable, Sendable {
     /// Would the region freeze? It has to be without a write for so many report pauses. With 0,
-    /// which is for an operator, it may also be busy.
+    /// which is for an operator, it holds back new writes instead.
     case ask(quietFor: UInt64)
     case freeze(quietFor: UInt64, term: Term)
     case read
     case thaw
+
+    package var isByHand: Bool {
+        switch self {
+        case .ask(let quietFor), .freeze(let quietFor, _): quietFor == 0
+        case .read, .thaw: false
+        }
+    }
 }
 
 /// Why a region does not merge now. The raw values are sent between stores, and frozen.

@@ -18,6 +18,12 @@ extension Region {
                 injectBug(afterRefusing: command, at: place, at: now, on: &shard)
                 continue
             }
+            if leadership?.drain.isOn(at: now.instant) == true,
+                let outcome = MergeDrain.outcome(of: command, among: admission.locks)
+            {
+                complete(place, outcome, on: &shard)
+                continue
+            }
             let write = shard.writes.insert(
                 WriteTask(command, at: place, in: slot, until: request.deadline))
             shard.requests[handle]?.commands[index] = .writing(write)

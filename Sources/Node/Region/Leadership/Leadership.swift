@@ -20,6 +20,7 @@ struct Leadership: Sendable {
     var intent: RangeIntent
     var finishes: WaitingFinishes
     var split: SplitRequest?
+    var drain = MergeDrain()
     /// In region 1, the last registry that this leader has proposed.
     var registry: RegionRegistry?
     /// In region 1, the record with the pause before this leader, until it is applied.

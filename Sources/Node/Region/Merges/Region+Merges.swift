@@ -16,6 +16,7 @@ extension Region {
         guard route == descriptor.route, group != .first, isNumbered,
             status.isServing
         else { return }
+        if step.isByHand, isServing, waitsForDrain(step, at: now, on: shard) { return }
         switch step {
         case .ask(let quietFor) where isServing:
             // A region that is always writing would only keep its neighbours frozen.
@@ -35,17 +36,42 @@ extension Region {
         }
     }
 
-    private func obstacle(_ quietFor: UInt64, at now: Now) -> MergeObstacle? {
+    private mutating func waitsForDrain(_ step: MergeStep, at now: Now, on shard: ShardState)
+        -> Bool
+    {
+        let pause = settings.placement.reportPause
+        guard lastingObstacle == nil,
+            leadership?.drain.begin(step, pause: pause, at: now.instant) == true
+        else { return false }
+        guard isDrained(on: shard) else { return true }
+        leadership?.drain.waiting = nil
+        return false
+    }
+
+    private func isDrained(on shard: ShardState) -> Bool {
+        admission.locks.isEmpty && isWritingNothing(on: shard)
+    }
+
+    /// Called at the end of each turn of a drain.
+    mutating func goOnWithDrain(at now: Now, on shard: inout ShardState) {
+        guard isDrained(on: shard), let step = leadership?.drain.waiting.take() else { return }
+        obey(step, for: descriptor.route, at: now, on: &shard)
+    }
+
+    private var lastingObstacle: MergeObstacle? {
         guard canChange, let members = replica?.raft.membership, members.learners.isEmpty,
             !members.isJoint, members == replica?.appliedMembership
         else { return .changing }
         // Neither the freeze nor the thaw might commit.
         if preference.hasNoRoom || shortageOfOthers != nil { return .diskFull }
         // A frozen region could not end them, and the new one inherits none.
-        let hasLocks = !admission.locks.isEmpty
-        if hasLocks || admission.isDeleting || admission.hasIntent || restores.hasClosedKeys {
-            return .closedKeys
-        }
+        return admission.isDeleting || admission.hasIntent || restores.hasClosedKeys
+            ? .closedKeys : nil
+    }
+
+    private func obstacle(_ quietFor: UInt64, at now: Now) -> MergeObstacle? {
+        if let lastingObstacle { return lastingObstacle }
+        guard admission.locks.isEmpty else { return .closedKeys }
         guard quietFor > 0 else { return nil }
         // A region that is busy with single keys would be split for its load again.
         let isRead = placement.isBusy(settings) && now.instant < use.keyReadAt + Limits.loadWindow
