@@ -66,8 +66,8 @@ extension RegionRules {
 // MARK: Time
 
 extension RegionRules {
-    var clockOfLeader: GroupClock.Part {
-        mutations.has(.leaderGoesByItsClock) ? .wallClock : .leader
+    func clock(of part: GroupClock.Part) -> GroupClock.Part {
+        part != .follower && mutations.has(.leaderGoesByItsClock) ? .wallClock : part
     }
 
     var expiryRule: ReadTime.Rule { mutations.has(.expiryIsNotRecorded) ? .clock : .record }

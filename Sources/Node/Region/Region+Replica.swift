@@ -7,13 +7,22 @@ internal import Replication
 extension Region {
     mutating func receive(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
         guard hasRoom(for: message, on: &shard), !holdsForTime(message, at: now) else { return }
-        time.hear(message, in: hasReplica ? status.term : .max, at: now.instant)
-        stepReplica(.received(message), at: groupTime(now), on: &shard)
+        if !message.isWallClock {
+            time.hear(message, in: hasReplica ? status.term : .max, at: now.instant)
+        } else if let members = replica?.raft.membership {
+            guard time.hearWallClock(in: message, among: members, at: now) else { return }
+        }
+        let heard = groupTime(Now(instant: now.instant, wall: shard.wallClock))
+        stepReplica(.received(message), at: heard, on: &shard)
     }
 
     mutating func send(_ message: PeerMessage, at now: Now, on shard: inout ShardState) {
         var message = message
-        if message.message.body.tellsTime, time.clock.isKnown { message.time = now.wall }
+        if message.message.body.tellsTime, time.clock.isKnown {
+            message.time = now.wall
+        } else if message.message.body.tellsWallClock {
+            (message.time, message.isWallClock) = (shard.wallClock, true)
+        }
         if case .readIndex = message.message.body, reads.needsTime { message.time = now.wall }
         if case .heartbeatReply = message.message.body { message.load = shard.store.loads.own }
         if case .append = message.message.body, isProbed(message.message.to) {
@@ -90,9 +99,6 @@ extension Region {
             guard report.role == .leader else { return stepDown(at: now, on: &shard) }
             placement.noteMove(at: now.instant)
             use = RegionUse(since: now.instant)
-            if group != .first {
-                time.begin(at: shard.clusterTime.time(at: now.instant), now.instant)
-            }
             if group == .first { setDrained(false, at: now, on: &shard) }
         case .send(let message): send(message, at: now, on: &shard)
         case .sendFromLog(let message): shard.effects.append(.sendFromLog(group, message))

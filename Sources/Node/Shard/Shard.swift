@@ -109,6 +109,11 @@ package struct Shard {
         table.slot(of: group).flatMap { table.regions[$0].shownTime(at: now) }
     }
 
+    /// Whether the group's time stands still until region 1 answers.
+    package func isTimeStanding(in group: GroupID) -> Bool {
+        table.slot(of: group).map { table.regions[$0].time.clock.isStanding } ?? false
+    }
+
     /// Up to here a compaction may drop values that have expired; nil while that is not known.
     package func timeOfExpiry(at now: Now) -> WallTime? {
         state.isSplit ? rounds.expiredEverywhere : first.timeOfExpiry(at: now, in: state.engine)
@@ -122,6 +127,7 @@ package struct Shard {
         guard let slot = table.slot(of: route.region), table.accepts(command, by: route, in: slot)
         else { return nil }
         if state.isSplit { table.visits[slot] = nil }
+        if isPlaced { table.regions[slot].time.follow(state.clusterTime) }
         return table.regions[slot].readAtOnce(command, at: now, on: &state)
     }
 
@@ -131,6 +137,7 @@ package struct Shard {
         // The step appends to what the host has already.
         swap(&state.effects, &effects)
         defer { swap(&state.effects, &effects) }
+        state.wallClock = now.wall
         switch consume event {
         case .received(let envelope): receive(envelope, at: now)
         case .turnEnded: endTurn(at: now)
@@ -179,6 +186,7 @@ package struct Shard {
     mutating func withRegion(
         _ slot: RegionSlot, at now: Now, _ body: (inout Region, Now, inout ShardState) -> Void
     ) {
+        if isPlaced { table.regions[slot].time.follow(state.clusterTime) }
         let now = table.regions[slot].groupTime(now)
         state.currentRegion = slot
         isTurnOpen = true

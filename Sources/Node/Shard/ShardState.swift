@@ -57,6 +57,8 @@ struct ShardState {
     /// The whole store; on other cores than core 0, as of the last portion of a sweep.
     var store = StoreView()
     var clusterTime = ClusterTime()
+    /// The wall clock of this step. Regions get the time of their group in its place.
+    var wallClock = WallTime(milliseconds: 0)
     var usage = SharedUsage()
     /// What all regions but the current one use, on all cores, because they share the limits.
     var usageOfOthers = WriteUsage()

@@ -15,6 +15,7 @@ extension PeerMessage {
         var body: RaftMessage.Body?
         var entries: [Bytes] = []
         var time: WallTime?
+        var isWallClock = false
         var load: UInt64 = 0
         var probed: RegionDescriptor?
         var allocation: RegionAllocation?
@@ -25,7 +26,9 @@ extension PeerMessage {
             case 3: from = try reader.varint(field)
             case 4: to = try reader.varint(field)
             case 5: term = try reader.varint(field)
-            case Self.timeField: time = WallTime(milliseconds: try reader.varint(field))
+            case Self.timeField, Self.wallClockField:
+                time = WallTime(milliseconds: try reader.varint(field))
+                isWallClock = field.number == Self.wallClockField
             case Self.allocationField:
                 allocation = try RegionAllocation(reading: reader.message(field))
             case Self.probedField: probed = try RegionDescriptor(decoding: reader.copied(field))
@@ -48,6 +51,7 @@ extension PeerMessage {
         self.init(group: GroupID(group), message: message, entries: entries, time: time)
         if let allocation { self.allocation = allocation } else { self.load = load }
         if let probed { self.probed = probed }
+        self.isWallClock = isWallClock
     }
 
     private static func body(

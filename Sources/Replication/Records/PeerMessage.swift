@@ -14,6 +14,8 @@ package struct PeerMessage: Hashable, Sendable {
     package var entries: [Bytes]
     /// The time of the group, if the sender knows it.
     package var time: WallTime?
+    /// Whether `time` is only the sender's wall clock.
+    package var isWallClock = false
     /// The summary of a `snapshot` message. It is not transmitted: the receiving host takes it from
     /// the snapshot's contents.
     package var summary: SnapshotSummary {
@@ -81,6 +83,7 @@ package struct PeerMessage: Hashable, Sendable {
     static let allocationField: UInt32 = 20
     static let loadField: UInt32 = 21
     static let probedField: UInt32 = 22
+    static let wallClockField: UInt32 = 23
 
     enum Answer {
         static let refused: UInt64 = 0
@@ -109,10 +112,12 @@ package struct PeerMessage: Hashable, Sendable {
         bytes.appendField(4, varint: message.to.number)
         bytes.appendField(5, varint: message.term)
         encodeBody(into: &bytes)
-        bytes.appendField(Self.timeField, optionalVarint: time?.milliseconds)
+        if !isWallClock { bytes.appendField(Self.timeField, optionalVarint: time?.milliseconds) }
         allocation?.append(Self.allocationField, to: &bytes)
         bytes.appendField(Self.loadField, varint: load)
         if let probed { bytes.appendField(Self.probedField, bytes: probed.encoded) }
+        guard isWallClock else { return }
+        bytes.appendField(Self.wallClockField, optionalVarint: time?.milliseconds)
     }
 
     private func encodeBody(into bytes: inout Bytes) {

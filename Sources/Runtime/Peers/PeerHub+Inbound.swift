@@ -210,8 +210,7 @@ extension PeerHub {
         return status.membership.everyone == [status.replica]
     }
 
-    /// Logs a warning if the wall clocks differ. Only the first leader after a start uses its own
-    /// clock, and only for expiry; later leaders continue the recorded time.
+    /// Logs a warning if the wall clocks differ. Only a majority of them moves the time.
     ///
     /// A delayed greeting looks like a clock that is behind, so only one that is ahead counts. Both
     /// stores greet each other, and the one whose clock is behind logs the warning.
@@ -220,7 +219,7 @@ extension PeerHub {
         let ahead = theirs - min(own, theirs)
         guard ahead > Limits.wallClocksApart.wholeNanoseconds / 1_000_000 else { return }
         logger.warning(
-            "the clocks of two stores differ; keys may expire wrongly once all nodes restart",
+            "the clocks of two stores differ; keys may expire wrongly if most clocks are wrong",
             metadata: [
                 "event": "wall_clocks_differ", "store": "\(hello.store)",
                 "ahead_ms": "\(ahead)",

@@ -75,6 +75,8 @@ final class SimCore {
         units.shard.shownTime(of: group, at: now)
     }
 
+    func isTimeStanding(in group: GroupID) -> Bool { units.shard.isTimeStanding(in: group) }
+
     /// A compaction may drop values that expired up to this time.
     func timeOfExpiry(at now: Now) -> WallTime? { units.shard.timeOfExpiry(at: now) }
 

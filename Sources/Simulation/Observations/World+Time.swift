@@ -31,6 +31,9 @@ extension World {
     func checkTime(of replica: ReplicaWatch, _ node: SimNode) {
         guard let known = noteTime(of: replica, node), let status = replica.status else { return }
         groups.notice(replica.group)
+        guard node.core(of: replica.group)?.isTimeStanding(in: replica.group) == false else {
+            return
+        }
         let reading = TimeObserver.Reading(
             time: known, instant: node.clock.now(at: events.now).instant,
             isLeader: status.role == .leader, isServing: status.isServing)

@@ -77,6 +77,9 @@ import Testing
         #expect(alone.holdsElections(at: start + Limits.leaderWait) == false)
         time.hear(WallTime(milliseconds: 5_000), at: start)
         #expect(time.holdsElections(at: start) == false)
-        #expect(time.time(at: start + .seconds(2)) == WallTime(milliseconds: 7_000))
+        var clock = GroupClock(ownFor: .zero)
+        clock.guide = time.guide
+        let later = Now(instant: start + .seconds(2), wall: WallTime(milliseconds: 900_000))
+        #expect(clock.read(later, as: .leader).wall == WallTime(milliseconds: 7_000))
     }
 }

@@ -34,6 +34,9 @@ extension Region {
     private func refusalAtArrival(of command: Command, on shard: borrowing ShardState) -> Refusal? {
         if let failure = shard.failure { return Refusal(failure) }
         guard hasReplica, isServing else { return .noLeader }
+        if time.clock.isStanding, case .raw(let raw) = command, raw.timeToLive != nil {
+            return .noLeader
+        }
         guard hasTooMuchUnsynced(on: shard) else { return nil }
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {

@@ -6,8 +6,8 @@
 /// lock for 30 seconds; (2) the leader dies; (3) the clock of the next leader is a minute ahead, so
 /// the lock ends, and another client takes it.
 ///
-/// A leader's time follows its wall clock slowly, by a tenth of the time that passes. It jumps only
-/// forwards, only in the first minutes after a start, and only to a time that the wall clock has
+/// A leader's time follows its `Guide` slowly, by a tenth of the time that passes. It jumps only
+/// forwards, only in the first minutes after a start, and only to a time that the guide has
 /// kept for a while. History that this prevents: (1) a machine resumes, and its clock shows 2031
 /// for ten seconds; (2) the group's time jumps there; (3) every key with a time to live is gone.
 ///
@@ -18,13 +18,25 @@ package import Raft
 
 package struct GroupClock: Sendable {
     package enum Part {
-        /// Also used by a single replica and by a shard without a replica.
         case leader
+        /// A leader without followers, or a shard without a replica.
+        case alone
         case follower
         /// The unadjusted wall clock, used only by a known-bug switch.
         case wallClock
     }
 
+    package enum Guide: Equatable, Sendable {
+        /// The wall clocks of a majority of the voters.
+        case voters
+        /// The time of region 1, as an offset (`ClusterTime`).
+        case cluster(Int64)
+        /// Region 1 has not answered yet. A time that is not known stands still at its lower bound.
+        case awaited
+    }
+
+    package var guide = Guide.voters
+    package var voters = VoterClocks()
     /// Nanoseconds by which the group's time is ahead of the monotonic clock; nil while this
     /// replica neither leads nor has heard the time.
     private var offset: Int64?
@@ -61,11 +73,14 @@ package struct GroupClock: Sendable {
     package mutating func read(_ now: Now, as part: Part) -> Now {
         switch part {
         case .wallClock: return now
-        case .leader: lead(at: now)
+        case .leader, .alone: lead(at: now, isAlone: part == .alone)
         case .follower: break
         }
-        guard let offset else { return now }
-        latest = max(latest, Int64(clamping: now.instant.nanoseconds) + offset)
+        if let offset {
+            latest = max(latest, Int64(clamping: now.instant.nanoseconds) + offset)
+        } else if part == .follower {
+            return now
+        }
         return Now(
             instant: now.instant,
             wall: WallTime(milliseconds: UInt64(max(latest, 0)) / 1_000_000))
@@ -76,22 +91,30 @@ package struct GroupClock: Sendable {
         latest = max(latest, Self.nanoseconds(time))
     }
 
-    private mutating func lead(at now: Now) {
-        let instant = Int64(clamping: now.instant.nanoseconds)
-        let own = Self.nanoseconds(now.wall) - instant
+    private mutating func lead(at now: Now, isAlone: Bool) {
+        let span: ClosedRange<Int64>
+        switch guide {
+        case .voters:
+            let own = Self.offset(of: now.wall, at: now.instant)
+            span = isAlone ? own...own : voters.span(with: own)
+        case .cluster(let offset): span = offset...offset
+        case .awaited where isKnown: span = Int64.min...Int64.max
+        case .awaited: return
+        }
         // The clock continues from its last reading, even if the previous leader was behind it.
-        let shown = latest - instant
+        let shown = latest - Int64(clamping: now.instant.nanoseconds)
         let most = takeTime(until: now.instant) / Self.drawnShare
         guard let offset else {
-            self.offset = max(own, shown)
+            self.offset = max(span.lowerBound, shown)
             jumpsUntil = now.instant + ownFor
             return
         }
         let known = max(offset, shown)
-        if own > known, mayJump(to: own, from: known, at: now.instant) {
-            self.offset = own
+        let target = min(max(known, span.lowerBound), span.upperBound)
+        if target > known, mayJump(to: target, from: known, at: now.instant) {
+            self.offset = target
         } else {
-            self.offset = known + min(max(own - known, -most), most)
+            self.offset = known + min(max(target - known, -most), most)
         }
     }
 
@@ -113,7 +136,7 @@ package struct GroupClock: Sendable {
     /// instead of going backwards.
     /// - Parameter leading: the sender's term, if it is the leader.
     package mutating func hear(_ time: WallTime, leading: Term?, at now: Instant) {
-        let heard = Self.nanoseconds(time) - Int64(clamping: now.nanoseconds)
+        let heard = Self.offset(of: time, at: now)
         if let known = offset {
             guard let leading else { return }
             let isLate = leading == term && heard < known && known - heard <= Self.lateMax
@@ -138,6 +161,12 @@ package struct GroupClock: Sendable {
     /// Whether this replica has led or has heard the time.
     package var isKnown: Bool { offset != nil }
 
+    var isStanding: Bool { offset == nil && guide == .awaited }
+
+    package static func offset(of time: WallTime, at now: Instant) -> Int64 {
+        nanoseconds(time) - Int64(clamping: now.nanoseconds)
+    }
+
     /// Converts a wall time, clamped to the year 2200 so that it fits.
     private static func nanoseconds(_ wall: WallTime) -> Int64 {
         Int64(min(wall.milliseconds, 7_258_118_400_000)) * 1_000_000
@@ -152,6 +181,14 @@ extension RaftMessage.Body {
         case .preVote, .preVoteReply, .vote, .voteReply, .appendReply, .heartbeatReply, .readIndex,
             .wakeUp:
             false
+        }
+    }
+
+    /// Whether this message carries the sender's wall clock, unless it has the group's time.
+    var tellsWallClock: Bool {
+        switch self {
+        case .preVoteReply, .voteReply, .heartbeatReply: true
+        default: false
         }
     }
 

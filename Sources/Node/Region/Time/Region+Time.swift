@@ -26,18 +26,20 @@ extension Region {
     /// read only goes to core 0. History: (1) the wall clock jumps ahead, (2) the leader's time
     /// follows it, and that of this core does not yet, (3) this core returns an expired value.
     mutating func groupTime(_ now: Now) -> Now {
-        let shown = time.read(now, isLeader: setsTime)
+        let shown = time.read(now, as: partInTime)
         return standing.hasHeardOfLease && now.wall > shown.wall ? now : shown
     }
 
     /// Reads the group's time without changing the clock; nil while it is unknown.
     func shownTime(at now: Now) -> WallTime? {
         var time = time
-        let now = time.read(now, isLeader: setsTime)
+        let now = time.read(now, as: partInTime)
         return time.clock.isKnown || isServing ? now.wall : nil
     }
 
-    private var setsTime: Bool { standing.hasFollowers || isServing || !hasReplica }
+    private var partInTime: GroupClock.Part {
+        standing.hasFollowers ? .leader : status.isLeader || !hasReplica ? .alone : .follower
+    }
 
     // MARK: The record
 

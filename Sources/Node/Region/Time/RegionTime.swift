@@ -32,8 +32,8 @@ package struct RegionTime: Sendable {
 
     /// `now`, with the group's time in the place of the node's wall clock.
     // Hot path: every event and every read.
-    package mutating func read(_ now: Now, isLeader: Bool) -> Now {
-        clock.read(now, as: isLeader ? rules.clockOfLeader : .follower)
+    package mutating func read(_ now: Now, as part: GroupClock.Part) -> Now {
+        clock.read(now, as: rules.clock(of: part))
     }
 
     /// Adopts the time in a message, unless the message is from an earlier term.
@@ -48,10 +48,29 @@ package struct RegionTime: Sendable {
 
     mutating func raiseClock(to time: WallTime) { clock.raise(to: time) }
 
-    /// A new leader that has heard no time from its region continues that of region 1.
-    mutating func begin(at clusterTime: WallTime?, _ now: Instant) {
-        guard let clusterTime, !clock.isKnown, rules.startsAtClusterTime else { return }
-        clock.hear(clusterTime, leading: nil, at: now)
+    mutating func follow(_ cluster: ClusterTime) {
+        if !isOracle, rules.startsAtClusterTime { clock.guide = cluster.guide }
+    }
+
+    /// Takes the wall clock in a message, and returns false for a vote that has to be ignored.
+    /// History otherwise: (1) all restart, and a voter whose clock is behind elects the leader, (2)
+    /// a lock is taken by that time, (3) the third voter corrects the time, which ends the lock.
+    mutating func hearWallClock(
+        in message: PeerMessage, among members: Membership, at now: Now
+    ) -> Bool {
+        guard let wall = message.time, clock.guide == .voters else { return true }
+        // A delayed reply looks like a clock that is behind.
+        if case .heartbeatReply(let reply) = message.message.body,
+            now.instant > reply.beat.sentAt + Limits.wallClocksApart / 2
+        {
+            return true
+        }
+        let offset = GroupClock.offset(of: wall, at: now.instant)
+        clock.voters.hear(offset, of: message.message.from, among: members)
+        guard !clock.isKnown, case .preVoteReply(.granted) = message.message.body else {
+            return true
+        }
+        return !clock.voters.doubts(offset, own: GroupClock.offset(of: now.wall, at: now.instant))
     }
 
     /// The child of a split continues the clock of its parent.

@@ -83,15 +83,15 @@ import Transactions
 @Suite struct ExpiryScheduleTests {
     private var rounds = ExpiryRounds(pause: .milliseconds(100))
 
-    init() { _ = rounds.beginSearchWhenDue(at: Part.now(0)) }
+    init() { _ = rounds.beginSearchWhenDue(at: Part.instant(0)) }
 
     @Test mutating func aLeaderRestsUntilAValueIsDue() {
         rounds.found(through: nil, next: nil, at: Part.now(0))
         #expect(rounds.deadline == .distantFuture)
         rounds.note(Part.wall(10_000), at: Part.now(0))
         #expect(rounds.deadline == Part.instant(9_000), "the region's clock may be fast")
-        #expect(rounds.beginSearchWhenDue(at: Part.now(9_000)) == false)
-        #expect(rounds.beginSearchWhenDue(at: Part.now(10_000)) == true)
+        #expect(rounds.beginSearchWhenDue(at: Part.instant(8_999)) == false)
+        #expect(rounds.beginSearchWhenDue(at: Part.instant(9_000)) == true)
     }
 
     @Test mutating func aLateCommitMovesTheStartOfTheSearchBack() {
@@ -99,7 +99,7 @@ import Transactions
         rounds.written()
         #expect(rounds.start == Part.wall(500))
         rounds.noteLate(Part.wall(300), at: Part.now(700))
-        #expect(rounds.beginSearchWhenDue(at: Part.now(800)) == true)
+        #expect(rounds.beginSearchWhenDue(at: Part.instant(800)) == true)
         #expect(rounds.start == Part.wall(300))
     }
 

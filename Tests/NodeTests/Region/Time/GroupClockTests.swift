@@ -84,6 +84,35 @@ private let year: Int64 = 31_536_000
         #expect(machine.pass(seconds: 100) <= 110_000)
     }
 
+    /// The seconds by which each of five clocks is wrong, that of the leader first.
+    @Test(arguments: [
+        [year, 0, 0, 0, year], [-year, 0, -60, 0, 0], [0, year, 0, year, 0], [60, 0, -60, 0, 0],
+    ])
+    func aMinorityOfWrongClocksChangesNothing(errors: [Int64]) {
+        var machine = Machine()
+        let right = GroupClock.offset(of: machine.now.wall, at: machine.now.instant)
+        let ids = (1...5).map { ReplicaID($0) }
+        machine.set(bySeconds: errors[0])
+        for (id, error) in zip(ids, errors).dropFirst() {
+            let members = Membership(voters: ReplicaSet(ids))
+            machine.clock.voters.hear(right + error * 1_000_000_000, of: id, among: members)
+        }
+        #expect(machine.read() == 1_700_000_000_000)
+        #expect(machine.pass(seconds: 1_000) == 1_000_000)
+    }
+
+    @Test func itStandsAtTheRecordUntilRegion1Answers() {
+        var machine = Machine()
+        machine.clock.guide = .awaited
+        machine.clock.raise(to: WallTime(milliseconds: 5_000))
+        #expect(machine.pass(seconds: 100) == 0)
+        #expect(machine.read() == 5_000)
+        let heard = WallTime(milliseconds: 200_000)
+        machine.clock.guide = .cluster(GroupClock.offset(of: heard, at: machine.now.instant))
+        #expect(machine.read() == 200_000)
+        #expect(machine.pass(seconds: 100) == 100_000)
+    }
+
     /// Neither on a follower nor on a leader, nor when one becomes the other.
     @Test func itNeverGoesBack() {
         var generator = SeededGenerator(seed: 7)

@@ -13,7 +13,7 @@ import Transactions
         var record = TimeRecord()
         record.bound = Part.wall(5_000)
         time.beginLeading(after: record)
-        let now = time.read(Part.now(10), isLeader: true)
+        let now = time.read(Part.now(10), as: .leader)
         #expect(now.wall > record.bound)
         #expect(time.issueCommit(at: Part.wall(10)) > .last(of: record.bound))
     }
