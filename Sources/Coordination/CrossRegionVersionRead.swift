@@ -69,7 +69,7 @@ struct CrossRegionVersionRead: Sendable {
     /// A transaction for one region that may be sent now.
     mutating func nextPart(by map: RegionMap) -> (command: Command, items: [Item])? {
         guard !isDone, inFlight < Limits.regionsCountedAtOnce else { return nil }
-        var part = Transaction(then: [], asOf: .version(version))
+        var part = Transaction(then: [], asOf: .version(version), use: current.useOfParts)
         let items = takeItems(by: map)
         switch phase {
         case .askingForVersion where inFlight == 0: part.asOf = current.asOf

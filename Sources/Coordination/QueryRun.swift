@@ -11,6 +11,7 @@ internal import Transactions
 
 struct QueryRun: Sendable {
     private let asOf: Transaction.AsOf
+    private let use: VersionUse.Kind
     private var version: Timestamp?
     private var joiner: any StepJoiner
     private var pieces: RangePieces
@@ -22,7 +23,7 @@ struct QueryRun: Sendable {
         guard case .transaction(let transaction) = command, let whole = transaction.query else {
             return nil
         }
-        asOf = transaction.asOf
+        (asOf, use) = (transaction.asOf, transaction.useOfParts)
         pieces = RangePieces(whole.isEmpty ? [] : [whole.range], in: .versioned)
         // A step checks the version itself.
         if case .version(let named) = asOf, !whole.isEmpty { version = named }
@@ -52,7 +53,8 @@ struct QueryRun: Sendable {
         }
         guard let piece = pieces.next(by: map, limit: joiner.stepsAtOnce) else { return nil }
         let step = QueryStep(joiner.work(for: piece), over: piece)
-        return (.transaction(Transaction(then: [.query(step)], asOf: .version(version))), piece)
+        let read = Transaction(then: [.query(step)], asOf: .version(version), use: use)
+        return (.transaction(read), piece)
     }
 
     /// - Parameter outcome: nil if the region has split, so that the piece has to be cut again.

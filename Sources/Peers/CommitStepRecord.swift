@@ -17,7 +17,10 @@ enum CommitStepRecord {
             case .grant(let request):
                 bytes.appendField(2, varint: Kind.grant.rawValue)
                 bytes.appendField(9, varint: UInt64(request.count))
-                bytes.appendField(10, packed: request.holds.map(\.rawValue))
+                bytes.appendField(10, packed: request.holds.map(\.version.rawValue))
+                if request.holds.contains(where: { $0.kind != .named }) {
+                    bytes.appendField(14, packed: request.holds.map(\.kind.rawValue))
+                }
                 bytes.appendField(40, writes: request.writes)
             case .prewrite(let prewrite):
                 bytes.appendField(2, varint: Kind.prewrite.rawValue)
@@ -57,7 +60,7 @@ enum CommitStepRecord {
         var revisedAt: Timestamp?
         var outcome = Bytes()
         var count = 0
-        var holds: [UInt64] = []
+        var (holds, uses): ([UInt64], [UInt64]) = ([], [])
         var writes: [KeyRange]?
         while let field = try reader.next() {
             switch field.number {
@@ -71,6 +74,7 @@ enum CommitStepRecord {
             case 8: outcome = try reader.copied(field)
             case 9: count = try reader.count(field)
             case 10: try reader.numbers(field, into: &holds)
+            case 14: try reader.numbers(field, into: &uses)
             case 11: isAsync = try reader.bool(field)
             case 12: secondaries.append(Key(try reader.copied(field)))
             case 13: revisedAt = Timestamp(rawValue: try reader.varint(field))
@@ -82,7 +86,9 @@ enum CommitStepRecord {
         switch (Kind(rawValue: kind), id, primary) {
         case (.timestamp, _, _): return writes == [] ? .timestamp : .commitTimestamp(writes)
         case (.grant, _, _) where (1...Limits.timestampsPerGrant).contains(count):
-            let held = holds.map { Timestamp(rawValue: $0) }
+            let held = zip(holds, uses + repeatElement(0, count: holds.count)).map {
+                VersionUse(.init(rawValue: $1) ?? .named, of: Timestamp(rawValue: $0))
+            }
             return .grant(TimestampRequest(count: count, holds: held, writes: writes))
         case (.prewrite, let id?, let primary?) where !work.isUndo:
             var prewrite = Prewrite(id: id, primary: primary, work: work, canWait: canWait)

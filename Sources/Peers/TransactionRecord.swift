@@ -10,6 +10,7 @@ enum TransactionRecord {
             for comparison in transaction.comparisons { append(comparison, to: &bytes) }
             for operation in transaction.then { append(operation, 2, to: &bytes) }
             for operation in transaction.otherwise { append(operation, 3, to: &bytes) }
+            bytes.appendField(11, varint: transaction.use.rawValue)
             switch transaction.asOf {
             case .latest: break
             case .version(let version): bytes.appendField(4, optionalVarint: version.rawValue)
@@ -156,6 +157,7 @@ enum TransactionRecord {
             case 8: readSet.keys.append(Key(try reader.copied(field)))
             case 9: readSet.ranges.append(try reader.range(field))
             case 10: transaction.identity = try identity(reader.message(field))
+            case 11: transaction.use = .init(rawValue: try reader.varint(field)) ?? .named
             default: try reader.skip(field)
             }
         }

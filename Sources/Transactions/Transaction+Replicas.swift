@@ -21,6 +21,9 @@ extension Transaction {
         if case .version(let named) = asOf { named } else { nil }
     }
 
+    /// How the parts of this read in several regions use their version.
+    package var useOfParts: VersionUse.Kind { asOf == .latest ? .part : use }
+
     package var readsOneKey: Bool {
         if then.count == 1, case .get = then[0] { true } else { false }
     }

@@ -146,6 +146,8 @@ package struct Transaction: Hashable, Sendable {
     package var then: [Operation]
     package var otherwise: [Operation]
     package var asOf: AsOf
+    /// Decides how long the version in `asOf` stays readable.
+    package var use: VersionUse.Kind
     /// Set for an optimistic transaction.
     package var readSet: ReadSet?
     /// Set for a request with an `Idempotency-Key`.
@@ -153,13 +155,14 @@ package struct Transaction: Hashable, Sendable {
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],
-        asOf: AsOf = .latest, readSet: ReadSet? = nil,
+        asOf: AsOf = .latest, use: VersionUse.Kind = .named, readSet: ReadSet? = nil,
         identity: TransactionIdentity? = nil
     ) {
         self.comparisons = comparisons
         self.then = then
         self.otherwise = otherwise
         self.asOf = asOf
+        self.use = use
         self.readSet = readSet
         self.identity = identity
     }

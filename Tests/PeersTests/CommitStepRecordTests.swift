@@ -23,7 +23,8 @@ import Transactions
         (listing.isAsync, listing.secondaries) = (true, [.least, Key([2])])
         let steps: [CommitStep] = [
             .prewrite(listing), .check(Self.lock),
-            .grant(TimestampRequest(count: 3, holds: [Self.version])),
+            .grant(TimestampRequest(count: 3, holds: [VersionUse(.named, of: Self.version)])),
+            .grant(TimestampRequest(count: 1, holds: [VersionUse(.scanEnds, of: Self.version)])),
             .timestamp, .heartbeat(Self.primary), .status(Self.primary),
             .prewrite(Prewrite(id: Self.lock, primary: Self.primary, work: work, canWait: true)),
             .finish(Self.lock, .committed(Self.version), outcome: [1, 2]),

@@ -7,7 +7,7 @@ package import Base
 package import Commands
 internal import Raw
 internal import Replication
-internal import Transactions
+package import Transactions
 
 package struct BackupRun: Sendable {
     package enum Step: Hashable, Sendable {
@@ -57,6 +57,8 @@ package struct BackupRun: Sendable {
         checksum.add(cursor.line)
     }
 
+    package var version: Timestamp { read.header.version }
+
     /// Whether `next` has a step.
     package var isReady: Bool { !pages.isEmpty || written.space == nil }
 
@@ -74,7 +76,7 @@ package struct BackupRun: Sendable {
         let scan = RawScan(range: range, limit: Limits.entriesPerBackupPage)
         guard space == .versioned else { return .raw(.scan(scan)) }
         return .transaction(
-            Transaction(then: [.scan(Transaction.Scan(scan))], asOf: .version(read.header.version)))
+            Transaction(then: [.scan(Transaction.Scan(scan))], asOf: .version(version), use: .page))
     }
 
     package mutating func receive(_ outcome: Outcome) throws(Problem) {

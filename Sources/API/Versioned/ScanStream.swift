@@ -136,7 +136,7 @@ package struct ScanStream: PagedStream {
     private func request(for range: KeyRange, at version: Timestamp) -> CommandRequest {
         let rest = cursor.continued(at: range, version: version)
         let scan = Transaction.Scan(rest.scan(limit: Limits.entriesPerPage))
-        let read = Transaction(then: [.scan(scan)], asOf: .version(version))
+        let read = Transaction(then: [.scan(scan)], asOf: .version(version), use: .page)
         var request = CommandRequest(commands: [.transaction(read)], answer: format)
         request.rule = rule
         return request

@@ -59,10 +59,11 @@ extension Router {
 
     private static func alone(
         _ operation: Transaction.Operation, _ answer: VersionedAnswer,
-        comparisons: [Transaction.Comparison] = [], at asOf: Transaction.AsOf = .latest
+        comparisons: [Transaction.Comparison] = [], at asOf: Transaction.AsOf = .latest,
+        use: VersionUse.Kind = .named
     ) -> CommandRequest {
         let transaction = Transaction(
-            comparisons: comparisons, then: [operation], asOf: asOf)
+            comparisons: comparisons, then: [operation], asOf: asOf, use: use)
         return CommandRequest(
             commands: [.transaction(transaction)], answer: AnswerFormat(.versioned(answer)))
     }
@@ -157,6 +158,7 @@ extension Router {
                 "Differs from the scan that the cursor continues; the cursor alone is enough.")
         }
         let asOf = (at ?? cursor.version).map { Transaction.AsOf.version($0) } ?? .latest
+        let use: VersionUse.Kind = at == nil && cursor.version != nil ? .page : .named
         if try fields.flag(.stream) == true {
             guard !fields.names.contains(.limit) else {
                 throw fields.mistake(
@@ -164,11 +166,12 @@ extension Router {
                     "A stream has the whole range. Leave out limit, or stream for one page.")
             }
             let page = Transaction.Scan(cursor.scan(limit: Limits.entriesPerPage))
-            return Self.alone(.scan(page), .stream(cursor), at: asOf)
+            return Self.alone(.scan(page), .stream(cursor), at: asOf, use: use)
         }
         let isLines = Self.prefers(.ndjson, request.headers)
         return Self.alone(
-            .scan(Transaction.Scan(scan)), isLines ? .lines(cursor) : .page(cursor), at: asOf)
+            .scan(Transaction.Scan(scan)), isLines ? .lines(cursor) : .page(cursor), at: asOf,
+            use: use)
     }
 
     private func version(_ fields: Fields) throws(Problem) -> CommandRequest {

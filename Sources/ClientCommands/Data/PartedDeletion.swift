@@ -11,6 +11,8 @@ struct PartedDeletion {
     private let server: Connection
     private var rest: KeyRange
     private var count = 0
+    /// The scan is read to its end, which releases its version for the cleanup.
+    private var cursor: String?
     /// The version of the last part, if the node has returned one.
     private var version: String?
     /// The version of the first part, which an undo has to precede.
@@ -58,10 +60,15 @@ struct PartedDeletion {
     }
 
     /// Returns nil if the remaining keys fit into one part.
-    private func partEnd() async throws(CommandFailure) -> Key? {
-        let page = try await server.page(
-            of: rest, "keys_only=true&limit=\(Limits.entriesPerPage)")
-        guard page.text("next_cursor") != nil else { return nil }
+    private mutating func partEnd() async throws(CommandFailure) -> Key? {
+        let page =
+            if let cursor {
+                try await server.page(from: cursor)
+            } else {
+                try await server.page(of: rest, "keys_only=true&limit=\(Limits.entriesPerPage)")
+            }
+        cursor = page.text("next_cursor")
+        guard cursor != nil else { return nil }
         return page.objects("entries").last?.bytes("key").map { Key($0) }
     }
 

@@ -360,6 +360,7 @@ package struct Gateway {
             effects.append(.released(exchange.context.exchange))
             return
         }
+        reportPage(exchange, at: now, into: &effects)
         guard !exchange.request.isStreamed else {
             return finishPage(exchange, at: now, into: &effects)
         }

@@ -24,7 +24,7 @@ package struct VersionHolds: Sendable {
     /// - Parameter duration: how long one use holds a version.
     package mutating func inherit(_ record: HoldRecord, for duration: Duration, at now: Instant) {
         for hold in record.older { use(hold.version, for: hold.remaining, at: now) }
-        use(record.floor, for: duration, at: now)
+        if record.floor < .newest { use(record.floor, for: duration, at: now) }
     }
 
     package mutating func use(_ version: Timestamp, for duration: Duration, at now: Instant) {
@@ -80,6 +80,7 @@ package struct HoldRecord: Hashable, Sendable {
     package static let countMax = 64
 
     /// The leader may hold this version and newer ones at any moment, without another record.
+    /// It is `newest` while no client reads.
     package var floor: Timestamp
     /// The holds of older versions, the oldest first.
     package var older: [Hold] = []

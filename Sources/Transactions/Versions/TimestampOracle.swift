@@ -45,12 +45,12 @@ package struct TimestampRequest: Hashable, Sendable {
     /// The number of timestamps: `1...Limits.timestampsPerGrant`.
     package var count: Int
     /// Versions that clients read there, whose history has to be kept.
-    package var holds: [Timestamp]
+    package var holds: [VersionUse]
     /// The keys that may be written at these timestamps (`RecentWrites`); nil from an earlier
     /// program.
     package var writes: [KeyRange]?
 
-    package init(count: Int, holds: [Timestamp], writes: [KeyRange]? = nil) {
+    package init(count: Int, holds: [VersionUse], writes: [KeyRange]? = nil) {
         self.count = count
         self.holds = holds
         self.writes = writes

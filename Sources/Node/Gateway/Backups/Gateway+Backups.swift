@@ -8,6 +8,7 @@ internal import Commands
 internal import Coordination
 internal import DequeModule
 internal import Replication
+internal import Transactions
 
 extension Gateway {
     private typealias Job = HostedBackups.Job
@@ -122,6 +123,11 @@ extension Gateway {
             backups.put(job)
             return failJob(client, error, failure: outcome.failure, at: now, into: &effects)
         }
+        if case .backup(let run, _) = job.work, case .transaction(let found) = outcome,
+            case .settings? = found.results.first
+        {
+            report(VersionUse(.scanBegins, of: run.version), at: now, into: &effects)
+        }
         guard case .list(let pretty) = job.work, case .restore(.table(let all)) = outcome else {
             return continueJob(client, at: now, into: &effects)
         }
@@ -230,6 +236,7 @@ extension Gateway {
         case .complete(let line)?:
             backups.end(client)
             backups.lastSuccess = now.wall
+            report(VersionUse(.scanEnds, of: run.version), at: now, into: &effects)
             streams.send(line, on: client, into: &effects)
             endStream(client, with: .end, into: &effects)
         }

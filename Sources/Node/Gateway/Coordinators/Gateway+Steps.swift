@@ -29,12 +29,19 @@ extension Gateway {
         sendOracleCalls(into: &effects)
     }
 
+    /// If this does not reach region 1, a hold lasts for its whole time.
+    mutating func report(_ use: VersionUse, at now: Now, into effects: inout Effects) {
+        let request = TimestampRequest(count: 1, holds: [use], writes: [])
+        askOracle(OracleCall(region: .first, number: 0, request: request), at: now, into: &effects)
+    }
+
     private mutating func sendOracleCalls(into effects: inout Effects) {
         guard let (request, deadline) = oracleCalls.nextRequest() else { return }
         send(.commitStep(.grant(request)), for: .leaders, until: deadline, into: &effects)
     }
 
     private func answer(_ call: OracleCall, into effects: inout Effects) {
+        guard call.region != .first else { return }
         let leader = routing.shard(of: call.region)
         effects.append(.send(Envelope(from: address, to: leader, body: .oracle(call))))
     }

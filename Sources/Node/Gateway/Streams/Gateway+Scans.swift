@@ -6,6 +6,8 @@ internal import API
 internal import Base
 internal import Commands
 internal import Coordination
+internal import Replication
+internal import Transactions
 
 extension Gateway {
     /// - Returns: the reason if the scan is refused.
@@ -23,6 +25,23 @@ extension Gateway {
         scans[context.exchange] = scan
         streams.open(context)
         return nil
+    }
+
+    /// Tells region 1 of the last page of a scan, and of a first one that no region could report.
+    mutating func reportPage(
+        _ page: borrowing CommandExchange, at now: Now, into effects: inout Effects
+    ) {
+        guard case .transaction(let scan)? = page.request.commands.first,
+            case .scan? = scan.then.first, page.reads.rule == nil, page.answer == nil,
+            case .transaction(let found)? = page.batch.outcomes.first
+        else { return }
+        if scan.use == .page, !found.hasNextPage {
+            report(VersionUse(.scanEnds, of: found.version), at: now, into: &effects)
+        } else if scan.asOf == .latest, found.hasNextPage,
+            routing.regions.route(ofAll: page.request.commands) == nil
+        {
+            report(VersionUse(.scanBegins, of: found.version), at: now, into: &effects)
+        }
     }
 
     /// Takes a page that has its outcome.

@@ -46,6 +46,8 @@ package struct Cleanup: Sendable {
     private var rounds: GarbageRounds
     private var passes: GarbagePasses
     private var holds: RecordedHolds
+    /// True in region 1, from its first round on.
+    private var recordsHolds = false
     /// The last entry that `settled` has reported.
     private var settledThrough: UInt64 = 0
     package private(set) var historyKept: Duration
@@ -102,11 +104,12 @@ package struct Cleanup: Sendable {
 
     /// In region 1: a client reads this version.
     /// - Returns: the record that the entry has to contain, if the last one is not enough.
-    package mutating func hold(_ version: Timestamp, entry: UInt64, at now: Now) -> HoldRecord? {
+    package mutating func hold(_ use: VersionUse, entry: UInt64, at now: Now) -> HoldRecord? {
+        let version = use.version
         guard version >= safePoint, now.wall.elapsed(since: version.wall) < settings.holdAgeMax
         else { return nil }
         let held = rules.versionHeld(byUseOf: version, among: holds, at: now.instant)
-        return holds.use(held, entry: entry, at: now.instant)
+        return holds.note(VersionUse(use.kind, of: held), entry: entry, at: now.instant)
     }
 
     /// The entry without which the next leader would not keep every held version.
@@ -115,7 +118,9 @@ package struct Cleanup: Sendable {
     // MARK: Rounds
 
     package func roundDeadline(isShared: Bool) -> Instant {
-        rounds.deadline(for: passes, isShared: isShared)
+        // Otherwise a new leader would continue holds that ended long ago.
+        if recordsHolds, holds.isInherited { return rounds.nextAt }
+        return rounds.deadline(for: passes, isShared: isShared)
     }
 
     package mutating func planNextRound(at now: Instant) {
@@ -131,6 +136,7 @@ package struct Cleanup: Sendable {
     ) -> Records {
         let wanted = min(Timestamp(now.wall.subtracting(historyKept)), issued)
         // In each round, so that the next leader waits only for the rest of each hold.
+        recordsHolds = true
         let record = holds.raiseFloor(to: wanted, at: now.instant)
         let held = rules.keepsHeldVersions ? holds.oldest(at: now.instant) : nil
         let round = GarbageRounds.Round(

@@ -28,7 +28,7 @@ package struct GarbageRounds: Sendable {
     /// That entry records the safe point; `before` is valid until it is applied.
     private var recording: (entry: UInt64, before: Timestamp)?
     package let ledAt: Instant
-    private var nextAt: Instant
+    private(set) var nextAt: Instant
     /// The last round that region 1 has answered; nil before the first.
     private var last: (round: Round, at: Instant)?
     /// Whether the last round has not begun its passes yet.

@@ -58,13 +58,13 @@ extension Region {
     }
 
     /// Keeps a version that a client reads from being removed.
-    mutating func hold(_ version: Timestamp, at now: Now) {
+    mutating func hold(_ use: VersionUse, at now: Now) {
         guard isOracle else {
-            leadership?.oracle.hold(version)
+            leadership?.oracle.hold(use)
             return
         }
         let entry = proposals.nextEntry
-        guard let record = leadership?.cleanup.hold(version, entry: entry, at: now) else { return }
+        guard let record = leadership?.cleanup.hold(use, entry: entry, at: now) else { return }
         proposals.put(HoldRecord.key, record.encoded)
     }
 

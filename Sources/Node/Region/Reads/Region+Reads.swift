@@ -260,9 +260,11 @@ extension Region {
                 return complete(place, shard.refuse(command, refusal), on: &shard)
             }
             if case .transaction(let read) = outcome, read.hasNextPage,
+                case .transaction(let scan) = command,
                 shard.requests[place.request]?.reads?.rule == nil
             {
-                hold(read.version, at: now)
+                let kind: VersionUse.Kind = scan.use == .named ? .scanBegins : .page
+                hold(VersionUse(kind, of: read.version), at: now)
             }
             let answer = withInnerMarks(command.answer(toRead: outcome), of: command)
             shard.counters.count(command, answer)

@@ -65,7 +65,7 @@ extension Region {
             switch namedVersion(of: transaction, at: now) {
             case .success(let version):
                 // Another region has sent the hold with its request for the timestamp.
-                if isOracle { hold(version, at: now) }
+                if isOracle { hold(VersionUse(transaction.use, of: version), at: now) }
                 transaction.asOf = .version(version)
                 commands[index] = .transaction(transaction)
             case .failure(let refusal):

@@ -62,7 +62,7 @@ package struct OracleClient: Sendable {
     /// The reads of changes that wait until the writes in `asked` have their timestamps.
     private var followers: [PendingRequest.Handle] = []
     /// The versions whose history region 1 has to keep.
-    private var holds: Set<Timestamp> = []
+    private var holds: Set<VersionUse> = []
     /// The number of the request in flight.
     package private(set) var number: UInt64
     /// The size of the decided writes that wait.
@@ -86,9 +86,9 @@ package struct OracleClient: Sendable {
     }
 
     /// A scan continues in regions that it has not visited yet, so one safe point covers them all.
-    package mutating func hold(_ version: Timestamp) {
+    package mutating func hold(_ use: VersionUse) {
         guard holds.count < Limits.timestampsPerGrant else { return }
-        holds.insert(version)
+        holds.insert(use)
         if next.isEmpty { next.append(.hold) }
     }
 

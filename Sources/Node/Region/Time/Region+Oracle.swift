@@ -14,7 +14,7 @@ extension Region {
         on shard: inout ShardState
     ) {
         let (first, isRecordOld) = time.grant(request.count, recorded: recordedStart, at: now)
-        for version in request.holds where version < first { hold(version, at: now) }
+        for use in request.holds where use.version < first { hold(use, at: now) }
         leadership?.cleanup.noteGrant(first.wall)
         noteIssued(first...time.last, for: request.writes)
         var grant = TimestampGrant(first: first, safePoint: safePoint)
@@ -41,7 +41,7 @@ extension Region {
     ) {
         awaitTimestamp(for: .read(shard.insert(request, from: requester)), at: now, on: &shard)
         for case .transaction(let read) in request.commands {
-            if case .version(let named) = read.asOf { leadership?.oracle.hold(named) }
+            if let version = read.namedVersion { hold(VersionUse(read.use, of: version), at: now) }
         }
     }
 

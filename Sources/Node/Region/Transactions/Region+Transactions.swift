@@ -98,7 +98,7 @@ extension Region {
         switch namedVersion(of: transaction, at: now) {
         case .success(let version):
             // Requests for the rest of a large range name the same version.
-            if transaction.restoringUndo == nil { hold(version, at: now) }
+            if transaction.restoringUndo == nil { hold(VersionUse(.named, of: version), at: now) }
             var transaction = transaction
             transaction.asOf = .version(version)
             if case .undo(let undo) = transaction.then[0] {

@@ -47,15 +47,30 @@ import Transactions
 
     @Test mutating func theSafePointStaysBelowAVersionThatIsRead() {
         let read = Part.version(Self.hour - 700_000)
-        _ = cleanup.hold(read, entry: 1, at: Part.now(Self.hour - 1))
+        _ = cleanup.hold(VersionUse(.named, of: read), entry: 1, at: Part.now(Self.hour - 1))
         #expect(round() == read)
+    }
+
+    @Test(arguments: [
+        ([.scanBegins, .page, .scanEnds], false), ([.scanBegins, .page], true),
+        ([.scanBegins, .scanBegins, .scanEnds, .scanEnds], true), ([.page, .scanEnds], true),
+        ([.named, .scanBegins, .scanEnds], true), ([.part], false),
+        ([.scanBegins, .scanEnds, .scanBegins], true),
+    ] as [([VersionUse.Kind], Bool)])
+    mutating func onlyTheSoleReaderReleasesAVersion(uses: [VersionUse.Kind], isHeld: Bool) {
+        let read = Part.version(Self.hour - 700_000)
+        for kind in uses {
+            _ = cleanup.hold(VersionUse(kind, of: read), entry: 1, at: Part.now(Self.hour - 400_000))
+        }
+        #expect((round() == read) == isHeld)
     }
 
     @Test mutating func aHoldBelowTheFloorNeedsAnEntry() {
         _ = round(lock: Part.version(5))
         cleanup.settled(through: 1)
         let read = Part.version(Self.hour - 700_000)
-        #expect(cleanup.hold(read, entry: 2, at: Part.now(Self.hour))?.floor == read)
+        let use = VersionUse(.named, of: read)
+        #expect(cleanup.hold(use, entry: 2, at: Part.now(Self.hour))?.floor == read)
         #expect(cleanup.entryOfHolds == 2)
         #expect(cleanup.refused(2, at: .origin) == .holds)
     }

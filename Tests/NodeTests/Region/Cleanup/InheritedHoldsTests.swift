@@ -109,7 +109,8 @@ extension RegionReply {
         cluster.drops = { !$0.entries.isEmpty }
         var numbers: [UInt64] = []
         for version in [recent, old] {
-            let grant = Command.commitStep(.grant(TimestampRequest(count: 1, holds: [version])))
+            let holds = [VersionUse(.named, of: version)]
+            let grant = Command.commitStep(.grant(TimestampRequest(count: 1, holds: holds)))
             let command = isOfOtherRegion ? grant : RegionCluster.get(at: version)
             numbers.append(cluster[1].send(command, by: .first))
             try cluster.settle()

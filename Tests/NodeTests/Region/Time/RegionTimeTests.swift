@@ -92,9 +92,9 @@ import Transactions
     }
 
     @Test mutating func aHoldAloneCausesARequest() throws {
-        client.hold(Part.version(7))
+        client.hold(VersionUse(.page, of: Part.version(7)))
         let call = try ask()
-        #expect(call.request.holds == [Part.version(7)])
+        #expect(call.request.holds == [VersionUse(.page, of: Part.version(7))])
     }
 }
 
