@@ -12,6 +12,7 @@ internal import DequeModule
 internal import Raft
 package import Replication
 package import Storage
+internal import Transactions
 
 package struct Shard {
     private let inPlace = InPlace()
@@ -273,6 +274,7 @@ package struct Shard {
     }
 
     private mutating func observe(_ disk: DiskGuard, at now: Now) {
+        state.scans.forgetOld(at: now.instant)
         withFirst(at: now) { region, now, state in
             region.observe(disk, on: &state)
             region.updatePreference(at: now, on: &state)

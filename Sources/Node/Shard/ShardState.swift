@@ -8,6 +8,7 @@ internal import DequeModule
 internal import Raft
 internal import Replication
 internal import Storage
+internal import Transactions
 
 struct ShardState {
     let address: UnitAddress
@@ -43,6 +44,7 @@ struct ShardState {
     var levels = ClusterLevel()
     var counters = ShardCounters()
     var traffic = Traffic()
+    var scans = RecentScans()
 
     /// Whether the store has, or is about to have, more than one region.
     var isSplit = false

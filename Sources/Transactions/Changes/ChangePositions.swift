@@ -13,7 +13,7 @@ struct ChangePositions {
 
     private let query: ChangeQuery
     private var found: [ChangePosition] = []
-    private var byteCount = 0
+    private(set) var byteCount = 0
     /// The positions from here on are left to the next page.
     private(set) var next: ChangePosition?
 

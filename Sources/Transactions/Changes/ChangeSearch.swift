@@ -41,7 +41,8 @@ package struct ChangeSearch {
         self.checks = checks
     }
 
-    package func run() throws(StorageError) -> Finding {
+    /// - Parameter known: an earlier scan that covers the query.
+    package func run(after known: ScannedChanges? = nil) throws(StorageError) -> Finding {
         let (view, records, first) = (reader.view, reader.records, query.from.version)
         guard let oldest = try SafePoint.read(view.get(.raw, records.safePoint, tier: reader.tier)),
             let mark = try ChangeIndex.mark(of: records, in: view, tier: reader.tier)
@@ -50,14 +51,15 @@ package struct ChangeSearch {
         guard first <= query.through else { return .page(ChangePage()) }
 
         let hasIndex = first > query.indexedFrom ?? .newest && (first > mark || !checks.ofMark)
+        guard hasIndex else { return try readWithoutIndex(after: known) }
         let age = query.through.wall.milliseconds - first.wall.milliseconds
         let isOld = Duration.milliseconds(age) > limits.oldAfter
         var positions = ChangePositions(query)
         var ending = ChangePositions.Ending.tooLong
-        if !hasIndex || isOld {
+        if isOld {
             ending = try positions.scan(
                 query.range, for: first...query.through, in: reader,
-                visitLimit: hasIndex ? limits.recordsScanned : .max)
+                visitLimit: limits.recordsScanned)
         }
         let isFromIndex = ending == .tooLong
         if isFromIndex {
@@ -68,6 +70,28 @@ package struct ChangeSearch {
         let found = positions.sorted()
         var page = ChangePage(next: positions.next)
         page.isFromIndex = isFromIndex
+        return try read(found, into: page)
+    }
+
+    private func readWithoutIndex(after known: ScannedChanges?) throws(StorageError) -> Finding {
+        var scan = known
+        if scan == nil {
+            var wide = query
+            wide.byteLimit = max(query.byteLimit, limits.roundBytes)
+            var all = ChangePositions(wide)
+            let versions = query.from.version...query.through
+            let ending = try all.scan(query.range, for: versions, in: reader)
+            guard ending == .complete else { return ending == .notCached ? .notCached : .unwanted }
+            let sorted = all.sorted()
+            let end = all.next ?? ChangePosition(query.through.successor)
+            scan = ScannedChanges(
+                range: query.range, span: query.from..<max(end, query.from), positions: sorted,
+                byteCount: all.byteCount)
+        }
+        var positions = scan?.positions(for: query) ?? ChangePositions(query)
+        let found = positions.sorted()
+        var page = ChangePage(next: positions.next)
+        if known == nil, reader.tier == .disk { page.scan = scan }
         return try read(found, into: page)
     }
 

@@ -142,6 +142,8 @@ package struct ChangePage: Hashable, Sendable {
     package var next: ChangePosition?
     /// Whether the index has found them, for the metrics of the leader.
     package var isFromIndex = false
+    /// What a scan has found, for the core of the leader.
+    package var scan: ScannedChanges?
 
     package init(changes: [Change] = [], next: ChangePosition? = nil) {
         self.changes = changes

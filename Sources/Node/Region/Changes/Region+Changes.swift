@@ -94,8 +94,9 @@ extension Region {
         if let refusal = refusalOfRestore(ofChanges: query) {
             return complete(place, shard.refuse(command, refusal), on: &shard)
         }
+        let known = shard.scans.scan(for: query)
         let read = EngineRead.changes(
-            ChangeRead(query, limits: settings.feed, checks: rules.checksOfChanges))
+            ChangeRead(query, after: known, limits: settings.feed, checks: rules.checksOfChanges))
         var looksLeft =
             shard.readBytes < Limits.answerBytesPerTurn ? 2 * Limits.changesReadInline : 0
         do throws(StorageError) {

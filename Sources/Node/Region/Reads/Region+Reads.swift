@@ -255,7 +255,11 @@ extension Region {
         case (.expire, _): recordExpiries(result, at: now, on: &shard)
         case (.answer(let place, _), .success(.expiryUnrecorded)):
             complete(place, .expiryUnrecorded, on: &shard)
-        case (.answer(let place, let command), .success(let outcome)):
+        case (.answer(let place, let command), .success(var outcome)):
+            if case .feed(.page(var page)) = outcome, let scan = page.scan.take() {
+                if page.next != nil { shard.scans.keep(scan, limits: settings.feed, at: now.instant) }
+                outcome = .feed(.page(page))
+            }
             if let refusal = refusalOfRestore(afterRead: command, of: place.request, on: &shard) {
                 return complete(place, shard.refuse(command, refusal), on: &shard)
             }
