@@ -109,7 +109,7 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_stats_dump_period_sec(made, 0)
         rocksdb_options_set_stats_persist_period_sec(made, 0)
         let complete = withTextOptions(made)
-        guard crocks_tolerate_log_failures(complete) else {
+        guard crocks_guard_files(complete) else {
             fatalError("RocksDB's options are not where this program expects them")
         }
         return complete

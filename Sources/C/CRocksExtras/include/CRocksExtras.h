@@ -38,9 +38,9 @@ bool crocks_set_family_options(rocksdb_options_t *options);
 /// checks the place of the C++ object.
 void crocks_filter_groups(rocksdb_options_t *options);
 
-/// Lets a database with these options survive failures of its info log (InfoLog.cpp). Returns false
+/// Lets a database with these options survive failures of files (GuardedFiles.cpp). Returns false
 /// and changes nothing if the C++ object is not at the expected place.
-bool crocks_tolerate_log_failures(rocksdb_options_t *options);
+bool crocks_guard_files(rocksdb_options_t *options);
 
 /// Prevents RocksDB from writing a sequence number into the tables that it ingests. Such a write
 /// would also change other hard links to the file, which could then not be ingested again.

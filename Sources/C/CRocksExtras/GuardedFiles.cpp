@@ -1,9 +1,8 @@
-// RocksDB's info log, the file LOG, whose failures only lose lines.
+// Keeps failures of files from RocksDB's assertions, which abort the process in Debian's build.
 //
-// RocksDB's own logger ignores them too, but where assertions are enabled, as in Debian's build,
-// the next line then aborts the process. History: (1) another program fills the disk for a moment,
-// (2) a timer writes the buffered lines and fails, (3) there is space again, and a flush logs its
-// start. The same happens if the next file of the log cannot be created.
+// A failure of the info log, the file LOG, only loses lines here. History otherwise: (1) another
+// program fills the disk for a moment, (2) a timer writes the buffered lines and fails, (3) there
+// is space again, and a flush logs its start, which aborts.
 #include "CRocksExtras.h"
 
 #include <rocksdb/c.h>
@@ -74,13 +73,47 @@ private:
     std::atomic<size_t> byte_count_{0};
 };
 
-/// RocksDB still limits the size and the number of the files.
-class FilesWithLossyLog : public rocksdb::FileSystemWrapper {
+/// RocksDB parses the properties of a table before it compares their checksum. It checks every
+/// length, but trusts their last bit, which announces a hash index that properties never have.
+/// They end before the index of the meta blocks, whose offset is in the footer. A table that cannot
+/// be read that far is left to RocksDB, which reports the reason.
+bool announces_hash_index(const rocksdb::FSRandomAccessFile &table, uint64_t size) {
+    // Of format 5. The footer begins with one byte and then that offset, as a varint.
+    constexpr size_t footer_bytes = 53, trailer_bytes = 5, varint_bytes = 9;
+    char buffer[varint_bytes];
+    rocksdb::Slice bytes;
+    auto read = [&](uint64_t offset, size_t count) {
+        return table.Read(offset, count, {}, &bytes, buffer, nullptr).ok() && bytes.size() == count;
+    };
+    if (size < footer_bytes || !read(size - footer_bytes + 1, varint_bytes)) return false;
+    uint64_t index = 0;
+    for (size_t place = 0; place < varint_bytes; place++) {
+        index |= static_cast<uint64_t>(bytes[place] & 0x7F) << 7 * place;
+        if (!(bytes[place] & 0x80)) break;
+    }
+    return index > trailer_bytes && read(index - trailer_bytes - 1, 1) && (bytes[0] & 0x80);
+}
+
+class GuardedFiles : public rocksdb::FileSystemWrapper {
 public:
-    FilesWithLossyLog() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+    GuardedFiles() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
 
     const char *Name() const override { return "martlet.files"; }
 
+    rocksdb::IOStatus NewRandomAccessFile(const std::string &path,
+                                          const rocksdb::FileOptions &options,
+                                          std::unique_ptr<rocksdb::FSRandomAccessFile> *file,
+                                          rocksdb::IODebugContext *context) override {
+        rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, context);
+        if (!status.ok() || !rocksdb::Slice(path).ends_with(".sst")) return status;
+        uint64_t size = 0;
+        if (GetFileSize(path, {}, &size, context).ok() && announces_hash_index(**file, size)) {
+            return rocksdb::IOStatus::Corruption("the properties of a table are damaged", path);
+        }
+        return status;
+    }
+
+    /// RocksDB still limits the size and the number of the files.
     rocksdb::IOStatus NewLogger(const std::string &path, const rocksdb::IOOptions &,
                                 std::shared_ptr<rocksdb::Logger> *logger,
                                 rocksdb::IODebugContext *) override {
@@ -91,12 +124,12 @@ public:
 
 } // namespace
 
-bool crocks_tolerate_log_failures(rocksdb_options_t *options) {
+bool crocks_guard_files(rocksdb_options_t *options) {
     auto *object = reinterpret_cast<rocksdb::Options *>(options);
     if (object->max_log_file_size != rocksdb_options_get_max_log_file_size(options)) return false;
     // It is never destroyed, because a database that has failed stays open until the process ends.
     static rocksdb::Env *environment =
-        rocksdb::NewCompositeEnv(std::make_shared<FilesWithLossyLog>()).release();
+        rocksdb::NewCompositeEnv(std::make_shared<GuardedFiles>()).release();
     object->env = environment;
     return true;
 }
