@@ -40,8 +40,9 @@ package struct HeldResponses: Sendable {
 
     /// Whether this body may be held: it is tiny, another response already holds it, or it is
     /// within the limit. Smaller bodies, such as metrics, have a reserve.
-    package func admits(_ body: Bytes) -> Bool {
-        let reserve = body.count <= Limits.smallAnswerBytes ? limit / 4 : 0
+    /// - Parameter isRead: whether the client is known to read, and may use half of the reserve.
+    package func admits(_ body: Bytes, isRead: Bool = false) -> Bool {
+        let reserve = body.count <= Limits.smallAnswerBytes ? limit / 4 : isRead ? limit / 8 : 0
         if bytes + body.count <= limit + reserve || body.count <= Self.tiny {
             return true
         }

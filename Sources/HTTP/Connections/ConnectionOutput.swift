@@ -11,9 +11,10 @@ extension Connection {
     // MARK: Responses
 
     func respond(_ stream: Int32, _ response: Response) {
+        let isRead = response.body.count > Limits.smallAnswerBytes && isKnownToRead
         switch mode {
-        case .http1(let session): session.respond(stream, response)
-        case .http2(let session): session.respond(stream, response)
+        case .http1(let session): session.respond(stream, response, isRead: isRead)
+        case .http2(let session): session.respond(stream, response, isRead: isRead)
         case .sniffing, .ending: return
         }
         markDirty()

@@ -40,6 +40,9 @@ extension Connection {
         return slowTicks >= Self.slowTicksMax ? lastSample.held : nil
     }
 
+    /// A client that has taken large responses, and has none left, is no slow reader.
+    var isKnownToRead: Bool { handedOver > Limits.smallAnswerBytes && heldBytes == 0 }
+
     private var heldBytes: Int {
         switch mode {
         case .http1(let session):

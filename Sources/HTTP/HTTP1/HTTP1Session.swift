@@ -316,13 +316,13 @@ package final class HTTP1Session {
     // MARK: Responses
 
     /// Takes the core's response. It is dropped if the exchange has ended.
-    package func respond(_ sequence: Int32, _ response: Response) {
+    package func respond(_ sequence: Int32, _ response: Response, isRead: Bool = false) {
         guard let first = exchanges.first else { return }
         let index = Int(sequence &- first.sequence)
         guard index >= 0, index < exchanges.count, exchanges[index].isServed else { return }
         endServing(at: index)
         var answer = state.encoded(response, takesGzip: exchanges[index].takesGzip)
-        if !exchanges[index].isHead, !state.responses.admits(answer.body) {
+        if !exchanges[index].isHead, !state.responses.admits(answer.body, isRead: isRead) {
             answer = state.shed(answer)
         }
         place(answer, at: index)

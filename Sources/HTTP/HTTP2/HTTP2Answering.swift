@@ -5,7 +5,7 @@ internal import CNghttp2
 
 extension HTTP2Session {
     /// Takes the core's response. It is dropped if the stream has ended, and no longer counts then.
-    package func respond(_ id: Int32, _ response: Response) {
+    package func respond(_ id: Int32, _ response: Response, isRead: Bool = false) {
         guard let index = index(of: id), slab[index].phase == .serving else {
             if let index = index(of: id), slab[index].phase == .streaming {
                 refuseStream(index, response)
@@ -16,7 +16,7 @@ extension HTTP2Session {
         }
         endServing(index)
         if slab[index].upload != nil { dropUpload(index) }
-        submit(index, state.encoded(response, takesGzip: slab[index].takesGzip))
+        submit(index, state.encoded(response, takesGzip: slab[index].takesGzip), isRead: isRead)
         if response.closesConnection, peerStreams == 0 { drain() }
     }
 
@@ -68,9 +68,9 @@ extension HTTP2Session {
         invariant(code == 0, "nghttp2 has memory for a frame")
     }
 
-    func submit(_ index: Int, _ response: Response) {
+    func submit(_ index: Int, _ response: Response, isRead: Bool = false) {
         var response = response
-        if !state.responses.admits(response.body), slab[index].method != .head {
+        if !state.responses.admits(response.body, isRead: isRead), slab[index].method != .head {
             response = state.shed(response)
         }
         if let origin = state.origins.allowed(slab[index].origin) { response.share(with: origin) }
