@@ -63,7 +63,7 @@ struct PartedDeletion {
     private mutating func partEnd() async throws(CommandFailure) -> Key? {
         let page =
             if let cursor {
-                try await server.page(from: cursor)
+                try await server.page(from: cursor, limit: Limits.entriesPerPage)
             } else {
                 try await server.page(of: rest, "keys_only=true&limit=\(Limits.entriesPerPage)")
             }
@@ -106,9 +106,11 @@ extension Connection {
     }
 
     /// The page of a scan that follows the one with this `next_cursor`.
-    func page(from cursor: String) async throws(CommandFailure) -> AnswerObject {
+    func page(from cursor: String, limit: Int = Limits.entriesPerPageDefault)
+        async throws(CommandFailure) -> AnswerObject
+    {
         let place = String(decoding: PercentCoding.encode(Bytes(cursor.utf8)), as: UTF8.self)
-        let response = try await call("GET", target("scan?cursor=\(place)"))
+        let response = try await call("GET", target("scan?cursor=\(place)&limit=\(limit)"))
         return try AnswerObject(response.body, of: origin)
     }
 

@@ -149,7 +149,12 @@ extension World {
         for (id, result) in output.changed { changed(id, result) }
         for effect in output.placement { execute(effect, on: node) }
         execute(tokenEffects: output.ofTokens, of: core, on: node)
-        if let damage = output.damage { violate(.durability, "the log is damaged: \(damage)") }
+        if case .unreadable? = output.damage, !tally.failpointHits.isEmpty {
+            // A leader that cannot read its locks stops its node.
+            events.schedule(.stops(node: node.id, incarnation: node.incarnation), after: 0)
+        } else if let damage = output.damage {
+            violate(.durability, "the log is damaged: \(damage)")
+        }
         for read in output.reads {
             node.count(read, by: 1)
             if let steady {

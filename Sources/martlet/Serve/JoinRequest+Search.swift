@@ -20,7 +20,7 @@ extension JoinRequest {
     func memberOptions() throws(StartError) -> ClientOptions {
         var options = try clientOptions()
         let secret = settings.dataDirectory + "/" + DataDirectory.peerSecretName
-        // Both files are optional.
+        // A member has to start without them too. It then uses the addresses that it has stored.
         options.authorization = (try? authorization()) ?? (try? authorization(from: secret))
         return options
     }

@@ -9,9 +9,6 @@ import Testing
 @Suite struct CorruptionTests {
     /// Tables over several levels and files, some with deleted ranges: whatever is damaged, a read
     /// gives the right answer or an error.
-    ///
-    /// The highest bit of a byte is never flipped. RocksDB parses a table's properties before it
-    /// verifies their checksum, and with assertions it aborts if their last byte has that bit.
     @Test(arguments: [false, true]) func damagedTablesNeverAnswerWrongly(ranges: Bool) throws {
         let folder = TemporaryFolder()
         let path = folder.path + "/db"
@@ -51,7 +48,7 @@ import Testing
                 try FileManager.default.copyItem(atPath: path, toPath: copy.path + "/db")
                 var damaged = whole
                 let offset = Int.random(in: 0..<whole.count, using: &generator)
-                damaged[offset] ^= 1 << UInt8.random(in: 0..<7, using: &generator)
+                damaged[offset] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
                 try damaged.write(to: URL(fileURLWithPath: copy.path + "/db/" + table))
                 do throws(StorageError) {
                     let engine = try RocksEngine(
@@ -80,6 +77,35 @@ import Testing
         }
         print("damaged tables, ranges \(ranges): \(outcomes)")
         #expect(outcomes.failed > 0 && outcomes.answered > 0)
+    }
+
+    /// RocksDB parses the properties of a table before it compares their checksum.
+    @Test func damagedPropertiesNameTheirTable() throws {
+        let folder = TemporaryFolder()
+        let path = folder.path + "/db"
+        do {
+            let engine = try RocksEngine(path: path, options: .small, creating: true, lease: folder)
+            try engine.write([ModelWrite.put(.raw, [1], [2])].batch, sync: false)
+            try engine.flush()
+        }
+        let names = try FileManager.default.contentsOfDirectory(atPath: path)
+        let table = try #require(names.filter { $0.hasSuffix(".sst") }.min())
+        let file = URL(fileURLWithPath: path + "/" + table)
+        let whole = try Data(contentsOf: file)
+        let start = try #require(whole.range(of: Data("rocksdb.".utf8))).lowerBound
+        let footerBytes = 53
+        for offset in start..<whole.count - footerBytes {
+            var damaged = whole
+            damaged[offset] ^= 0x80
+            try damaged.write(to: file)
+            let error = #expect(throws: StorageError.self) {
+                _ = try RocksEngine(path: path, options: .small, creating: false, lease: folder)
+            }
+            guard case .corrupt(let text)? = error, text.contains(table) else {
+                Issue.record("byte \(offset) of \(whole.count): \(String(describing: error))")
+                continue
+            }
+        }
     }
 
     private func tally(

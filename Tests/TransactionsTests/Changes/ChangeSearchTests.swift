@@ -34,22 +34,26 @@ private struct History {
     }
 
     func search(
-        _ query: ChangeQuery, in other: RegionRecords? = nil, limits: FeedLimits = FeedLimits()
+        _ query: ChangeQuery, in other: RegionRecords? = nil, limits: FeedLimits = FeedLimits(),
+        after known: ScannedChanges? = nil
     ) throws -> ChangeSearch.Finding {
         let reader = VersionReader(
             engine.view(), at: .newest, wall: Timestamp.zero.wall, tier: .disk,
             records: other ?? records)
-        return try ChangeSearch(query, with: reader, limits: limits).run()
+        return try ChangeSearch(query, with: reader, limits: limits).run(after: known)
     }
 
     func pages(
         _ first: ChangeQuery, in other: RegionRecords? = nil, limits: FeedLimits = FeedLimits()
     ) throws -> [ChangePage] {
         var (query, pages) = (first, [ChangePage]())
+        var scans = RecentScans()
         while pages.count < 2_000,
-            case .page(let page) = try search(query, in: other, limits: limits)
+            case .page(let page) = try search(
+                query, in: other, limits: limits, after: scans.scan(for: query))
         {
             pages.append(page)
+            if let scan = page.scan { scans.keep(scan, limits: limits, at: .origin) }
             guard let next = page.next else { break }
             #expect(next > query.from)
             query.from = next
@@ -92,6 +96,7 @@ private func query(after since: Timestamp, _ range: KeyRange = .all, bytes: Int 
         asked.through = version(.random(in: 30..<60, using: &generator), 1)
         asked.indexedFrom = [nil, .zero, version(20)].randomElement(using: &generator) ?? nil
         var limits = FeedLimits()
+        (limits.pageBytes, limits.roundBytes) = (100, .random(in: 100..<3_000, using: &generator))
         limits.oldAfter = .milliseconds(10)
         limits.recordsScanned = .random(in: 1..<300, using: &generator)
         limits.indexedPerPage = .random(in: 1..<20, using: &generator)
@@ -100,6 +105,18 @@ private func query(after since: Timestamp, _ range: KeyRange = .all, bytes: Int 
                 && $0.position.version <= asked.through
         }
         #expect(try history.pages(asked, limits: limits).flatMap(\.changes) == expected)
+    }
+
+    @Test func oneScanServesManyPagesBelowTheIndex() throws {
+        var history = History()
+        for step in 1...20 as ClosedRange<UInt64> {
+            try history.commit(Self.keys, .put([1], .never), at: version(step))
+        }
+        var asked = query(after: .zero, bytes: 100)
+        asked.indexedFrom = nil
+        let pages = try history.pages(asked)
+        #expect(pages.flatMap(\.changes) == history.changes)
+        #expect(pages.count > 20 && pages.count { $0.scan != nil } == 1)
     }
 
     @Test func aLargeCommitHasOneItemAndManyPages() throws {

@@ -257,7 +257,9 @@ extension Region {
             complete(place, .expiryUnrecorded, on: &shard)
         case (.answer(let place, let command), .success(var outcome)):
             if case .feed(.page(var page)) = outcome, let scan = page.scan.take() {
-                if page.next != nil { shard.scans.keep(scan, limits: settings.feed, at: now.instant) }
+                if page.next != nil {
+                    shard.scans.keep(scan, limits: settings.feed, at: now.instant)
+                }
                 outcome = .feed(.page(page))
             }
             if let refusal = refusalOfRestore(afterRead: command, of: place.request, on: &shard) {

@@ -51,16 +51,18 @@ import Transactions
         #expect(round() == read)
     }
 
-    @Test(arguments: [
-        ([.scanBegins, .page, .scanEnds], false), ([.scanBegins, .page], true),
-        ([.scanBegins, .scanBegins, .scanEnds, .scanEnds], true), ([.page, .scanEnds], true),
-        ([.named, .scanBegins, .scanEnds], true), ([.part], false),
-        ([.scanBegins, .scanEnds, .scanBegins], true),
-    ] as [([VersionUse.Kind], Bool)])
+    @Test(
+        arguments: [
+            ([.scanBegins, .page, .scanEnds], false), ([.scanBegins, .page], true),
+            ([.scanBegins, .scanBegins, .scanEnds, .scanEnds], true), ([.page, .scanEnds], true),
+            ([.named, .scanBegins, .scanEnds], true), ([.part], false),
+            ([.scanBegins, .scanEnds, .scanBegins], true),
+        ] as [([VersionUse.Kind], Bool)])
     mutating func onlyTheSoleReaderReleasesAVersion(uses: [VersionUse.Kind], isHeld: Bool) {
         let read = Part.version(Self.hour - 700_000)
         for kind in uses {
-            _ = cleanup.hold(VersionUse(kind, of: read), entry: 1, at: Part.now(Self.hour - 400_000))
+            _ = cleanup.hold(
+                VersionUse(kind, of: read), entry: 1, at: Part.now(Self.hour - 400_000))
         }
         #expect((round() == read) == isHeld)
     }

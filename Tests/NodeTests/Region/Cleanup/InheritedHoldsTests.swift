@@ -75,6 +75,14 @@ extension RegionReply {
         #expect((4...40).contains(count))
     }
 
+    @Test func aNewLeaderHoldsNothingIfNoClientHasRead() throws {
+        let cluster = try RegionCluster.withShortHistory()
+        let version = try cluster.write()
+        try cluster.pass(.seconds(2))
+        try cluster.elect(forSeconds: 5)
+        #expect(try !cluster.canRead(at: version))
+    }
+
     @Test func aPausedReaderKeepsItsVersionUntilItStops() throws {
         let cluster = try RegionCluster.withShortHistory()
         let version = try cluster.write()
@@ -106,6 +114,7 @@ extension RegionReply {
         let cluster = try RegionCluster.withShortHistory()
         let old = try cluster.holdOldVersion()
         let recent = try cluster.write()
+        try #require(try cluster.canRead(at: recent))
         cluster.drops = { !$0.entries.isEmpty }
         var numbers: [UInt64] = []
         for version in [recent, old] {
@@ -127,6 +136,7 @@ extension RegionReply {
         let cluster = try RegionCluster.withShortHistory()
         let old = try cluster.holdOldVersion()
         let recent = try cluster.write()
+        try #require(try cluster.canRead(at: recent))
         cluster.drops = { $0.message.body == .timeoutNow }
         cluster[1].ask(.transfer(to: StoreID(2)))
         try cluster.settle()

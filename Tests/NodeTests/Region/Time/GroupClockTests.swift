@@ -91,10 +91,10 @@ private let year: Int64 = 31_536_000
     func aMinorityOfWrongClocksChangesNothing(errors: [Int64]) {
         var machine = Machine()
         let right = GroupClock.offset(of: machine.now.wall, at: machine.now.instant)
-        let ids = (1...5).map { ReplicaID($0) }
+        let ids = (1...5 as ClosedRange<UInt64>).map { ReplicaID($0) }
         machine.set(bySeconds: errors[0])
         for (id, error) in zip(ids, errors).dropFirst() {
-            let members = Membership(voters: ReplicaSet(ids))
+            let members = Membership(voters: ids)
             machine.clock.voters.hear(right + error * 1_000_000_000, of: id, among: members)
         }
         #expect(machine.read() == 1_700_000_000_000)
