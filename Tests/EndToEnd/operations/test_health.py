@@ -53,6 +53,23 @@ def test_a_rolling_restart_waits_for_a_slow_snapshot(new_cluster):
     first.succeed("PUT", "/v1/raw/kv/after", b"1")
 
 
+def test_a_lost_volume_is_replaced_and_the_cluster_grows(new_cluster):
+    cluster = new_cluster(3, replicas=3, tokens=True, options=OPTIONS)
+    first, second, lost = cluster
+    first.succeed("PUT", "/v1/kv/a", b"1")
+    lost.close()
+    lost.options += ["--failpoints", "snapshot.whole=pause"]
+    lost.start()
+    assert cluster.run("stores", "--safe-to-stop", "self", through=second).returncode == 1
+    lost.succeed("DELETE", "/v1/debug/failpoints")
+    cluster.admit([lost])
+    cluster.add(1, "--failpoints", "snapshot.whole=sleep(500)")
+    cluster.command("moves", "--wait")
+    cluster.command("stores", "--safe-to-stop", "self", "--wait", through=second)
+    second.kill()
+    assert lost.succeed("POST", "/v1/increment", {"key": "a", "delta": 1})["value"] in (2, "2")
+
+
 def test_a_lost_majority_is_called_so(new_cluster):
     cluster = new_cluster(5, replicas=3)
     cluster.configure(balance=False)

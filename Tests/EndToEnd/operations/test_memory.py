@@ -16,6 +16,14 @@ PEAK_BYTES = 1024 * MIB
 
 
 @pytest.fixture
+def node(start):
+    """A node whose allocations fail beyond the limit."""
+    node = start()
+    resource.prlimit(node.process.pid, resource.RLIMIT_DATA, (PEAK_BYTES, PEAK_BYTES))
+    return node
+
+
+@pytest.fixture
 def connect():
     """A function that sends bytes on a new connection, and reads nothing."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -55,14 +63,13 @@ def fill(node, count):
     """Returns the version before each put."""
     versions = [node.get("/v1/changes?wait_seconds=0")["version"]]
     for number in range(count):
-        value = bytes([97 + number]) * (4 * MIB)
+        value = b'{"v":"%s"}' % (bytes([97 + number]) * (4 * MIB - 8))
         versions.append(node.succeed("PUT", f"/v1/kv/k{number}", value)["version"])
     return versions
 
 
 @pytest.mark.parametrize("route", ["changes?wait_seconds=300&", "watch?"])
-def test_clients_that_wait_for_a_commit_share_it(start, connect, route):
-    node = start()
+def test_clients_that_wait_for_a_commit_share_it(node, connect, route):
     (version,) = fill(node, 0)
     clients = [connect(node, http1(f"/v1/{route}since={version}")) for _ in range(CLIENTS)]
     until(lambda: node.metric("martlet_watches_open") == CLIENTS, "the watches")
@@ -79,24 +86,28 @@ SLOW_CLIENTS = {
     "watch": lambda number, since: http1(f"/v1/watch?since={since}&end=l{number}"),
     "poll": lambda number, since: http1(f"/v1/changes?since={since}&end=l{number}"),
     "scan": lambda *_: http1("/v1/scan?stream=true"),
+    "query": lambda *_: http1("/v1/query?columns=v:text"),
     "backup": lambda *_: http1("/v1/backup"),
 }
 
 
 @pytest.mark.parametrize("kind", SLOW_CLIENTS)
-def test_slow_readers_give_way(start, connect, kind):
-    node = start()
+def test_slow_readers_give_way(node, connect, kind):
     versions = fill(node, KEYS)
+    reader = node.connect()
+    assert reader.send("GET", "/v1/kv/k0").status == 200
     for number in range(CLIENTS):
         connect(node, SLOW_CLIENTS[kind](number, versions[number % KEYS]))
 
     def has_room():
         assert node.send("GET", "/metrics").status == 200
-        if kind in ("scan", "backup"):
-            path = "/v1/scan?stream=true&prefix=z" if kind == "scan" else "/v1/backup?prefix=z"
+        assert reader.send("GET", "/v1/kv/k0").status == 200
+        if kind in ("scan", "query", "backup"):
+            path = "/v1/backup?prefix=z" if kind == "backup" else "/v1/scan?stream=true&prefix=z"
             return node.send("GET", path).status == 200
         has_dropped = node.metric("martlet_http_timeouts_total", "write") > 0
         return has_dropped and node.send("GET", "/v1/kv/k0").status == 200
 
-    until(has_room, "room for another client", pause=0.2)
+    with reader:
+        until(has_room, "room for another client", pause=0.2)
     assert peak_bytes(node) < PEAK_BYTES
