@@ -36,10 +36,10 @@ import Transactions
     @Test mutating func aRequestHasTheHoldsOfAllItsCalls() {
         for region: UInt64 in [2, 3] {
             var call = Fixture.call(of: region, count: 1)
-            call.request.holds = [Timestamp(rawValue: region)]
+            call.request.holds = [VersionUse(.named, of: Timestamp(rawValue: region))]
             _ = calls.add(call, at: start)
         }
-        #expect(calls.nextRequest()?.request.holds.map(\.rawValue) == [2, 3])
+        #expect(calls.nextRequest()?.request.holds.map(\.version.rawValue) == [2, 3])
     }
 
     @Test mutating func aRequestStaysWithinItsLimit() {
