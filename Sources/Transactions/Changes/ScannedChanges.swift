@@ -12,7 +12,9 @@ package struct ScannedChanges: Hashable, Sendable {
     let positions: [ChangePosition]
     let byteCount: Int
 
-    func covers(_ query: ChangeQuery) -> Bool { range == query.range && span.contains(query.from) }
+    func covers(_ query: ChangeQuery) -> Bool {
+        span.contains(query.from) && range.intersection(query.range) == query.range
+    }
 
     func positions(for query: ChangeQuery) -> ChangePositions {
         var page = ChangePositions(query)
@@ -21,7 +23,7 @@ package struct ScannedChanges: Hashable, Sendable {
             guard position.version <= query.through, position < page.next ?? span.upperBound else {
                 break
             }
-            page.add(position)
+            if query.range.contains(position.key) { page.add(position) }
         }
         return page
     }

@@ -83,7 +83,7 @@ import Transactions
         var scan = Transaction.Scan(range: range)
         scan.limit = Limits.entriesPerPage
         var request = try request("stream=true")
-        let read = Transaction(then: [.scan(scan)], asOf: .version(Self.version))
+        let read = Transaction(then: [.scan(scan)], asOf: .version(Self.version), use: .page)
         request.commands = [.transaction(read)]
         return request
     }

@@ -30,6 +30,11 @@ private struct Scanning {
         page.rest = isLast ? nil : KeyRange(start: Key(utf8: key).successor)
         let read = TransactionOutcome(version: Timestamp(rawValue: 77), results: [.page(page)])
         host.answer(.transaction(read))
+        guard case .request(let last)? = host.sent.last?.body,
+            case .commitStep(.grant(let request)) = last.commands[0]
+        else { return }
+        #expect(isLast && request.holds == [VersionUse(.scanEnds, of: read.version)])
+        host.answer(.commitStep(.granted(TimestampGrant(first: .newest, safePoint: .zero))))
     }
 
     /// The page was asked to expire, and its reply may still be a success.
@@ -49,6 +54,7 @@ private struct Scanning {
 
     var pages: [RegionRequest] {
         host.sent.compactMap { if case .request(let request) = $0.body { request } else { nil } }
+            .filter { !$0.commands[0].isWrite }
     }
 
     /// The steps so far; of a part, the name of its first member.

@@ -117,6 +117,14 @@ private func query(after since: Timestamp, _ range: KeyRange = .all, bytes: Int 
         let pages = try history.pages(asked)
         #expect(pages.flatMap(\.changes) == history.changes)
         #expect(pages.count > 20 && pages.count { $0.scan != nil } == 1)
+        // Later rounds ask only for the keys that region 1 has seen written.
+        var scans = RecentScans()
+        scans.keep(try #require(pages[0].scan), limits: FeedLimits(), at: .origin)
+        (asked.range, asked.byteLimit) = (KeyRange(start: Self.keys[5]), 1 << 20)
+        let known = try #require(scans.scan(for: asked))
+        let expected = ChangePage(
+            changes: history.changes.filter { $0.position.key == Self.keys[5] })
+        #expect(try history.search(asked, after: known) == .page(expected))
     }
 
     @Test func aLargeCommitHasOneItemAndManyPages() throws {
