@@ -1,7 +1,7 @@
-"""Runs the examples of the README and of the tour on three nodes whose regions separate their keys.
+"""Runs the examples of the README and of two pages on three nodes whose regions separate the keys.
 
-Each command goes to the next node. Tests/ProcessTests/Documentation/ReadmeTests.swift does the same
-on one node.
+Each command goes to the next node. Tests/ProcessTests/Documentation/ReadmeTests.swift runs the
+README and the tour on one node.
 """
 
 import itertools
@@ -13,7 +13,7 @@ from harness import ROOT, WAIT_SECONDS, environment, require
 
 def steps():
     """The commands of the console blocks, each with the output that the README shows."""
-    pages = ("docs/getting-started.md", "README.md")
+    pages = ("docs/getting-started.md", "docs/raw-keys.md", "README.md")
     text = "".join((ROOT / page).read_text(encoding="utf-8") for page in pages)
     for block in re.findall(r"^```console\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
