@@ -115,6 +115,10 @@ extension Gateway {
             lookUp(key, into: &effects)
         }
         guard let text = exchange.staleness else {
+            // Also after `notFollower`. History otherwise: (1) a region is new, and its followers
+            // refuse, (2) the leader names one of them, (3) the read fails without any fault.
+            var reply = reply
+            reply.outcomes = reply.outcomes.map { _ in .refused(.noLeader) }
             return parks(reply, handle, from: store, at: now)
         }
         let outcomes = exchange.run.map { _ in Outcome.refused(.replicaTooStale(text)) }
