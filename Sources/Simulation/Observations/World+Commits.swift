@@ -50,6 +50,11 @@ extension World {
         }
         let isDown = owners.map { detectOutage(of: $0.route.region) }.contains(true)
         guard owners.count > 1, !isDown else { return isDown }
+        // A pause may outlast the faults, and a step that was sent to that core waits for it.
+        if options.script == nil, nodes.flatMap(\.cores).contains(where: { $0.pausedUntil != nil })
+        {
+            return true
+        }
         // A resolver needs the network to reach the primary. A dropped reply costs it a timeout.
         guard options.script != nil else {
             return events.now < healsAt

@@ -75,7 +75,10 @@ package struct VersionCleanup {
                 newest >> 18 < version >> 18 + Self.heldMilliseconds
             else { return nil }
             let isHeld = history.calls.contains { use in
-                guard use.request.version == version, case .done? = use.reply else { return false }
+                guard use.request.version == version, case .done(_, _, let results)? = use.reply
+                else { return false }
+                // The last page of a scan releases its version.
+                if case .page(_, goesOn: false)? = results.first { return false }
                 // Only a leader holds a version. A read that has found none is served by a replica.
                 guard use.request.option == nil, use.answeredAt < use.askedAt + leaderWait else {
                     return false
