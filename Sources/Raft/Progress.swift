@@ -61,13 +61,16 @@ package struct Progress: Hashable, Sendable {
     private var goal: LogIndex
     private var goalAt: Instant
 
-    package init(id: ReplicaID, next: LogIndex, window: SendWindow, at now: Instant) {
+    /// - Parameter last: the end of the leader's log, if that is beyond `next - 1`.
+    package init(
+        id: ReplicaID, next: LogIndex, last: LogIndex = 0, window: SendWindow, at now: Instant
+    ) {
         self.id = id
         self.next = next
         self.window = window
         wentBackAt = now
         heardAt = now
-        (goal, goalAt) = (next - 1, now)
+        (goal, goalAt) = (max(next - 1, last), now)
     }
 
     /// Measures the lag in time, because under load every follower lacks some entries.

@@ -48,7 +48,7 @@ extension RaftGroup {
         let next = max(trail.first, leadership!.firstIndex)
         leadership!.followers = otherMembers.map { member in
             leadership!.progress(of: member)
-                ?? Progress(id: member, next: next, window: window, at: now)
+                ?? Progress(id: member, next: next, last: trail.lastIndex, window: window, at: now)
         }
         leadership!.isBroadcastDue = true
     }
