@@ -34,7 +34,7 @@ private struct Scanning {
             case .commitStep(.grant(let request)) = last.commands[0]
         else { return }
         #expect(isLast && request.holds == [VersionUse(.scanEnds, of: read.version)])
-        host.answer(.commitStep(.granted(TimestampGrant(first: .newest, safePoint: .zero))))
+        host.answer(.commitStep(.granted(TimestampGrant(first: version, safePoint: .zero))))
     }
 
     /// The page was asked to expire, and its reply may still be a success.
