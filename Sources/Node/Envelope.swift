@@ -59,6 +59,8 @@ package struct Envelope: Sendable {
         case slowDisk(Bool)
         /// To gateways: whether a sync of the log does not end.
         case hungDisk(Bool)
+        /// To gateways: the time of region 1, whenever it differs from what they were told.
+        case time(ToldTime)
         /// Tells the shards of other cores whether they may read the shared engine directly (the
         /// group has one replica) or must forward reads. Carries an increasing sequence number and
         /// the group's time.

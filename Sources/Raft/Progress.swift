@@ -74,7 +74,7 @@ package struct Progress: Hashable, Sendable {
     }
 
     /// Measures the lag in time, because under load every follower lacks some entries.
-    mutating func measureLag(lastIndex: LogIndex, at now: Instant) {
+    package mutating func measureLag(lastIndex: LogIndex, at now: Instant) {
         guard match >= goal else { return }
         currentAt = match == lastIndex ? now : goalAt
         (goal, goalAt) = (lastIndex, now)

@@ -18,6 +18,13 @@ import Testing
         var asks = false
     }
 
+    @Test func aNewFollowerIsCurrentOnlyWithTheWholeLog() {
+        let window = SendWindow(entryLimit: 4, byteLimit: 100)
+        var progress = Progress(id: ReplicaID(2), next: 1, last: 50, window: window, at: .origin)
+        progress.measureLag(lastIndex: 50, at: .origin)
+        #expect(progress.currentAt == nil)
+    }
+
     static func play(_ events: [String]) -> Progress {
         var progress = Progress(
             id: ReplicaID(2), next: 10, window: SendWindow(entryLimit: 4, byteLimit: 100),

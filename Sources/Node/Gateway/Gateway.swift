@@ -62,6 +62,7 @@ package struct Gateway {
     var feed: ChangeFeed
 
     var health = NodeHealth()
+    var time = ToldTime()
     var counters = GatewayCounters()
 
     /// - Parameters:
@@ -134,6 +135,7 @@ package struct Gateway {
             case .oracle(let call): askOracle(call, at: now, into: &effects)
             case .caughtUp: health.note(.caughtUp)
             case .drained(let isDrained): health.note(.drained(isDrained))
+            case .time(let told): follow(told, at: now)
             case .hungDisk(let isHung): health.note(.hungDisk(isHung))
             case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
             case .located(let locations): follow(locations, at: now, into: &effects)
@@ -210,7 +212,8 @@ package struct Gateway {
         switch routed.result {
         case .failure(let problem): refuse(context, problem, at: now, into: &effects)
         case .success(.commands(var request)):
-            let foreign = request.date(now.wall, in: info.cluster, among: routing.levels)
+            let foreign = request.date(
+                time.earliest(at: now), in: info.cluster, among: routing.levels)
             if routing.isActive { request.inspectEveryRegion() }
             if let problem = health.problemOfOutsider ?? foreign
                 ?? request.misreadVersion(at: now.wall)

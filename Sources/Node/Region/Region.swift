@@ -170,7 +170,7 @@ struct Region {
         case .servingSeen(let number):
             standing.readerSaw(number, core: envelope.from.core)
             goOnWithChange(at: now, on: &shard)
-        case .reply, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .overdueLock,
+        case .reply, .leader, .caughtUp, .drained, .slowDisk, .hungDisk, .time, .overdueLock,
             .overdueIntent, .shard,
             .placement, .located, .zones, .access, .accessNotice:
             invariant(false, "a region receives no messages for gateways or shards")

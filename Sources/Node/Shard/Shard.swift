@@ -259,11 +259,18 @@ package struct Shard {
             table.endTurn()
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        if isCoordinator { tellTime() }
         if !table.retiring.isEmpty { vacateRetired() }
         let hasFailed = state.failure != nil
         firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: hasFailed)
         isTurnOpen = false
         if state.isSplit, state.settings.cores > 1 { shareUsage() }
+    }
+
+    private mutating func tellTime() {
+        let own = table.regions[RegionTable.firstSlot].time.clock.offset
+        guard placement.toldTime.follow(state.clusterTime, orOwnReplica: own) else { return }
+        state.tellGateways(.time(placement.toldTime))
     }
 
     private mutating func shareUsage() {

@@ -48,7 +48,8 @@ extension FailpointRegistry {
             return reached(.peerSend) == nil ? nil : .unreachable
         case .request:
             return reached(.forwardSend).map { $0 == .overloaded ? .full : .unreachable }
-        case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .oracle,
+        case .reply, .expire, .leader, .region, .caughtUp, .drained, .slowDisk, .hungDisk, .time,
+            .oracle,
             .serving,
             .servingSeen, .overdueLock, .overdueIntent, .shard:
             return nil

@@ -241,6 +241,7 @@ struct TraceHash {
         case .drained(let isDrained): mix(39, isDrained ? 1 : 0)
         case .overdueLock(let id, _): mix(61, id.start.rawValue)
         case .oracle(let call): mix(71, call.grant?.first.rawValue ?? 0)
+        case .time: mix(29, 4)
         case .hungDisk(let isHung): mix(29, isHung ? 3 : 2)
         case .slowDisk(let isSlow): mix(29, isSlow ? 1 : 0)
         case .leader(.here): mix(35)

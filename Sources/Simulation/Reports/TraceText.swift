@@ -160,6 +160,7 @@ extension Envelope {
         case .oracle(let call):
             let first = call.grant.map { " from \($0.first.rawValue)" } ?? ""
             return "\(route) \(call.request.count) timestamps\(first) for region \(call.region)"
+        case .time: return "\(route) time of the cluster"
         case .hungDisk(let isHung): return "\(route) hung disk: \(isHung)"
         case .slowDisk(let isSlow): return "\(route) slow disk: \(isSlow)"
         case .leader(let place): return "\(route) leader: \(place)"

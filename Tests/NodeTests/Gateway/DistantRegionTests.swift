@@ -107,6 +107,17 @@ import Transactions
         #expect(cluster.asked == [2, 4, 3, 1, 6])
     }
 
+    @Test func aFollowerReadWaitsForTheFollowersOfANewRegion() throws {
+        let cluster = try warm()
+        var refusalsLeft = 2
+        cluster.refuses = { store in
+            if store == StoreID(3) { return .notFollower(elsewhere: StoreID(2)) }
+            refusalsLeft -= 1
+            return refusalsLeft >= 0 ? .staleRoute([]) : nil
+        }
+        #expect(try cluster.run(.get, "/v1/raw/kv/a?replica=follower").status == 404)
+    }
+
     @Test func readsOfAColdBatchAskForAllVersionsSeenSoFar() throws {
         let cluster = Self.many(.raw)
         let gets = ["k399", "k100", "k399"].map { #"{"op":"get","key":"\#($0)"}"# }

@@ -29,7 +29,8 @@ extension Gateway {
         sendOracleCalls(into: &effects)
     }
 
-    /// If this does not reach region 1, a hold lasts for its whole time.
+    /// If the end of a scan does not reach region 1, its hold lasts for the whole time. If the
+    /// beginning does not, the second page has only as long as the parts of a request.
     mutating func report(_ use: VersionUse, at now: Now, into effects: inout Effects) {
         let request = TimestampRequest(count: 1, holds: [use], writes: [])
         askOracle(OracleCall(region: .first, number: 0, request: request), at: now, into: &effects)

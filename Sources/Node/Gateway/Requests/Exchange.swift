@@ -51,7 +51,7 @@ package struct CommandExchange: Sendable {
     }
 
     let context: ExchangeContext
-    let request: CommandRequest
+    var request: CommandRequest
     let deadline: Instant
     var batch: BatchCoordinator
     var reads: ReadProgress

@@ -155,3 +155,16 @@ extension Gateway {
         ask(question, at: now, into: &effects)
     }
 }
+
+extension Gateway {
+    /// Dates the requests that have arrived before the node knew the cluster's time.
+    mutating func follow(_ told: ToldTime, at now: Now) {
+        defer { time = told }
+        guard !time.isKnown else { return }
+        for handle in requests.handles where requests[handle]?.request.answer.receivedAt != nil {
+            let arrival = requests[handle]?.context.startedAt ?? .origin
+            let date = told.earliest(at: Now(instant: arrival, wall: now.wall))
+            requests[handle]?.request.answer.receivedAt = date
+        }
+    }
+}

@@ -12,7 +12,7 @@ internal import Transactions
 
 struct RecordedHolds: Sendable {
     /// The inverse of the share of `holdTime` for the parts of a request: the longest timeout.
-    private static let partShare = 4
+    private static let partShare = 2
     /// The same after the last page of a scan, which its client may have to ask for again.
     private static let releasedShare = 20
 

@@ -39,7 +39,7 @@ package struct GroupClock: Sendable {
     package var voters = VoterClocks()
     /// Nanoseconds by which the group's time is ahead of the monotonic clock; nil while this
     /// replica neither leads nor has heard the time.
-    private var offset: Int64?
+    private(set) var offset: Int64?
     /// The latest reading in nanoseconds; later readings are never lower.
     private var latest: Int64 = 0
     /// Until when the clock may jump to the wall clock.

@@ -30,3 +30,32 @@ package struct ClusterTime: Sendable {
         (awaitsStart, electionsBegin) = (false, .origin)
     }
 }
+
+/// The time of region 1 as the gateways know it, for the date in a `txn_id`.
+///
+/// History with a wall clock: (1) a node that is a day ahead dates a payment, (2) the payment's
+/// record is deleted a day later, (3) its id still looks young, so it is called "not committed".
+package struct ToldTime: Hashable, Sendable {
+    /// In nanoseconds, and far less than `Limits.outcomeClockSeconds`.
+    private static let errorMax: Int64 = 60_000_000_000
+    /// See `GroupClock.offset`.
+    private var offset: Int64?
+
+    var isKnown: Bool { offset != nil }
+
+    /// - Returns: whether the gateways have to be told.
+    mutating func follow(_ cluster: ClusterTime, orOwnReplica own: Int64?) -> Bool {
+        let known = if case .cluster(let heard) = cluster.guide { Optional(heard) } else { own }
+        guard let known, offset.map({ abs($0 - known) > Self.errorMax }) ?? true else {
+            return false
+        }
+        offset = known
+        return true
+    }
+
+    /// A date that is too early is safe: it only ends the life of an id sooner.
+    func earliest(at now: Now) -> WallTime {
+        let nanoseconds = offset.map { Int64(clamping: now.instant.nanoseconds) + $0 } ?? 0
+        return min(now.wall, WallTime(milliseconds: UInt64(clamping: nanoseconds) / 1_000_000))
+    }
+}

@@ -31,6 +31,7 @@ struct StorePlacement: Sendable {
     var isEmptied = false
     /// Whether the log's disk hangs. The store then neither reports nor answers surveys of health.
     var isDiskHung = false
+    var toldTime = ToldTime()
     /// What the first step has to take up; nil afterwards, and in a cluster that is not active.
     var unfinished: [GroupID]?
     /// The earliest deadline of the parts, as of the last end of a turn.

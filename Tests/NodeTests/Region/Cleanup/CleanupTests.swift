@@ -59,10 +59,10 @@ import Transactions
             ([.scanBegins, .scanEnds, .scanBegins], true),
         ] as [([VersionUse.Kind], Bool)])
     mutating func onlyTheSoleReaderReleasesAVersion(uses: [VersionUse.Kind], isHeld: Bool) {
-        let read = Part.version(Self.hour - 700_000)
+        let read = Part.version(Self.hour - 900_000)
         for kind in uses {
             _ = cleanup.hold(
-                VersionUse(kind, of: read), entry: 1, at: Part.now(Self.hour - 400_000))
+                VersionUse(kind, of: read), entry: 1, at: Part.now(Self.hour - 700_000))
         }
         #expect((round() == read) == isHeld)
     }

@@ -121,6 +121,15 @@ import Transactions
         #expect(try gateway.run(.post, "/v1/txn", Self.increments(["a"]), name: "p").status == 200)
     }
 
+    @Test func aClockThatIsAheadDoesNotProlongAnID() throws {
+        let ids = try [1, 2].map { (days: UInt64) in
+            let gateway = try ClusterGateway.divided()
+            gateway.cluster.wallOrigin += days * Self.day
+            return try lose(Self.increments(["a"]), isReceived: true, at: gateway)
+        }
+        #expect(ids[0] == ids[1])
+    }
+
     @Test func aFailedIncrementIsNamedAcrossRegions() throws {
         let gateway = try ClusterGateway.divided()
         try gateway.run(.put, "/v1/kv/z", "text")
