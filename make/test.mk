@@ -7,22 +7,23 @@
 SERVICE_STAGES := test-cluster test-regions test-sockets test-program test-durability \
     test-operations test-contract test-access test-watch test-placement test-released \
     test-backup test-endurance
-TOOL_STAGES := test-python test-postgres test-clients test-page
-ALL_STAGES := $(TOOL_STAGES) $(SERVICE_STAGES)
+TOOL_STAGES := test-python test-postgres test-clients
+# The page comes later: Chromium aborts its requests whenever a test adds a network interface.
+ALL_STAGES := '$(TOOL_STAGES) $(SERVICE_STAGES)' 'test-page test-exchanges'
 STAGES := python3 make/stages.py '$(MAKE) --no-print-directory \
     $(addprefix --old-file ,setup setup-test setup-tools setup-postgres build)'
 
 .PHONY: test test-all ci setup-test setup-tools build-tests test-pure test-exchanges test-stalls \
-    $(SERVICE_STAGES) $(TOOL_STAGES) lint tidy fix openapi
+    $(SERVICE_STAGES) $(TOOL_STAGES) test-page lint tidy fix openapi
 
 test: setup-test ## test the service, and list the failures at the end
 	@$(STAGES) --first build-tests test-pure '$(SERVICE_STAGES)' test-exchanges
 
 test-all: setup-tools ## the same, and the generated clients, the page, Python, Spark and SQL
-	@$(STAGES) --first build-tests test-pure '$(ALL_STAGES)' test-exchanges
+	@$(STAGES) --first build-tests test-pure $(ALL_STAGES)
 
 ci: setup-tools ## the linters, test-all, and fixed worlds of the simulator
-	@$(STAGES) --first build-tests lint test-pure '$(ALL_STAGES)' test-exchanges test-stalls sim-fixed
+	@$(STAGES) --first build-tests lint test-pure $(ALL_STAGES) test-stalls sim-fixed
 
 # Set-up
 

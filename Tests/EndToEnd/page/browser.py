@@ -117,10 +117,14 @@ class Browser:
                 return any(condition in text for text in texts)
             return condition(texts) if callable(condition) else texts == condition
 
+        self.until(holds, f"{selector} shows {condition}")
+
+    def until(self, condition, what):
         try:
-            until(holds, f"{selector} shows {condition}", pause=0.05)
+            until(condition, what, pause=0.05)
         except AssertionError as error:
-            raise AssertionError(f"{error}; the page has {self.texts('body')[0][:3000]}") from None
+            text, log = self.texts("body")[0][:3000], self.send("/se/log", {"type": "browser"})
+            raise AssertionError(f"{error}; the log has {log[-3:]}, the page {text}") from None
 
     def act(self, selector, text, action):
         def has_acted():
@@ -134,7 +138,7 @@ class Browser:
                 return False
             return element
 
-        until(has_acted, f"{selector} {text or ''} can be used", pause=0.05)
+        self.until(has_acted, f"{selector} {text or ''} can be used")
 
     def click(self, selector, text=None):
         self.act(selector, text, lambda element: self.send(f"{element}/click", {}))
