@@ -82,11 +82,14 @@ package struct Slab<Item: Sendable>: Sendable {
     }
 
     /// Every handle in use, in the order of their places.
-    var handles: [Handle] {
-        items.indices.compactMap { index in
-            items[index].map { _ in
-                Handle(index: UInt32(index), generation: generations[index])
-            }
+    var handles: [Handle] { handles { _ in true } }
+
+    @inline(__always)
+    func handles(where isWanted: (Item) -> Bool) -> [Handle] {
+        guard count > 0 else { return [] }
+        return items.indices.compactMap { index in
+            guard let item = items[index], isWanted(item) else { return nil }
+            return Handle(index: UInt32(index), generation: generations[index])
         }
     }
 }

@@ -9,8 +9,8 @@
 ///
 ///     Requests/       requests in progress, their deadlines, and the budget of a turn
 ///     Access/         the check of each request by its token, and the routes of tokens
-///     Routing/        regions and leaders, and what follows a refusal or a lost connection
-///     Coordinators/   commits, range deletes and runs that span regions, and their steps
+///     Routing/        regions and leaders, and the delivery of commands to them
+///     Coordinators/   commits, range deletes and runs that span regions
 ///     Streams/        responses that are sent in parts, and the scans that feed them
 ///     Watches/        watches, and the rounds that read their changes
 ///     Backups/        backups and restores
@@ -46,13 +46,14 @@ package struct Gateway {
     var largeValues = LargeValues()
 
     var routing: RoutingTable
-    var parked = ParkedRuns()
+    var deliveries: Deliveries
 
     var runs = HostedRuns()
-    var commits: HostedCommits
+    let commitLimits: CommitLimits
+    var commits = Coordinators<TwoPhaseCommit>()
+    var spare = SpareTimestamps()
     var resolvers = LockResolvers()
-    var deletions = HostedDeletions()
-    var steps: PendingSteps
+    var deletions = Coordinators<CrossRegionDeletion>()
     var backups = HostedBackups()
     var oracleCalls: OracleCalls
 
@@ -85,8 +86,8 @@ package struct Gateway {
         names = RequestNames(generator: &generator)
         turn = TurnBudget(weightLimit: turnWeightLimit)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
-        commits = HostedCommits(limits: commitLimits, mutations: mutations)
-        steps = PendingSteps(address: address)
+        self.commitLimits = commitLimits
+        deliveries = Deliveries(address: address, mutations: mutations)
         oracleCalls = OracleCalls(mutations: mutations)
         watches = Watches(limits: feedLimits, cores: cores)
         feed = ChangeFeed(limits: feedLimits, mutations: mutations)
@@ -103,11 +104,20 @@ package struct Gateway {
         if requests.isEmpty, streams.isEmpty, watches.isEmpty {
             return isCoordinating ? coordinatorsDeadline : nil
         }
-        let waiting = min(parked.nextDeadline, turn.nextDeadline, streams.nextDeadline)
+        let waiting = min(turn.nextDeadline, streams.nextDeadline)
         let watching = min(watches.nextDeadline, feed.nextDeadline)
         let next = min(min(requests.nextDeadline, coordinatorsDeadline), min(waiting, watching))
         // Streams that wait for their clients have no deadline.
         return requests.isEmpty && next == .distantFuture ? nil : next
+    }
+
+    /// Coordinators and their steps may outlive all requests.
+    private var isCoordinating: Bool {
+        !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty)
+    }
+
+    private var coordinatorsDeadline: Instant {
+        min(commits.nextDeadline, deletions.nextDeadline, deliveries.nextDeadline)
     }
 
     /// Whether every request has its answer.
@@ -126,7 +136,10 @@ package struct Gateway {
             }
         case .received(let envelope):
             switch envelope.body {
-            case .reply(let reply): take(reply, from: envelope.from.store, at: now, into: &effects)
+            case .reply(let reply):
+                let report = deliveries.receive(
+                    reply, from: envelope.from.store, by: &routing, at: now.instant, into: &effects)
+                pass(report, at: now, into: &effects)
             case .leader(let place): follow(place, at: now, into: &effects)
             case .region(let notice): follow(notice, at: now, into: &effects)
             case .overdueLock(let lock, let primary):
@@ -156,7 +169,6 @@ package struct Gateway {
             reachAccessDeadline(at: now, into: &effects)
             expireDue(at: now, into: &effects)
             continueDueCoordinators(at: now, into: &effects)
-            if parked.isDue(at: now.instant) { resend(parked.takeAll(), at: now, into: &effects) }
             sendDeferred(at: now, into: &effects)
             answerDeferred(at: now, into: &effects)
             if !watches.isEmpty { continueDueWatches(at: now, into: &effects) }
@@ -181,6 +193,16 @@ package struct Gateway {
         case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
             .placement:
             invariant(false, "a gateway receives no replica events")
+        }
+    }
+
+    private mutating func continueDueCoordinators(at now: Now, into effects: inout Effects) {
+        resume(deliveries.takeDue(at: now.instant), at: now, into: &effects)
+        for handle in deletions.takeDue(at: now.instant) {
+            stepDeletion(handle, .deadlineReached, at: now, into: &effects)
+        }
+        for handle in commits.takeDue(at: now.instant) {
+            stepCommit(handle, .deadlineReached, at: now, into: &effects)
         }
     }
 
@@ -257,7 +279,7 @@ package struct Gateway {
     mutating func ask(
         _ question: consuming CommandQuestion, at now: Now, into effects: inout Effects
     ) {
-        let plan = commits.limits.plan(of: question.request.commands, in: routing.regions)
+        let plan = commitLimits.plan(of: question.request.commands, in: routing.regions)
         ask(question, plan: plan, at: now, into: &effects)
     }
 
@@ -266,89 +288,16 @@ package struct Gateway {
         _ question: consuming CommandQuestion, plan: CommitPlan?, at now: Now,
         into effects: inout Effects
     ) {
-        let deadline = question.deadline
         var exchange = CommandExchange(question)
         exchange.reads.distinguishRegions(of: routing.regions)
         let run = exchange.firstRun()
         let handle = requests.add(exchange)
         if let plan {
             requests[handle]?.run = run
-            beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
+            beginCommit(plan, of: handle, at: now, into: &effects)
         } else {
             send(run, of: handle, at: now, into: &effects)
         }
-    }
-
-    mutating func send(
-        _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
-        into effects: inout Effects
-    ) {
-        guard let deadline = requests[handle]?.deadline else { return }
-        // A query takes several steps, even within one region.
-        let isWholeQuery = run[0].isQuery && requests[handle]?.parent == nil
-        guard !isWholeQuery, let route = routing.regions.route(ofAll: run) else {
-            return sendAcrossRegions(run, of: handle, at: now, into: &effects)
-        }
-        let isWrite = run[0].isWrite
-        let rule =
-            isWrite ? nil : requests[handle]?.reads.rule(in: route.region, by: routing.regions)
-        let target = routing.target(of: run[0], by: route, rule: rule)
-        requests[handle]?.sent(run, to: target, by: route)
-        guard let run = understood(run, route, by: target, of: handle, into: &effects) else {
-            return
-        }
-        if run.count > 1 { turn.spend(weight: BatchCoordinator.weight(of: run)) }
-        let request = RegionRequest(
-            number: handle.number, deadline: deadline, commands: run, rule: rule, route: route)
-        effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
-    }
-
-    @inline(__always)
-    private mutating func take(
-        _ reply: RegionReply, from store: StoreID?, at now: Now, into effects: inout Effects
-    ) {
-        if !reply.locations.isEmpty { routing.learn(reply.locations, from: store) }
-        if PendingSteps.isStep(reply.number) {
-            receiveStep(reply, from: store, at: now, into: &effects)
-        } else {
-            if store != nil { count(reply) }
-            received(reply, from: store, at: now, into: &effects)
-        }
-    }
-
-    mutating func received(
-        _ reply: RegionReply, from store: StoreID?, endsRequest: Bool = false, at now: Now,
-        into effects: inout Effects
-    ) {
-        let handle = CommandExchange.Handle(number: reply.number)
-        if reply.outcomes.first?.isBlocked == true {
-            return repeatBlocked(handle, from: store, at: now, into: &effects)
-        }
-        if reply.outcomes.contains(where: \.isRefusedByReplica),
-            triesLeader(after: reply, handle, from: store, at: now, into: &effects)
-        {
-            return
-        }
-        if parksClosed(reply, handle, from: store, at: now) { return }
-        if case .refused(let refusal)? = reply.outcomes.first,
-            movesOn(refusal, reply, handle, from: store, at: now, into: &effects)
-        {
-            return
-        }
-        if reply.outcomes.count > 1, parksRest(reply, handle, from: store, at: now) { return }
-        // nil: the request has been answered already, or is with another store by now.
-        guard requests[handle]?.target?.store == store else { return }
-        note(reply, handle, from: store)
-        let outcomes = store == nil ? reply.outcomes : outcomes(of: reply, handle)
-        proceed(handle, with: outcomes, endsRequest: endsRequest, at: now, into: &effects)
-    }
-
-    mutating func note(
-        _ reply: RegionReply, _ handle: CommandExchange.Handle, from store: StoreID?
-    ) {
-        guard let stamp = reply.stamp, let region = requests[handle]?.route.region else { return }
-        let own = info.store
-        requests[handle]?.note(stamp, of: store ?? own, in: region)
     }
 
     /// Responds to a request whose commands all have an outcome.
@@ -357,7 +306,9 @@ package struct Gateway {
         _ exchange: consuming CommandExchange, at now: Now, into effects: inout Effects
     ) {
         guard exchange.parent == nil else { return finishPart(exchange, at: now, into: &effects) }
-        guard exchange.job == nil else { return finishCall(exchange, at: now, into: &effects) }
+        guard exchange.patience == .client else {
+            return finishCall(exchange, at: now, into: &effects)
+        }
         requests.forget(exchange.context.exchange)
         guard !exchange.isCancelled else {
             effects.append(.released(exchange.context.exchange))

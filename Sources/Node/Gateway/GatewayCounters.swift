@@ -44,9 +44,6 @@ package struct GatewayCounters: Sendable {
         case expired
     }
 
-    var forwarded: [Forwarding: UInt64] = [:]
-    /// Runs that were parked to wait for a leader.
-    var leaderWaits: UInt64 = 0
     /// Completed reads that were refused because too many large responses were queued.
     var answersRefused: UInt64 = 0
     var commits = CommitCounters()
@@ -91,13 +88,9 @@ package struct GatewayCounters: Sendable {
         scrape.add(.httpRequestSize, requestSize)
         scrape.add(.httpResponseSize, responseSize)
         scrape.add(.requestsCancelled, cancelled)
-        scrape.add(.leaderWaits, leaderWaits)
         commits.measure(into: &scrape)
         scrape.add(.watchDelay, watchDelay)
         scrape.add(.watchCommits, watchCommits)
-        for result in Forwarding.allCases {
-            scrape.add(.forwarded, forwarded[result] ?? 0, [result.rawValue])
-        }
         scrape.add(.overloaded, answersRefused, [Refusal.Resource.largeAnswers.label])
     }
 }
@@ -105,6 +98,10 @@ package struct GatewayCounters: Sendable {
 extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
+        scrape.add(.leaderWaits, deliveries.leaderWaits)
+        for result in GatewayCounters.Forwarding.allCases {
+            scrape.add(.forwarded, deliveries.forwarded[result] ?? 0, [result.rawValue])
+        }
         scrape.add(.backupLastSuccess, backups.lastSuccess.milliseconds / 1_000)
         scrape.add(.httpRequestsInFlight, UInt64(requests.count))
         scrape.add(.httpStreamsOpen, UInt64(streams.count))

@@ -27,7 +27,7 @@ struct GatewayRules: Sendable {
         case .commitStep(.finish) where mutations.has(.lostCommitIsRollback),
             .commitStep(.prewrite) where mutations.has(.lostPrewriteIsRollback):
             .commitStep(.finished(.rolledBack))
-        default: PendingSteps.unanswered
+        default: Deliveries.unanswered
         }
     }
 
@@ -54,7 +54,7 @@ struct GatewayRules: Sendable {
         else { return }
         // After a lost prewrite, a coordinator rolls back and begins again.
         effects = []
-        coordinator.step(.answered(step, PendingSteps.unanswered), at: now, into: &effects)
+        coordinator.step(.answered(step, Deliveries.unanswered), at: now, into: &effects)
     }
 
     /// The coordinator of a range delete learns of every prepare that has failed.

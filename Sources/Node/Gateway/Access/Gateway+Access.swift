@@ -149,7 +149,7 @@ extension Gateway {
         }
         for handle in requests.handles {
             guard let exchange = requests[handle], exchange.parent == nil, !exchange.isExpired,
-                exchange.job == nil, streams[exchange.context.exchange] == nil,
+                exchange.patience == .client, streams[exchange.context.exchange] == nil,
                 access.objection(to: exchange.context, .commands(exchange.request), at: now) != nil
             else { continue }
             giveUp(handle, at: now, into: &effects)

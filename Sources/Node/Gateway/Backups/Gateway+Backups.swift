@@ -1,7 +1,7 @@
 /// Connects backups (`BackupRun`) and restores (`RestoreRun`) with their clients and the regions.
 ///
 /// Each of their commands is an exchange of its own with a new deadline, so it finds its region
-/// like any request. All of them can be repeated, and a job of hours must outlast an election.
+/// like any request. All of them can be repeated.
 internal import API
 internal import Base
 internal import Commands
@@ -80,41 +80,17 @@ extension Gateway {
         let question = CommandQuestion(
             context: job.context, request: CommandRequest(ofJob: command),
             deadline: deadline(job.timeout, at: now))
-        let handle = add(question, JobCall(isRepeated: job.hasProgress), at: now)
-        send([command], of: handle, at: now, into: &effects)
-    }
-
-    private mutating func add(
-        _ question: CommandQuestion, _ call: JobCall, at now: Now
-    ) -> CommandExchange.Handle {
         var exchange = CommandExchange(question)
-        exchange.job = call
-        exchange.beginRun(at: now.instant)
-        exchange.run = exchange.firstRun()
-        return requests.add(part: exchange)
+        exchange.patience = job.hasProgress ? .job : .newJob
+        let run = exchange.firstRun()
+        send(run, of: requests.add(part: exchange), at: now, into: &effects)
     }
 
     /// Takes a command that has its outcome, and has left `requests`.
     mutating func finishCall(_ ended: CommandExchange, at now: Now, into effects: inout Effects) {
         let client = ended.context.exchange
-        guard var call = ended.job, var job = backups.take(client) else { return }
-        var outcome = ended.batch.outcomes[0]
-        if case .refused(let refusal) = outcome {
-            var isWorthWaiting = call.isRepeated && refusal.isPassing
-            // A store that has just joined is a member before its node has started.
-            if case .notUnderstood(.unreachable) = refusal {
-                isWorthWaiting = now.instant < ended.context.startedAt + Limits.leaderWait
-            }
-            if isWorthWaiting, now.instant < ended.deadline {
-                backups.put(job)
-                call.refusal = refusal
-                let question = CommandQuestion(
-                    context: ended.context, request: ended.request, deadline: ended.deadline)
-                let again = add(question, call, at: now)
-                return parked.park(again, until: now.instant + Limits.leaderRetry)
-            }
-            if refusal == .deadlineExceeded { outcome = .refused(call.refusal ?? refusal) }
-        }
+        guard var job = backups.take(client) else { return }
+        let outcome = ended.batch.outcomes[0]
         job.hasProgress = true
         do throws(Problem) {
             try job.work.receive(outcome, of: ended.request.commands[0])
@@ -244,9 +220,14 @@ extension Gateway {
 
     // MARK: Early ends
 
-    /// Also forgets a token that the job waits for, which would end the exchange a second time.
+    /// Its commands are no longer repeated. A token that it waits for is forgotten, because that
+    /// would end the exchange a second time.
     private mutating func endEarly(_ client: ExchangeID) -> Job? {
         guard let job = backups.end(client) else { return nil }
+        for handle in requests.handles where requests[handle]?.context.exchange == client {
+            requests[handle]?.patience = .newJob
+            if case .parcel(let parcel)? = requests[handle]?.worker { deliveries.giveUp(parcel) }
+        }
         if case .scrape(let handle)? = requests.place(of: client) {
             _ = requests.remove(scrape: handle)
         }
@@ -333,16 +314,6 @@ extension HostedBackups.Job {
                 return .restored(summary, requestID: context.requestID)
             }
             return .abandoned(restore, requestID: context.requestID)
-        }
-    }
-}
-
-extension Refusal {
-    /// Whether the same command may succeed a moment later.
-    fileprivate var isPassing: Bool {
-        switch self {
-        case .noLeader, .staleRoute, .overloaded, .outcomeUnknown: true
-        default: false
         }
     }
 }

@@ -3,14 +3,6 @@ internal import API
 internal import Base
 internal import Commands
 
-/// A command that a backup or a restore has sent.
-struct JobCall: Sendable {
-    /// Whether it is sent again until its deadline, if it fails for a passing reason.
-    let isRepeated: Bool
-    /// Why it was sent again last.
-    var refusal: Refusal?
-}
-
 struct HostedBackups: Sendable {
     enum Work: Sendable {
         /// `isStarved` if the connection has room, and the next page has not arrived.

@@ -1,51 +1,79 @@
-/// Connects the coordinators of two-phase commits (`HostedCommits`) with their requests, and them
-/// and the resolvers of locks (`LockResolvers`) with the delivery of their steps.
+/// Connects two-phase commits (`TwoPhaseCommit`) and the resolvers of locks (`LockResolvers`) with
+/// their requests and with `Deliveries`.
 internal import API
-internal import Base
+package import Base
 internal import Commands
 internal import Coordination
 internal import Replication
-internal import Transactions
+package import Transactions
 
 extension Gateway {
     mutating func beginCommit(
-        _ plan: CommitPlan, of exchange: CommandExchange.Handle, until deadline: Instant,
-        at now: Now, into effects: inout Effects
+        _ plan: CommitPlan, of exchange: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
     ) {
-        guard !plan.isTooLarge else {
+        guard !plan.isTooLarge, let deadline = requests[exchange]?.deadline else {
             return answerCommit(exchange, .refused(.rangeTooLarge), at: now, into: &effects)
         }
         if routing.isActive, awaitsLookup(exchange, at: now, into: &effects) { return }
-        switch commits.admit(plan, of: exchange, until: deadline) {
-        case .ready(let handle):
-            requests[exchange]?.commit = handle
-            stepCommit(handle, .started, at: now, into: &effects)
-        case .waiting(let handle): requests[exchange]?.commit = handle
-        case .overloaded:
+        // The parts of several large transactions would share log entries that stall the event
+        // loop. The waiting ones hold no locks, so the running one never waits for them.
+        let isLarge = plan.byteCount / Limits.partsInFlight > commitLimits.bytes
+        guard
+            let (handle, mustWait) = commits.admit(
+                TwoPhaseCommit(plan), of: exchange, until: deadline, isQueued: isLarge)
+        else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .largeTransactions)
-            answerCommit(exchange, .refused(refusal), at: now, into: &effects)
+            return answerCommit(exchange, .refused(refusal), at: now, into: &effects)
         }
+        requests[exchange]?.worker = .commit(handle)
+        guard !mustWait else { return }
+        let start = plan.isSmall ? spare.take(at: now.instant) : nil
+        stepCommit(handle, start.map { rules.start(at: $0) } ?? .started, at: now, into: &effects)
+    }
+
+    /// Holds a transaction until the regions of all its keys are known. History that this prevents:
+    /// (1) a transaction has keys in 500 unknown regions, (2) each attempt locks the known ones,
+    /// learns of 16 more, and rolls back, (3) it needs thousands of log entries.
+    private mutating func awaitsLookup(
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
+    ) -> Bool {
+        guard let run = requests[handle]?.run, case .transaction(let transaction) = run[0] else {
+            return false
+        }
+        let unknown = routing.regions.visits(of: transaction)
+            .filter { !routing.knows($0.key, in: $0.region.route) }
+        guard !unknown.isEmpty else { return false }
+        let keys = unknown.prefix(Limits.lookupsAtOnce).map(\.key)
+        hold(run, of: handle, seeking: keys, at: now, into: &effects)
+        return true
     }
 
     mutating func stepCommit(
-        _ handle: HostedCommit.Handle, _ event: TwoPhaseCommit.Event, at now: Now,
+        _ handle: Coordinators<TwoPhaseCommit>.Handle, _ event: TwoPhaseCommit.Event, at now: Now,
         into effects: inout Effects
     ) {
-        guard let progress = commits.step(handle, event, at: now.instant) else { return }
-        for effect in progress.effects {
+        let event = spare.receive(event, at: now.instant)
+        var wanted: [TwoPhaseCommit.Effect] = []
+        let stepped = commits.step(handle) { [rules] hosted in
+            hosted.step(event, rules, at: now.instant, into: &wanted)
+            return (hosted.exchange, hosted.clientDeadline, hosted.work.hasCommittedAsync)
+        }
+        guard case (let exchange?, let client, let isAsync)? = stepped else { return }
+        for effect in wanted {
             switch effect {
             case .send(let step):
-                let deadline = progress.deadline(of: step, at: now.instant)
+                let deadline = commitLimits.deadline(of: step, ofClient: client, at: now.instant)
                 send(.commitStep(step), for: .commit(handle), until: deadline, into: &effects)
-            case .withdrawSteps: steps.withdrawAll(of: .commit(handle), into: &effects)
+            case .withdrawSteps: deliveries.withdrawAll(of: .commit(handle), into: &effects)
             case .answer(let outcome):
-                if progress.hasCommittedAsync { counters.commits.asyncCommits += 1 }
-                answerCommit(progress.exchange, outcome, at: now, into: &effects)
+                if isAsync { counters.commits.asyncCommits += 1 }
+                answerCommit(exchange, outcome, at: now, into: &effects)
             }
         }
-        guard let (restartCount, next) = commits.conclude(handle) else { return }
-        counters.commits.restarts += UInt64(restartCount)
+        guard let (ended, next) = commits.conclude(handle) else { return }
+        counters.commits.restarts += UInt64(ended.restartCount)
         if let next { stepCommit(next, .started, at: now, into: &effects) }
     }
 
@@ -54,14 +82,14 @@ extension Gateway {
         into effects: inout Effects
     ) {
         guard let run = requests[handle]?.run else { return }
-        requests[handle]?.commit = nil
+        requests[handle]?.worker = nil
         // A region has split inside a part. Nothing was committed, and the parts are cut anew.
         if case .refused(.staleRoute) = outcome {
             return send(run, of: handle, at: now, into: &effects)
         }
         counters.commits.count(outcome)
         if case .refused = outcome { requests[handle]?.reads.forgetServed() }
-        proceed(handle, with: [outcome], endsRequest: outcome.isUnknown, at: now, into: &effects)
+        proceed(handle, coordinated: outcome, at: now, into: &effects)
     }
 
     /// A latest read has found an intent. As a snapshot read it waits at the leader for the
@@ -70,17 +98,15 @@ extension Gateway {
     ///
     /// A blocked write has had no effect, because expiries have overtaken it. It takes locks now.
     mutating func repeatBlocked(
-        _ handle: CommandExchange.Handle, from store: StoreID?, at now: Now,
-        into effects: inout Effects
+        _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
     ) {
-        guard let exchange = requests[handle], exchange.target?.store == store else { return }
-        guard !exchange.isExpired, case .transaction(var read)? = exchange.run.first else {
-            let reply = RegionReply(number: handle.number, outcomes: [.refused(.deadlineExceeded)])
-            return received(reply, from: store, at: now, into: &effects)
+        guard let exchange = requests[handle], !exchange.isExpired,
+            case .transaction(var read)? = exchange.run.first
+        else {
+            return proceed(handle, with: [.refused(.deadlineExceeded)], at: now, into: &effects)
         }
-        if let plan = commits.limits.plan(of: exchange.run, in: routing.regions, needsLocks: true) {
-            requests[handle]?.target = nil
-            return beginCommit(plan, of: handle, until: exchange.deadline, at: now, into: &effects)
+        if let plan = commitLimits.plan(of: exchange.run, in: routing.regions, needsLocks: true) {
+            return beginCommit(plan, of: handle, at: now, into: &effects)
         }
         read.requireTimestamp()
         requests[handle]?.reads.requireLeader()
@@ -110,7 +136,52 @@ extension Gateway {
     private mutating func send(
         _ step: CommitStep, resolving lock: LockID, at now: Now, into effects: inout Effects
     ) {
-        let deadline = now.instant + commits.limits.stepTimeout
+        let deadline = now.instant + commitLimits.stepTimeout
         send(.commitStep(step), for: .resolver(lock), until: deadline, into: &effects)
+    }
+}
+
+extension Coordinators<TwoPhaseCommit>.Hosted {
+    fileprivate mutating func step(
+        _ event: TwoPhaseCommit.Event, _ rules: GatewayRules, at now: Instant,
+        into effects: inout [TwoPhaseCommit.Effect]
+    ) {
+        if case .answered = event { stepCount -= 1 }
+        work.step(event, at: now, into: &effects)
+        rules.keepRevisions(in: &effects, of: &work, at: now)
+        effects.removeAll { effect in
+            if case .send = effect { stepCount += 1 }
+            // A withdrawal searches all parcels, so it is left out if it would find none.
+            guard case .withdrawSteps = effect else { return false }
+            return Swift.exchange(&stepCount, with: 0) == 0
+        }
+        for index in effects.indices where work.isSmall {
+            guard case .send(let step) = effects[index] else { continue }
+            effects[index] = .send(SpareTimestamps.request(for: step))
+        }
+    }
+}
+
+extension CommitLimits {
+    /// The plan of a request that needs two phases.
+    func plan(of run: [Command], in regions: RegionMap, needsLocks: Bool = false) -> CommitPlan? {
+        guard run.count == 1, case .transaction(let transaction) = run[0], transaction.isWrite
+        else { return nil }
+        return CommitPlan(
+            transaction, limits: self, borders: regions.versionedBorders(in: run[0]),
+            needsLocks: needsLocks)
+    }
+
+    /// A step for which the client waits has at least as much time as the client.
+    package func deadline(of step: CommitStep, ofClient client: Instant, at now: Instant) -> Instant
+    {
+        switch step {
+        // The leader names the lock for which a prewrite has waited until then.
+        case .prewrite: client
+        case .timestamp, .commitTimestamp, .grant: max(now + stepTimeout, client)
+        case .finish(let id, let verdict, _) where id.part == 0 && verdict != .rolledBack:
+            max(now + stepTimeout, client)
+        case .finish, .finishLater, .heartbeat, .status, .check: now + stepTimeout
+        }
     }
 }

@@ -1,5 +1,4 @@
-/// Connects the coordinators of range deletes that span regions (`HostedDeletions`) with their
-/// requests and with the delivery of their steps.
+/// Connects range deletes across regions (`CrossRegionDeletion`) with requests and `Deliveries`.
 internal import Base
 internal import Commands
 internal import Coordination
@@ -11,37 +10,45 @@ extension Gateway {
         into effects: inout Effects
     ) {
         guard let deadline = requests[exchange]?.deadline else { return }
-        guard let handle = deletions.admit(range, of: exchange, until: deadline) else {
+        let deletion = CrossRegionDeletion(range)
+        guard let (handle, _) = deletions.admit(deletion, of: exchange, until: deadline) else {
             counters.commits.overloads += 1
             let refusal = Refusal.overloaded(resource: .largeTransactions)
-            return proceed(exchange, with: [.refused(refusal)], at: now, into: &effects)
+            return proceed(exchange, coordinated: .refused(refusal), at: now, into: &effects)
         }
-        requests[exchange]?.coordinator = .deletion(handle)
+        requests[exchange]?.worker = .deletion(handle)
         stepDeletion(handle, .deadlineReached, at: now, into: &effects)
     }
 
     mutating func resolve(_ intent: DeletionIntent, at now: Now, into effects: inout Effects) {
-        guard let handle = deletions.admit(resolving: intent, at: now.instant) else { return }
+        let resolver = CrossRegionDeletion(resolving: intent)
+        // The region repeats its report while it has the intent.
+        guard let handle = deletions.admit(resolver, resolving: intent) else { return }
         stepDeletion(handle, .deadlineReached, at: now, into: &effects)
     }
 
     mutating func stepDeletion(
-        _ handle: HostedDeletion.Handle, _ event: CrossRegionDeletion.Event, at now: Now,
+        _ handle: Coordinators<CrossRegionDeletion>.Handle, _ event: CrossRegionDeletion.Event,
+        at now: Now,
         into effects: inout Effects
     ) {
         let event = rules.reportingFailedPrepare(event)
-        guard let progress = deletions.step(handle, event, by: routing.regions, at: now.instant)
-        else { return }
-        for effect in progress.effects {
+        var wanted: [CrossRegionDeletion.Effect] = []
+        let stepped = deletions.step(handle) { hosted in
+            hosted.work.step(event, by: routing.regions, at: now.instant, into: &wanted)
+            return (hosted.exchange, hosted.clientDeadline)
+        }
+        guard let (exchange, client) = stepped else { return }
+        deletions.conclude(handle)
+        for effect in wanted {
             switch effect {
             case .send(let step):
-                let deadline = progress.deadline(of: step, at: now.instant)
+                var deadline = now.instant + Limits.commitStepTimeout
+                // A prepare may wait for other deletes as long as the client waits.
+                if step.action.isPrepare { deadline = max(deadline, client) }
                 send(.rangeDeletion(step), for: .deletion(handle), until: deadline, into: &effects)
             case .answer(let outcome):
-                guard let exchange = progress.exchange else { break }
-                proceed(
-                    exchange, with: [outcome], endsRequest: outcome.isUnknown, at: now,
-                    into: &effects)
+                if let exchange { proceed(exchange, coordinated: outcome, at: now, into: &effects) }
             }
         }
     }

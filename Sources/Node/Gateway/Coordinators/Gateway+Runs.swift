@@ -6,20 +6,18 @@ internal import Commands
 internal import Coordination
 internal import Raw
 internal import Replication
+internal import Transactions
 
 extension Gateway {
     mutating func sendAcrossRegions(
         _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
-        requests[handle]?.target = nil
+        requests[handle]?.run = run
         if run.count == 1, case .raw(.deleteRange(let range, dryRun: false)) = run[0] {
             beginDeletion(of: range, for: handle, at: now, into: &effects)
-        } else if let plan = commits.limits.plan(of: run, in: routing.regions),
-            let deadline = requests[handle]?.deadline
-        {
-            requests[handle]?.run = run
-            beginCommit(plan, of: handle, until: deadline, at: now, into: &effects)
+        } else if let plan = commitLimits.plan(of: run, in: routing.regions) {
+            beginCommit(plan, of: handle, at: now, into: &effects)
         } else if requests[handle]?.parent != nil, var part = requests.remove(handle) {
             // Under the same map it would be cut in the same way, without end.
             let isCutAgain = part.cutAtRevision != routing.regions.revision
@@ -31,7 +29,7 @@ extension Gateway {
         } else {
             chooseReplicas(across: run, of: handle)
             let hosted = runs.begin(run, of: handle, rule: requests[handle]?.reads.rule)
-            requests[handle]?.coordinator = .run(hosted)
+            requests[handle]?.worker = .run(hosted)
             continueRun(hosted, at: now, into: &effects)
         }
     }
@@ -45,7 +43,7 @@ extension Gateway {
             return invariant(false, "a run outlives its parts")
         }
         if let served = ended.reads.served {
-            let region = ended.coordinator == nil ? ended.route.region : nil
+            let region = ended.spansRegions ? nil : ended.region
             requests[whole]?.note(served.stamp, of: served.store, in: region)
         }
         let end: HostedRuns.PartEnd =
@@ -71,7 +69,7 @@ extension Gateway {
         while let part = runs.nextPart(of: handle, by: routing.regions) {
             guard let whole = runs.exchange(of: handle),
                 let exchange = requests[whole]?.exchange(
-                    for: part, of: handle, by: routing.regions, at: now.instant)
+                    for: part, of: handle, by: routing.regions)
             else { return invariant(false, "an exchange outlives its run") }
             let added = requests.add(part: exchange)
             runs.sent(part, of: handle, as: added)
@@ -82,5 +80,17 @@ extension Gateway {
         guard let run = runs.conclude(handle) else { return }
         proceed(
             run.exchange, with: run.outcomes, endsRequest: run.endsRequest, at: now, into: &effects)
+    }
+}
+
+extension CommandRequest {
+    /// Makes a request for all locks visit every region, because no store has them all.
+    mutating func inspectEveryRegion() {
+        guard case .transaction(var transaction)? = commands.first,
+            case .inspect(var inspection)? = transaction.then.first, inspection.key == nil
+        else { return }
+        inspection.range = .all
+        transaction.then = [.inspect(inspection)]
+        commands = [.transaction(transaction)]
     }
 }

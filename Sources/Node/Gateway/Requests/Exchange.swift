@@ -45,9 +45,11 @@ package struct CommandQuestion: Sendable {
 package struct CommandExchange: Sendable {
     package typealias Handle = Slab<CommandExchange>.Handle
 
-    enum Coordinator: Hashable, Sendable {
+    enum Worker: Hashable, Sendable {
+        case parcel(Parcel.Handle)
+        case commit(Coordinators<TwoPhaseCommit>.Handle)
+        case deletion(Coordinators<CrossRegionDeletion>.Handle)
         case run(HostedRun.Handle)
-        case deletion(HostedDeletion.Handle)
     }
 
     let context: ExchangeContext
@@ -55,17 +57,13 @@ package struct CommandExchange: Sendable {
     let deadline: Instant
     var batch: BatchCoordinator
     var reads: ReadProgress
-    var retries: RetryAllowance
-
-    /// The commands in flight. `target` is the shard that has them, or nil while they wait.
+    /// Unless it is `client`, the outcome goes to a backup or a restore.
+    var patience = Parcel.Patience.client
+    /// The commands in progress, and who has them.
     var run: [Command] = []
-    var target: UnitAddress?
-    /// The region to which the run was sent last.
-    private(set) var route = RegionRoute.first
-    /// The stored key whose lookup a transaction waits for, before it is cut into parts.
-    var soughtKey: Key?
-    /// Why the first replica that had the data has refused a stale read.
-    var staleness: String?
+    var worker: Worker?
+    /// The region that has answered last.
+    private(set) var region = GroupID.first
     /// The commands that go out in the next turn; nil while some are in progress.
     var deferredRun: [Command]?
     /// Every command has its outcome, and the answer is written in a later turn.
@@ -78,12 +76,6 @@ package struct CommandExchange: Sendable {
     /// Whether the remaining commands were refused, because a write may still be applied.
     var isCutShort = false
 
-    /// The coordinator that answers the request, if it commits in two phases.
-    var commit: HostedCommit.Handle?
-    /// The coordinator of the current run, if that spans regions.
-    var coordinator: Coordinator?
-    /// Set if the outcome goes to a backup or a restore, and not to the client.
-    var job: JobCall?
     /// The run of which this exchange is a part; nil if it has a client.
     private(set) var parent: HostedRun.Handle?
     /// The revision of the region map by which the part was cut.
@@ -92,7 +84,6 @@ package struct CommandExchange: Sendable {
     package init(_ question: consuming CommandQuestion) {
         batch = BatchCoordinator(commands: question.request.commands)
         reads = ReadProgress(question.request.ruleOfReplicas)
-        retries = RetryAllowance(at: question.context.startedAt)
         deadline = question.deadline
         context = question.context
         request = question.request
@@ -106,29 +97,31 @@ package struct CommandExchange: Sendable {
         return run
     }
 
-    /// Forgets where the previous run went.
-    mutating func beginRun(at now: Instant) {
-        retries.beginRun(at: now)
-        target = nil
-        coordinator = nil
-        staleness = nil
+    var spansRegions: Bool {
+        switch worker {
+        case .deletion?, .run?: true
+        case .parcel?, .commit?, nil: false
+        }
     }
 
-    mutating func sent(_ run: [Command], to target: UnitAddress, by route: RegionRoute) {
-        self.run = run
-        self.target = target
-        self.route = route
-        soughtKey = nil
+    /// It is `mutating` only so that the exchange is read in place.
+    mutating func pack(_ run: [Command], as handle: Handle, at now: Instant) -> Parcel {
+        Parcel(run, of: .request(handle), patience, until: deadline, at: now)
+    }
+
+    mutating func unpack(_ parcel: Parcel) {
+        (run, worker, region) = (parcel.commands, nil, parcel.route.region)
+        if reads.rule != nil, parcel.rule == nil, !run[0].isWrite { reads.requireLeader() }
     }
 
     /// - Parameter region: nil if the stamp stands for several regions.
     mutating func note(_ stamp: ReplicaStamp, of store: StoreID, in region: GroupID? = nil) {
-        reads.note(stamp, of: store, in: region, spansRegions: coordinator != nil)
+        reads.note(stamp, of: store, in: region, spansRegions: spansRegions)
     }
 
     /// The exchange for one part of this request's current run.
     func exchange(
-        for part: CrossRegionRun.Part, of run: HostedRun.Handle, by map: RegionMap, at now: Instant
+        for part: CrossRegionRun.Part, of run: HostedRun.Handle, by map: RegionMap
     ) -> CommandExchange {
         var question = CommandQuestion(context: context, request: request, deadline: deadline)
         question.request.commands = part.commands
@@ -138,7 +131,7 @@ package struct CommandExchange: Sendable {
         var exchange = CommandExchange(question)
         exchange.parent = run
         exchange.cutAtRevision = map.revision
-        exchange.beginRun(at: now)
+        exchange.patience = patience
         exchange.run = exchange.firstRun()
         invariant(exchange.run.count == part.commands.count, "a part is one run")
         return exchange

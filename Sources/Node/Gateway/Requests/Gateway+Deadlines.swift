@@ -61,32 +61,18 @@ extension Gateway {
     mutating func giveUp(
         _ handle: CommandExchange.Handle, at now: Now, into effects: inout Effects
     ) {
-        if let commit = requests[handle]?.commit {
-            requests[handle]?.isExpired = true
-            return stepCommit(commit, .abandoned, at: now, into: &effects)
-        }
-        if let coordinator = requests[handle]?.coordinator {
-            requests[handle]?.isExpired = true
-            switch coordinator {
-            case .deletion(let deletion):
-                return stepDeletion(deletion, .abandoned, at: now, into: &effects)
-            case .run(let run): return abandonRun(run, at: now, into: &effects)
-            }
-        }
-        let isWaiting = requests[handle]?.deferredRun != nil || requests[handle]?.target == nil
-        if isWaiting, var exchange = requests.remove(handle) {
+        requests[handle]?.isExpired = true
+        switch requests[handle]?.worker {
+        case .commit(let commit)?: stepCommit(commit, .abandoned, at: now, into: &effects)
+        case .deletion(let deletion)?: stepDeletion(deletion, .abandoned, at: now, into: &effects)
+        case .run(let run)?: abandonRun(run, at: now, into: &effects)
+        case .parcel(let parcel)?:
+            let report = deliveries.expire(parcel, by: &routing, at: now.instant, into: &effects)
+            pass(report, at: now, into: &effects)
+        case nil:
+            guard var exchange = requests.remove(handle) else { return }
             exchange.batch.abandon(.deadlineExceeded)
             finish(exchange, at: now, into: &effects)
-            return
-        }
-        guard let target = requests[handle]?.target else { return }
-        requests[handle]?.isExpired = true
-        let body = Envelope.Body.expire(handle.number)
-        effects.append(.send(Envelope(from: address, to: target, body: body)))
-        // The answer of another store may never come.
-        if target.store != nil {
-            counters.forwarded[.expired, default: 0] += 1
-            answerUnknown(handle, reads: .deadlineExceeded, at: now, into: &effects)
         }
     }
 }

@@ -12,7 +12,9 @@ extension Gateway {
         _ handle: CommandExchange.Handle, with outcomes: [Outcome], endsRequest: Bool = false,
         at now: Now, into effects: inout Effects
     ) {
-        if outcomes.first?.isLeaderless == true, triesLastResort(handle, at: now, into: &effects) {
+        if case .refused(.noLeader)? = outcomes.first,
+            triesLastResort(handle, at: now, into: &effects)
+        {
             return
         }
         guard var exchange = requests.remove(handle) else { return }
@@ -21,11 +23,24 @@ extension Gateway {
         if exchange.isExpired { exchange.batch.abandon(.deadlineExceeded) }
         if endsRequest { exchange.batch.abandon(.noLeader) }
         if let run = exchange.batch.nextRun() {
-            exchange.beginRun(at: now.instant)
+            exchange.worker = nil
             sendOrDefer(run, of: requests.add(exchange), at: now, into: &effects)
         } else {
             finish(exchange, at: now, into: &effects)
         }
+    }
+
+    /// Takes the outcome of a commit or a range delete across regions.
+    mutating func proceed(
+        _ handle: CommandExchange.Handle, coordinated outcome: Outcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        if let refusal = outcome.refusal, let exchange = requests[handle], !exchange.isExpired,
+            exchange.patience == .job, exchange.patience.repeats(exchange.run[0], after: refusal)
+        {
+            return hold(exchange.run, of: handle, after: refusal, at: now, into: &effects)
+        }
+        proceed(handle, with: [outcome], endsRequest: outcome.isUnknown, at: now, into: &effects)
     }
 
     mutating func sendOrDefer(

@@ -41,7 +41,7 @@ extension Gateway {
     mutating func accept(large request: Request, at now: Now) -> LargeTransaction {
         counters.requestSize.observe(UInt64(request.body?.count ?? 0))
         return LargeTransaction(
-            request: request, generatedID: names.next(), router: router, limits: commits.limits,
+            request: request, generatedID: names.next(), router: router, limits: commitLimits,
             regions: routing.regions, arrival: now)
     }
 

@@ -1,8 +1,9 @@
 /// The requests that a gateway has accepted and not answered, and their deadlines.
 ///
-/// A request for keys (`CommandExchange`) or for the host (`ScrapeExchange`) has a handle, which is
-/// also the number in its messages. The handle goes stale when the request is removed, so a late
-/// reply finds nothing. A request for keys is removed after each run and added again for the next
+/// A request for keys (`CommandExchange`) or for the host (`ScrapeExchange`) has a handle, which
+/// goes stale when the request is removed, so that a late answer finds nothing.
+///
+/// A request for keys is removed after each run and added again for the next
 /// one, and is therefore found by its `ExchangeID` when its client leaves.
 ///
 /// The deadlines are not sorted, because nearly all requests end long before theirs. `nextDeadline`
@@ -66,7 +67,7 @@ package struct OpenRequests: Sendable {
         -> CommandExchange.Handle
     {
         let client = exchange.context.exchange
-        exchange.target = nil
+        exchange.worker = nil
         exchange.isExpired = true
         let handle = exchanges.insert(exchange)
         places[client] = .commands(handle)

@@ -1,296 +1,336 @@
-/// Delivers each step of a coordinator or resolver to the leader of its region, and one outcome
-/// back to the step's owner.
+/// Delivers the commands of requests, coordinators, watches and backups to their regions.
 ///
-/// A step that no leader has taken is sent again after `Limits.leaderRetry`, for at most
-/// `Limits.leaderWait`, and so is a repeatable step whose response was lost. A prewrite or a step
-/// of a range delete whose region has split meanwhile returns to its owner, which cuts it anew. A
-/// step that reaches its deadline ends with an unknown outcome. A withdrawn step ends without any.
+/// Each `Parcel` ends with one `Report` to its owner, unless that withdraws it. A store never
+/// forwards commands a second time, so all searching happens here. Each sending has its own number,
+/// so that a late reply is never taken for a newer one.
 ///
-/// Once placement is active, the pause is skipped when a refusal or a lookup leads to another
-/// store, and the wait begins anew when the gateway learns more of the step's region.
+/// All paused parcels share one timer, and keep their order. A pause may therefore end early, as it
+/// does when a leader becomes known.
 ///
-/// Each sending has its own number, so that a late response is never taken for a newer one.
+/// The caller passes each report on before it asks for the next, because an owner may then withdraw
+/// its other parcels.
 package import Base
 package import Commands
-package import Coordination
 internal import DequeModule
+internal import Placement
 package import Replication
-package import Transactions
 
-package struct PendingStep: Sendable {
-    package typealias Handle = Slab<PendingStep>.Handle
-
-    package enum Owner: Hashable, Sendable {
-        case commit(HostedCommit.Handle)
-        case resolver(LockID)
-        /// The leaders of regions on this core, which need timestamps (`OracleCalls`).
-        case leaders
-        case deletion(HostedDeletion.Handle)
-        case feed(ChangeFeed.GroupNumber)
-    }
-
-    /// A step of a transaction, of a range delete that spans regions, or of the change feed.
-    package let command: Command
-    package let owner: Owner
-    fileprivate let deadline: Instant
-    /// nil while the step waits to be sent again.
-    fileprivate var target: UnitAddress?
-    fileprivate var retryAt = Instant.distantFuture
-    /// When the step was refused for the first time.
-    fileprivate var refusedAt: Instant?
-    /// The region to which the step was sent last.
-    fileprivate var route = RegionRoute.first
-    /// What was known of that region at the last refusal.
-    fileprivate var bearing: Bearing?
-    /// How often the step was sent again without a pause.
-    fileprivate var hints = 0
-}
-
-package struct PendingSteps: Sendable {
-    /// The end of a step, as its owner takes it.
-    package enum Report: Sendable {
-        case commit(HostedCommit.Handle, TwoPhaseCommit.Event)
-        case resolver(LockID, CommitStep, Outcome)
-        /// nil if region 1 has not answered.
-        case leaders(TimestampGrant?)
-        case deletion(HostedDeletion.Handle, CrossRegionDeletion.Event)
-        case feed(ChangeFeed.GroupNumber, FeedStep, Outcome)
+package struct Deliveries: Sendable {
+    package struct Report: Sendable {
+        package let parcel: Parcel
+        /// nil if no region has taken the commands, and their owner has to cut them anew.
+        package var outcomes: [Outcome]?
+        var stamp: ReplicaStamp?
+        /// Whether a write may still be applied, because its store has not answered.
+        var isInDoubt = false
     }
 
     package static let unanswered = Outcome.refused(.outcomeUnknown("the leader did not answer"))
-
-    /// Distinguishes the request numbers of steps from those of exchanges.
-    private static var numberFlag: RegionRequest.Number { 1 << 31 }
-
-    package static func isStep(_ number: RegionRequest.Number) -> Bool { number & numberFlag != 0 }
+    /// A number has the count of sendings in the highest byte of its handle's index.
+    private static let countShift: UInt64 = 24
 
     private let address: UnitAddress
-    private var steps = Slab<PendingStep>()
-    /// No step is due before this time.
-    package private(set) var nextDeadline = Instant.distantFuture
+    private let rules: GatewayRules
+    private var parcels = Slab<Parcel>()
+    private var paused: [Parcel.Handle] = []
+    private var pausesEnd = Instant.distantFuture
+    /// No step is overdue before this time. `OpenRequests` has the deadlines of requests.
+    private var stepsDeadline = Instant.distantFuture
+    /// What became of the requests that other stores have received.
+    private(set) var forwarded: [GatewayCounters.Forwarding: UInt64] = [:]
+    /// How often a request has paused for a leader.
+    private(set) var leaderWaits: UInt64 = 0
 
     /// - Parameter address: the gateway, to which the replies go.
-    package init(address: UnitAddress) { self.address = address }
+    package init(address: UnitAddress, mutations: Mutations = Mutations()) {
+        self.address = address
+        rules = GatewayRules(mutations: mutations)
+    }
 
-    package var isEmpty: Bool { steps.isEmpty }
-
-    package var handles: [PendingStep.Handle] { steps.handles }
+    package var isEmpty: Bool { parcels.isEmpty }
+    package var nextDeadline: Instant { min(pausesEnd, stepsDeadline) }
 
     // MARK: Sending
 
+    /// Sends a parcel by its `route`.
+    // Hot path: every request that is not answered at once.
+    @discardableResult
     package mutating func send(
-        _ command: Command, for owner: PendingStep.Owner, until deadline: Instant,
-        by routing: RoutingTable, into effects: inout Effects
+        _ parcel: consuming Parcel, by routing: RoutingTable, into effects: inout Effects
+    ) -> Parcel.Handle {
+        if parcel.patience == .step { stepsDeadline = min(stepsDeadline, parcel.deadline) }
+        let handle = parcels.insert(parcel)
+        transmit(handle, by: routing, into: &effects)
+        return handle
+    }
+
+    private mutating func transmit(
+        _ handle: Parcel.Handle, to other: UnitAddress? = nil, by routing: RoutingTable,
+        into effects: inout Effects
     ) {
-        let step = PendingStep(command: command, owner: owner, deadline: deadline)
-        send(step, by: routing, into: &effects)
+        guard let (request, target) = parcels[handle]?.request(as: handle, to: other, by: routing)
+        else { return }
+        // An unknown command would close the connection, and leave every write on it in doubt.
+        guard let (store, level) = routing.outdatedProgram(at: target),
+            request.commands.contains(where: { max($0.level, request.route.level) > level })
+        else {
+            let envelope = Envelope(from: address, to: target, body: .request(request))
+            return effects.append(.send(envelope))
+        }
+        // As an event, not as a report: a long batch would nest one call for each of its runs.
+        let outcomes = request.commands.map { _ in Outcome.refused(.notUnderstood(.outdated(store)))
+        }
+        let reply = RegionReply(number: request.number, outcomes: outcomes)
+        effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
     }
 
-    private mutating func send(
-        _ step: PendingStep, by routing: RoutingTable, into effects: inout Effects
+    fileprivate static func number(_ handle: Parcel.Handle, _ sendingCount: UInt8) -> UInt64 {
+        handle.number | UInt64(sendingCount &- 1) << countShift
+    }
+
+    /// Takes a parcel that begins with a pause, and looks up its `soughtKeys` meanwhile.
+    package mutating func hold(
+        _ parcel: Parcel, at now: Instant, into effects: inout Effects
+    ) -> Parcel.Handle {
+        let handle = parcels.insert(parcel)
+        pause(handle, for: Limits.leaderRetry, at: now, into: &effects)
+        return handle
+    }
+
+    private mutating func pause(
+        _ handle: Parcel.Handle, for duration: Duration, at now: Instant,
+        into effects: inout Effects
     ) {
-        let command = step.command
-        let route = routing.regions.route(of: command)
-        let target = routing.target(of: command, by: route)
-        var step = step
-        step.route = route
-        step.target = target
-        step.retryAt = .distantFuture
-        let number = steps.insert(step).number | Self.numberFlag
-        nextDeadline = min(nextDeadline, step.deadline)
-        if let (store, level) = routing.outdatedProgram(at: target), level < command.level {
-            let reply = RegionReply(
-                number: number, outcomes: [.refused(.notUnderstood(.outdated(store)))])
-            return effects.append(.send(Envelope(from: target, to: address, body: .reply(reply))))
-        }
-        let request = RegionRequest(
-            number: number, deadline: step.deadline, commands: [command], route: route)
-        effects.append(.send(Envelope(from: address, to: target, body: .request(request))))
+        for key in parcels[handle]?.soughtKeys ?? [] { lookUp(key, into: &effects) }
+        if duration == Limits.leaderRetry, parcels[handle]?.patience != .step { leaderWaits += 1 }
+        parcels[handle]?.target = nil
+        paused.append(handle)
+        pausesEnd = min(pausesEnd, now + duration)
     }
 
-    /// Sends the repeatable steps of a region to its new leader. History that this prevents: (1)
-    /// the leader of region 1 falls silent and has a successor after a second, (2) the request for
-    /// timestamps stays with it until the connection is given up, (3) other regions wait that long.
-    package mutating func redirect(
-        in region: GroupID, by routing: RoutingTable, into effects: inout Effects
-    ) {
-        guard !steps.isEmpty else { return }
-        for handle in steps.handles {
-            guard let pending = steps[handle], let store = pending.target?.store,
-                pending.command.kind != .rangeDeletion, pending.command.isRepeatable,
-                routing.regions.route(of: pending.command).region == region,
-                routing.leader(of: region) != .store(store),
-                routing.target(of: pending.command, by: pending.route).store != store
-            else { continue }
-            withdraw(handle, into: &effects)
-            send(pending, by: routing, into: &effects)
+    /// Makes the local shard look up the regions from a stored key on.
+    private func lookUp(_ key: Key, into effects: inout Effects) {
+        let shard = UnitAddress(core: 0, unit: .shard)
+        effects.append(.send(Envelope(from: address, to: shard, body: .placement(.lookUp(key)))))
+    }
+
+    // MARK: Sending again
+
+    /// Sends a parcel by the current map, or ends it if it is an overdue step.
+    package mutating func resume(
+        _ handle: Parcel.Handle, by routing: RoutingTable, at now: Instant,
+        into effects: inout Effects
+    ) -> Report? {
+        guard let parcel = parcels[handle] else { return nil }
+        tellToGiveUp(handle, into: &effects)
+        if parcel.patience == .step, parcel.deadline <= now {
+            return end(handle, with: [Self.unanswered])
+        }
+        if let key = parcel.soughtKeys.first {
+            guard !routing.knows(key) else { return end(handle, with: nil) }
+            guard parcels[handle]?.waits(after: .noLeader, by: routing, at: now) == true else {
+                return end(handle, refusing: .noLeader)
+            }
+            pause(handle, for: Limits.leaderRetry, at: now, into: &effects)
+            return nil
+        }
+        // The version in a consistency option belongs to one region.
+        guard let route = parcel.currentRoute(by: routing.regions),
+            route == parcel.route || parcel.rule == nil,
+            routing.programUnderstandingPart(of: parcel.commands, by: route) == nil
+        else { return end(handle, with: nil) }
+        parcels[handle]?.route = route
+        transmit(handle, by: routing, into: &effects)
+        return nil
+    }
+
+    /// The parcels to `resume` at a deadline.
+    package mutating func takeDue(at now: Instant) -> [Parcel.Handle] {
+        let woken = pausesEnd <= now ? takePaused { _ in true } : []
+        guard stepsDeadline <= now else { return woken }
+        var next = Instant.distantFuture
+        let overdue = parcels.handles { parcel in
+            if parcel.patience == .step, parcel.deadline > now { next = min(next, parcel.deadline) }
+            return parcel.patience == .step && parcel.deadline <= now
+        }
+        stepsDeadline = next
+        return overdue + woken
+    }
+
+    /// The paused parcels to `resume` after news of their regions.
+    package mutating func takePaused(where isReady: (Parcel) -> Bool) -> [Parcel.Handle] {
+        var ready: [Parcel.Handle] = []
+        for handle in exchange(&paused, with: []) {
+            guard let parcel = parcels[handle] else { continue }
+            if isReady(parcel) { ready.append(handle) } else { paused.append(handle) }
+        }
+        if paused.isEmpty { pausesEnd = .distantFuture }
+        return ready
+    }
+
+    /// The repeatable steps to `resume` because their region has a new leader. History otherwise:
+    /// (1) the leader of region 1 falls silent and has a successor after a second, (2) the request
+    /// for timestamps stays with it until the connection is given up, (3) other regions wait.
+    package func misdirected(in region: GroupID, by routing: RoutingTable) -> [Parcel.Handle] {
+        parcels.handles { parcel in
+            guard parcel.patience == .step, let store = parcel.target?.store else { return false }
+            let step = parcel.commands[0]
+            return step.kind != .rangeDeletion && step.isRepeatableStep
+                && routing.regions.route(of: step).region == region
+                && routing.leader(of: region) != .store(store)
+                && routing.target(of: step, by: parcel.route).store != store
         }
     }
 
-    /// Ends the pause of the steps for which a lookup of these regions has found a store.
-    package mutating func wake(in regions: Set<GroupID>, by routing: RoutingTable, at now: Instant)
-    {
-        guard !steps.isEmpty else { return }
-        for handle in steps.handles where steps[handle]?.target == nil {
-            guard let command = steps[handle]?.command else { continue }
-            let route = routing.regions.route(of: command)
-            guard regions.contains(route.region),
-                routing.target(of: command, by: route).store != nil
-            else { continue }
-            steps[handle]?.retryAt = now
-            nextDeadline = min(nextDeadline, now)
+    // MARK: Replies
+
+    /// - Parameter store: the sender; nil for this store.
+    /// - Returns: nil if the reply is late, or the parcel goes on.
+    // Hot path: every reply.
+    package mutating func receive(
+        _ reply: RegionReply, from store: StoreID?, by routing: inout RoutingTable, at now: Instant,
+        into effects: inout Effects
+    ) -> Report? {
+        if !reply.locations.isEmpty { routing.learn(reply.locations, from: store) }
+        let hasRefusal = reply.outcomes.contains(where: \.isRefused)
+        if hasRefusal { routing.learn(staleRoutesIn: reply.outcomes, from: store) }
+        let handle = Parcel.Handle(number: reply.number & ~(0xFF << Self.countShift))
+        guard let (target, count) = parcels[handle]?.sending, target.store == store,
+            Self.number(handle, count) == reply.number
+        else { return nil }
+        if store != nil {
+            note(
+                hasRefusal && reply.outcomes.allSatisfy(\.isRefused) ? .refused : .answered, handle)
+        }
+        guard hasRefusal else { return end(handle, with: reply.outcomes, reply.stamp) }
+        return follow(reply.outcomes, reply.stamp, of: handle, &routing, at: now, into: &effects)
+    }
+
+    private mutating func follow(
+        _ outcomes: [Outcome], _ stamp: ReplicaStamp?, of handle: Parcel.Handle,
+        _ routing: inout RoutingTable, at now: Instant, into effects: inout Effects
+    ) -> Report? {
+        guard let next = parcels[handle]?.next(after: outcomes, by: &routing, at: now),
+            let parcel = parcels[handle]
+        else { return nil }
+        let isRemote = parcel.target?.store != nil
+        // After the last known replica has refused a read, the region may have other members.
+        func lookUpMembers() {
+            guard routing.isActive, isRemote, parcel.allowsFollower,
+                outcomes[0].refusal?.isAboutPlace == true,
+                let key = parcel.commands[0].storedExtent?.start
+            else { return }
+            lookUp(key, into: &effects)
+        }
+        switch next {
+        case .send:
+            parcels[handle]?.target = nil
+            return resume(handle, by: routing, at: now, into: &effects)
+        case .detour(let other): transmit(handle, to: other, by: routing, into: &effects)
+        case .pause(let duration):
+            lookUpMembers()
+            pause(handle, for: duration, at: now, into: &effects)
+        case .refuse(let refusal):
+            lookUpMembers()
+            return end(handle, refusing: refusal)
+        case .end:
+            lookUpMembers()
+            // A store without room for a reply cannot tell whether it has written. The command can.
+            guard isRemote, parcel.patience != .step,
+                !rules.canHaveUnknownOutcome(parcel.commands[0])
+            else { return end(handle, with: outcomes, stamp) }
+            let full = Outcome.refused(.overloaded(resource: .peerRequests))
+            return end(handle, with: outcomes.map { $0.isUnknown ? full : $0 }, stamp)
+        }
+        return nil
+    }
+
+    /// The parcels to `lose` when the connection to that store breaks.
+    package func inFlight(to store: StoreID) -> [Parcel.Handle] {
+        parcels.handles { $0.target?.store == store }
+    }
+
+    /// Continues without the reply of another store.
+    package mutating func lose(
+        _ handle: Parcel.Handle, by routing: inout RoutingTable, at now: Instant,
+        into effects: inout Effects
+    ) -> Report? {
+        guard let parcel = parcels[handle], let store = parcel.target?.store else { return nil }
+        note(parcel.isExpired ? .expired : .lost, handle)
+        let isWrite = parcel.commands[0].isWrite
+        let outcome: Outcome =
+            if parcel.patience == .step {
+                rules.outcomeOfLostReply(to: parcel.commands[0])
+            } else if isWrite {
+                .refused(.outcomeUnknown("store \(store) had the write and did not answer"))
+            } else {
+                .refused(parcel.isExpired ? .deadlineExceeded : .noLeader)
+            }
+        let outcomes = parcel.commands.map { _ in outcome }
+        guard outcome.isRefused else { return end(handle, with: outcomes) }
+        var report = follow(outcomes, nil, of: handle, &routing, at: now, into: &effects)
+        report?.isInDoubt = isWrite
+        return report
+    }
+
+    private mutating func note(_ result: GatewayCounters.Forwarding, _ handle: Parcel.Handle) {
+        if parcels[handle]?.patience != .step { forwarded[result, default: 0] += 1 }
+    }
+
+    // MARK: Ends
+
+    /// Gives up the parcel of a request. A local shard replies with the outcomes that it knows.
+    package mutating func expire(
+        _ handle: Parcel.Handle, by routing: inout RoutingTable, at now: Instant,
+        into effects: inout Effects
+    ) -> Report? {
+        guard let parcel = parcels[handle] else { return nil }
+        guard parcel.target != nil else { return end(handle, refusing: parcel.refusalAtDeadline) }
+        parcels[handle]?.isExpired = true
+        tellToGiveUp(handle, into: &effects)
+        return lose(handle, by: &routing, at: now, into: &effects)
+    }
+
+    /// Makes the next reply final.
+    mutating func giveUp(_ handle: Parcel.Handle) { parcels[handle]?.isExpired = true }
+
+    package mutating func withdrawAll(of owner: Parcel.Owner, into effects: inout Effects) {
+        for handle in parcels.handles(where: { $0.owner == owner }) {
+            tellToGiveUp(handle, into: &effects)
+            parcels.remove(handle)
         }
     }
 
-    package mutating func withdrawAll(of owner: PendingStep.Owner, into effects: inout Effects) {
-        for handle in steps.handles where steps[handle]?.owner == owner {
-            withdraw(handle, into: &effects)
-        }
-    }
-
-    private mutating func withdraw(_ handle: PendingStep.Handle, into effects: inout Effects) {
-        guard let target = steps.remove(handle)?.target else { return }
-        let body = Envelope.Body.expire(handle.number | Self.numberFlag)
+    private func tellToGiveUp(_ handle: Parcel.Handle, into effects: inout Effects) {
+        guard let (target, count) = parcels[handle]?.sending else { return }
+        let body = Envelope.Body.expire(Self.number(handle, count))
         effects.append(.send(Envelope(from: address, to: target, body: body)))
     }
 
-    // MARK: Outcomes
-
-    /// The step that waits for the reply with this number; nil if the reply is late.
-    /// - Parameter store: the sender of the reply; nil for this store.
-    package func awaiting(
-        _ number: RegionRequest.Number, from store: StoreID?
-    ) -> (handle: PendingStep.Handle, owner: PendingStep.Owner)? {
-        let handle = PendingStep.Handle(number: number & ~Self.numberFlag)
-        guard let step = steps[handle], let target = step.target, target.store == store else {
-            return nil
-        }
-        return (handle, step.owner)
+    private mutating func end(_ handle: Parcel.Handle, refusing refusal: Refusal) -> Report? {
+        end(handle, with: parcels[handle]?.commands.map { _ in .refused(refusal) })
     }
 
-    /// The steps that wait for a reply from another store.
-    package func inFlight(to store: StoreID) -> [(handle: PendingStep.Handle, command: Command)] {
-        steps.handles.compactMap { handle in
-            guard let step = steps[handle], step.target?.store == store else { return nil }
-            return (handle, step.command)
-        }
-    }
-
-    /// Takes the outcome of a sending. A stale route corrects `routing`.
-    /// - Returns: nil if the step will be sent again, or has ended before.
-    package mutating func receive(
-        _ outcome: Outcome, of handle: PendingStep.Handle, by routing: inout RoutingTable,
-        at now: Instant
+    @inline(__always)
+    private mutating func end(
+        _ handle: Parcel.Handle, with outcomes: [Outcome]?, _ stamp: ReplicaStamp? = nil
     ) -> Report? {
-        guard var pending = steps.remove(handle) else { return nil }
-        guard case .refused(let refusal) = outcome else { return pending.report(outcome) }
-        let hasNewTarget = routing.isActive && pending.search(after: refusal, by: &routing, at: now)
-        let since = pending.refusedAt ?? now
-        guard pending.command.isSentAgain(after: refusal), now < since + Limits.leaderWait else {
-            return pending.report(outcome)
-        }
-        if case .staleRoute(let known) = refusal, !routing.isActive {
-            routing.learn(known, from: pending.target?.store)
-        }
-        if let report = pending.returned(by: routing.regions) { return report }
-        pending.refusedAt = since
-        pending.target = nil
-        pending.retryAt = hasNewTarget ? now : now + Limits.leaderRetry
-        nextDeadline = min(nextDeadline, pending.retryAt)
-        _ = steps.insert(pending)
-        return nil
-    }
-
-    // MARK: Timers
-
-    /// Forgets `nextDeadline`. The caller then calls `continueIfDue` for all `handles`.
-    package mutating func resetDeadline() { nextDeadline = .distantFuture }
-
-    /// Ends a step whose deadline has passed, or sends it again if its pause is over.
-    package mutating func continueIfDue(
-        _ handle: PendingStep.Handle, by routing: RoutingTable, at now: Instant,
-        into effects: inout Effects
-    ) -> Report? {
-        guard let pending = steps[handle] else { return nil }
-        if pending.deadline <= now {
-            withdraw(handle, into: &effects)
-            return pending.report(Self.unanswered)
-        }
-        if pending.retryAt <= now {
-            steps.remove(handle)
-            if routing.isActive, let report = pending.returned(by: routing.regions) {
-                return report
-            }
-            send(pending, by: routing, into: &effects)
-        } else {
-            nextDeadline = min(nextDeadline, pending.deadline, pending.retryAt)
-        }
-        return nil
+        guard let parcel = parcels.remove(handle) else { return nil }
+        return Report(parcel: parcel, outcomes: outcomes, stamp: stamp)
     }
 }
 
-extension PendingStep {
-    /// Tells `routing` of a refusal, and returns whether the step goes elsewhere without a pause.
-    fileprivate mutating func search(
-        after refusal: Refusal, by routing: inout RoutingTable, at now: Instant
-    ) -> Bool {
-        if case .staleRoute(let known) = refusal { routing.learn(known, from: target?.store) }
-        if refusal.letsSendAgain || Outcome.refused(refusal).isUnknown {
-            routing.noteRefusal(of: command, sentBy: route, to: target?.store, at: now)
-        }
-        let known = routing.bearing(of: command)
-        if bearing != known { (bearing, refusedAt, hints) = (known, nil, 0) }
-        guard known.route != route || routing.target(of: command, by: route) != target,
-            hints < Limits.hintsFollowed
-        else { return false }
-        hints += 1
-        return true
-    }
+extension Parcel {
+    fileprivate var sending: (UnitAddress, count: UInt8)? { target.map { ($0, sendingCount) } }
 
-    /// The report of a step that no region has taken, if its keys now span regions.
-    fileprivate func returned(by map: RegionMap) -> PendingSteps.Report? {
-        switch (owner, command) {
-        case (.deletion(let deletion), .rangeDeletion(let step))
-        where map.route(ofAll: command) == nil:
-            .deletion(deletion, .returned(step))
-        case (_, .commitStep(.prewrite)) where map.route(ofAll: command) == nil,
-            (_, .feed) where map.route(ofAll: command) == nil:
-            report(.refused(.staleRoute([])))
-        default: nil
-        }
-    }
-
-    fileprivate func report(_ outcome: Outcome) -> PendingSteps.Report? {
-        switch (owner, command) {
-        case (.commit(let commit), .commitStep(let step)):
-            return .commit(commit, .answered(step, outcome))
-        case (.resolver(let lock), .commitStep(let step)): return .resolver(lock, step, outcome)
-        case (.feed(let group), .feed(let step)): return .feed(group, step, outcome)
-        case (.leaders, _):
-            guard case .commitStep(.granted(let grant)) = outcome else { return .leaders(nil) }
-            return .leaders(grant)
-        case (.deletion(let deletion), .rangeDeletion(let step)):
-            return .deletion(deletion, .answered(step, outcome))
-        default:
-            invariant(false, "a step is of the same kind as its owner")
-            return nil
-        }
-    }
-}
-
-extension Command {
-    fileprivate var isRepeatable: Bool {
-        if case .feed = self { return true }
-        if case .commitStep(let step) = self { return step.isRepeatable }
-        // The coordinator of a delete must learn that a prepare or a commit may have happened.
-        guard case .rangeDeletion(let step) = self else { return false }
-        return !step.action.isPrepare && step.action != .commit
-    }
-
-    fileprivate func isSentAgain(after refusal: Refusal) -> Bool {
-        // A transaction that waits for room in the lock table would keep its own locks there.
-        if case .overloaded(let resource) = refusal { return resource != .largeTransactions }
-        if case .outcomeUnknown = refusal { return isRepeatable }
-        return refusal.letsSendAgain
+    fileprivate mutating func request(
+        as handle: Handle, to other: UnitAddress?, by routing: RoutingTable
+    ) -> (RegionRequest, UnitAddress) {
+        let receiver = other ?? routing.target(of: commands[0], by: route, rule: rule)
+        (target, sendingCount) = (receiver, sendingCount &+ 1)
+        let request = RegionRequest(
+            number: Deliveries.number(handle, sendingCount), deadline: deadline, commands: commands,
+            rule: rule, route: route)
+        return (request, receiver)
     }
 }

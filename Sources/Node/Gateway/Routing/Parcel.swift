@@ -1,73 +1,269 @@
-/// How long one request may still wait for a leader, and how often it may still be redirected.
+/// Commands on their way to one region, and what follows when a store refuses them.
 ///
-/// A run waits for at most `Limits.leaderWait`, which hides an election from the client but not an
-/// outage. The time counts from the first refusal, and anew after any sign of a leader. A run
-/// follows at most `Limits.readDetours` redirections, because stores that disagree on the leader
-/// could otherwise pass it around until its deadline.
-///
-/// A run that searches for a distant region begins anew whenever it learns where its keys are.
+/// Commands that had no effect go to the next store at once, as long as the refusals lead
+/// somewhere. Otherwise they pause, for `Limits.leaderWait` in all, which hides an election but not
+/// an outage. That time begins anew when the gateway learns more of the region. Redirections are
+/// counted, because stores that disagree on the leader could pass a parcel around for good.
+internal import API
 package import Base
+package import Commands
+package import Coordination
 package import Replication
+package import Transactions
 
-package struct RetryAllowance: Sendable {
-    /// When the current run began.
-    private var askedAt: Instant
-    /// When the run began to wait for a leader; nil if it has not.
-    private var leaderlessSince: Instant?
-    private var detours = 0
-    private var hints = 0
-    /// What was known of the run's region at its last refusal.
-    private var bearing: Bearing?
-    /// The stores whose replicas have refused a read that needs no leader, in this round.
-    package private(set) var refusers: [StoreID] = []
+package struct Parcel: Sendable {
+    package typealias Handle = Slab<Parcel>.Handle
 
-    package init(at now: Instant) { askedAt = now }
-
-    /// The previous run has its outcomes, and the next one has the whole allowance. History with
-    /// one count of detours: (1) a leader gets a long batch for a follower, (2) each run takes a
-    /// detour, (3) the later runs fail although the followers are healthy.
-    package mutating func beginRun(at now: Instant) { self = RetryAllowance(at: now) }
-
-    /// Whether a run that no leader has taken may be sent again.
-    /// - Parameter hasWaitedAtReplica: a follower read has already waited for a leader at the
-    ///   replica, so its wait is counted from the start of the run.
-    package mutating func waitForLeader(at now: Instant, hasWaitedAtReplica: Bool) -> Bool {
-        let since = leaderlessSince ?? (hasWaitedAtReplica ? askedAt : now)
-        guard now < since + Limits.leaderWait else { return false }
-        leaderlessSince = since
-        return true
+    package enum Owner: Hashable, Sendable {
+        case request(CommandExchange.Handle)
+        case commit(Coordinators<TwoPhaseCommit>.Handle)
+        case deletion(Coordinators<CrossRegionDeletion>.Handle)
+        case resolver(LockID)
+        /// The leaders of regions on this core, which need timestamps (`OracleCalls`).
+        case leaders
+        case feed(ChangeFeed.GroupNumber)
     }
 
-    /// A leader has taken a part of the run, and the rest begins to wait for the next leader.
-    package mutating func waitAnew(at now: Instant) { leaderlessSince = now }
+    package enum Patience: Hashable, Sendable {
+        /// Waits only for a leader. A write whose reply was lost is never sent again.
+        case client
+        /// Also waits for room, and is sent again after a lost reply if it is repeatable.
+        case step
+        /// The first command of a backup or restore, which fails as soon as that of a client.
+        case newJob
+        /// Is repeated until its deadline, because a job of hours must outlast an outage.
+        case job
 
-    /// Whether a read may be redirected once more.
-    package mutating func takeDetour() -> Bool {
-        guard detours < Limits.readDetours else { return false }
-        detours += 1
-        return true
+        func repeats(_ command: Command, after refusal: Refusal) -> Bool {
+            switch (self, refusal) {
+            // A transaction that waits for room in the lock table would keep its own locks there.
+            case (.step, .overloaded(let resource)): resource != .largeTransactions
+            case (.step, .outcomeUnknown): command.isRepeatableStep
+            case (.job, .overloaded), (.job, .outcomeUnknown): true
+            // A store that has just joined is a member before its node has started.
+            case (.newJob, .notUnderstood(.unreachable)), (.job, .notUnderstood(.unreachable)): true
+            default: refusal.letsSendAgain
+            }
+        }
     }
 
-    /// Renews the allowance if the gateway has learned something since the last refusal.
-    package mutating func note(_ bearing: Bearing, at now: Instant) {
-        if let before = self.bearing, before != bearing { beginRun(at: now) }
-        self.bearing = bearing
+    enum Next {
+        case send, end
+        case detour(UnitAddress)
+        case pause(Duration)
+        case refuse(Refusal)
     }
 
-    /// Whether the run may go to another store without a pause.
-    package mutating func takeHint() -> Bool {
-        guard hints < Limits.hintsFollowed else { return false }
-        hints += 1
-        return true
+    /// What the parcel has used up since the last news of its region.
+    private struct Attempts: Sendable {
+        let begunAt: Instant
+        var waitsSince: Instant?
+        var detours: UInt8 = 0
+        var hints: UInt8 = 0
+        var bearing: Bearing?
+        /// The stores whose replicas have refused a read that needs no leader, in this round.
+        var refusers: [StoreID] = []
     }
 
-    /// Whether a read that a replica has refused may try another one. Each replica may wait for a
-    /// leader, so after `Limits.leaderWait` only a second one is asked.
-    package mutating func leaveReplica(on store: StoreID, at now: Instant) -> Bool {
-        refusers.append(store)
-        return refusers.count == 1 || now < askedAt + Limits.leaderWait
+    package var commands: [Command]
+    package let owner: Owner
+    let patience: Patience
+    let deadline: Instant
+    /// The consistency option of reads. It is dropped when they go to the leader instead.
+    package var rule: ReadRule?
+    /// Where the commands were sent last. The target is nil during a pause.
+    package var route = RegionRoute.first
+    var target: UnitAddress?
+    var sendingCount: UInt8 = 0
+    /// Whether the next reply is final.
+    var isExpired = false
+    /// The stored keys that have to be looked up before a transaction is cut into parts.
+    var soughtKeys: [Key] = []
+    /// Why the last attempt of a job has failed, or why a replica has found its data too old.
+    var obstacle: Refusal?
+    private var attempts: Attempts
+
+    package init(
+        _ commands: [Command], of owner: Owner, _ patience: Patience, until deadline: Instant,
+        at now: Instant
+    ) {
+        self.commands = commands
+        self.owner = owner
+        self.patience = patience
+        self.deadline = deadline
+        attempts = Attempts(begunAt: now)
     }
 
-    /// The next attempt may ask every replica again.
-    package mutating func endRound() { refusers = [] }
+    /// The region of the commands; nil if they span regions, and their owner has to cut them.
+    func currentRoute(by map: RegionMap) -> RegionRoute? {
+        switch commands[0] {
+        case .commitStep(.prewrite): map.route(ofAll: commands)
+        case .commitStep: map.route(of: commands[0])
+        default: map.route(ofAll: commands)
+        }
+    }
+
+    var refusalAtDeadline: Refusal { (patience == .job ? obstacle : nil) ?? .deadlineExceeded }
+
+    // MARK: Refusals
+
+    /// Decides on outcomes of which at least one is a refusal.
+    mutating func next(
+        after outcomes: [Outcome], by routing: inout RoutingTable, at now: Instant
+    ) -> Next {
+        let refusals = outcomes.compactMap(\.refusal)
+        if patience == .job, refusals == [.deadlineExceeded] { return .refuse(refusalAtDeadline) }
+        guard !isExpired, !outcomes[0].isBlocked else { return .end }
+        if let next = nextOfVersionedReads(after: refusals, by: routing) { return next }
+        // All reads are repeated, so that none sees an older state than the one before it.
+        if patience != .step, outcomes.contains(where: \.isClosed) {
+            attempts = Attempts(begunAt: now)
+            return .pause(Limits.closedRangeRetry)
+        }
+        let (refusal, isWhole) = (refusals[0], refusals.count == outcomes.count)
+        if routing.isActive {
+            let bearing = routing.bearing(of: commands[0])
+            if attempts.bearing ?? bearing != bearing { attempts = Attempts(begunAt: now) }
+            attempts.bearing = bearing
+        }
+        let isElsewhere = isWhole && refusals.allSatisfy(\.isAboutPlace)
+        if isElsewhere, currentRoute(by: routing.regions) != route { return .send }
+        if let rule, rule.replica != .leader, outcomes[0].refusal != nil {
+            if routing.isActive, isElsewhere { return nextReplica(refusal, rule, routing, at: now) }
+            if !routing.isActive, let next = detour(after: refusal, rule, routing) { return next }
+        }
+        let isMisdirected = outcomes.contains { $0.letsSendAgain || $0.isUnknown }
+        if isMisdirected {
+            routing.noteRefusal(of: commands[0], sentBy: route, to: target?.store, at: now)
+        }
+        guard isWhole, refusals.allSatisfy({ patience.repeats(commands[0], after: $0) }) else {
+            return .end
+        }
+        if isMisdirected, routing.isActive, attempts.hints < Limits.hintsFollowed,
+            routing.target(of: commands[0], by: route) != target
+        {
+            attempts.hints += 1
+            return .send
+        }
+        return waits(after: refusal, by: routing, at: now) ? .pause(Limits.leaderRetry) : .end
+    }
+
+    mutating func waits(after refusal: Refusal, by routing: RoutingTable, at now: Instant) -> Bool {
+        if patience == .job {
+            obstacle = refusal
+            guard case .notUnderstood = refusal else { return true }
+        }
+        // A read that a follower may serve has already waited for a leader at the replica.
+        let hasWaited = allowsFollower && routing.leader(of: route.region) != .here
+        let since = attempts.waitsSince ?? (hasWaited ? attempts.begunAt : now)
+        attempts.waitsSince = since
+        return now < since + Limits.leaderWait
+    }
+
+    // MARK: Reads that need no leader
+
+    var allowsFollower: Bool { rule?.replica ?? .leader != .leader }
+
+    /// A replica that cannot prove the requested state refuses the read, and the leader gets it
+    /// without its option. So no option ever reaches an earlier program.
+    private mutating func nextOfVersionedReads(
+        after refusals: [Refusal], by routing: RoutingTable
+    ) -> Next? {
+        guard let rule, commands[0].kind == .transaction,
+            let refusal = refusals.first(where: \.isOfReplica)
+        else { return nil }
+        if case .notFollower(let other?) = refusal, routing.levels[other] ?? .current < .services {
+            return .refuse(.notUnderstood(.outdated(other)))
+        }
+        // In an active cluster other stores may have replicas that the search has not tried.
+        guard rule.replica == .any,
+            !(routing.isActive && (rule.isLastResort || refusal == .noLeader))
+        else { return nil }
+        return turnToLeader() ?? .end
+    }
+
+    private mutating func turnToLeader() -> Next? {
+        guard let rule, rule.replica == .any, !rule.isLastResort else { return nil }
+        (self.rule, commands) = (nil, commands.map(\.withTimestamp))
+        return .send
+    }
+
+    /// Follows a refusal to another replica. One with a stale route lags behind the map.
+    private mutating func detour(
+        after refusal: Refusal, _ rule: ReadRule, _ routing: RoutingTable
+    ) -> Next? {
+        if case .staleRoute = refusal {
+            return commands[0].kind == .transaction
+                ? turnToLeader() : detour(after: .noLeader, rule, routing)
+        }
+        guard attempts.detours < Limits.readDetours,
+            let next = routing.detour(
+                after: refusal, from: target?.store, in: route.region, rule: rule)
+        else { return nil }
+        attempts.detours += 1
+        return .detour(next)
+    }
+
+    /// Asks all replicas of a region in an active cluster, and then waits for a lookup.
+    private mutating func nextReplica(
+        _ refusal: Refusal, _ rule: ReadRule, _ routing: RoutingTable, at now: Instant
+    ) -> Next {
+        if case .replicaTooStale = refusal, obstacle == nil { obstacle = refusal }
+        // The leader knows its followers best, but not which of them have refused. History: (1)
+        // both lack the version, (2) the leader names them in turns, (3) the read ends as
+        // `no_follower`, with the advice to repeat it.
+        if case .notFollower(let named?) = refusal, !attempts.refusers.contains(named),
+            let next = detour(after: refusal, rule, routing)
+        {
+            return next
+        }
+        attempts.refusers.append(target?.store ?? routing.store)
+        // Each replica may wait for a leader, so after that time only a second one is asked.
+        if attempts.refusers.count == 1 || now < attempts.begunAt + Limits.leaderWait,
+            let next = routing.replica(
+                for: commands[0], by: route, rule: rule, except: attempts.refusers)
+        {
+            return .detour(next)
+        }
+        attempts.refusers = []
+        if case .replicaTooStale(let text)? = obstacle { return .refuse(.replicaTooStale(text)) }
+        // Also after `notFollower`. History otherwise: (1) a region is new, and its followers
+        // refuse, (2) the leader names one of them, (3) the read fails without any fault.
+        return waits(after: .noLeader, by: routing, at: now) ? .pause(Limits.leaderRetry) : .end
+    }
+}
+
+extension Command {
+    var isRepeatableStep: Bool {
+        switch self {
+        case .feed: true
+        case .commitStep(let step): step.isRepeatable
+        // The coordinator of a delete must learn that a prepare or a commit may have happened.
+        case .rangeDeletion(let step): !step.action.isPrepare && step.action != .commit
+        case .raw, .transaction, .restore: false
+        }
+    }
+}
+
+extension Refusal {
+    /// Whether another store may serve the command, which has had no effect.
+    var isAboutPlace: Bool {
+        switch self {
+        case .replicaTooStale, .notFollower(elsewhere: _?): true
+        default: letsSendAgain
+        }
+    }
+
+    /// Whether a replica lacks the data or the role for a read.
+    fileprivate var isOfReplica: Bool {
+        switch self {
+        case .replicaTooStale, .noLeader, .notFollower: true
+        default: false
+        }
+    }
+}
+
+extension Outcome {
+    var refusal: Refusal? { if case .refused(let refusal) = self { refusal } else { nil } }
+    var isRefused: Bool { if case .refused = self { true } else { false } }
 }

@@ -3,7 +3,7 @@
 ///
 /// All of this is a guess. The local replicas report their ranges and leaders, and a store that
 /// refuses a stale route reports its regions. A wrong guess costs a refusal without any effect,
-/// after which the command is sent again (`Gateway+Retries`).
+/// after which the command is sent again (`Deliveries`).
 ///
 /// A command goes to the leader's store if that is known to be another one. Otherwise it goes to
 /// the local replica, which serves it or refuses it. Another store is always addressed at its core
@@ -30,7 +30,7 @@ package struct RoutingTable: Sendable {
     /// Follows all news, and is consulted only when `isActive` is set.
     private var known: KnownRegions
     private var zones: [StoreID: String] = [:]
-    private let store: StoreID
+    let store: StoreID
     private let core: Int
     /// The number of this node's cores, which determines the core of a region.
     private let cores: Int
@@ -79,6 +79,10 @@ package struct RoutingTable: Sendable {
             if let store, !isActive, leaders[region] == nil { leaders[region] = .store(store) }
         }
         trim()
+    }
+
+    mutating func learn(staleRoutesIn outcomes: [Outcome], from store: StoreID?) {
+        for case .refused(.staleRoute(let known)) in outcomes { return learn(known, from: store) }
     }
 
     /// Takes the locations that came with a refusal.
@@ -222,6 +226,8 @@ package struct RoutingTable: Sendable {
         return descriptor.range.contains(key) && (descriptor.route != .first || regions.count == 1)
     }
 
+    func knows(_ key: Key) -> Bool { knows(key, in: regions.route(ofStored: key)) }
+
     /// What is known of the region of a command. A request that sees it change makes progress.
     package func bearing(of command: Command) -> Bearing {
         let route = regions.route(of: command)
@@ -242,6 +248,16 @@ package struct RoutingTable: Sendable {
             return nil
         }
         return (store, level)
+    }
+
+    /// The leader's earlier program, if it can read some commands of a run but not all.
+    func programUnderstandingPart(
+        of run: [Command], by route: RegionRoute
+    ) -> (store: StoreID, level: ProgramLevel)? {
+        guard run.count > 1, let program = outdatedProgram(at: target(of: run[0], by: route))
+        else { return nil }
+        let unknownCount = run.count { $0.level > program.level }
+        return (1..<run.count).contains(unknownCount) ? program : nil
     }
 
     private static func shard(at store: StoreID) -> UnitAddress {

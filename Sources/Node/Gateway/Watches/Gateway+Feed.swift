@@ -43,7 +43,7 @@ extension Gateway {
                     step.extent == nil
                     ? watches.limits.pollWait + Limits.leaderWait : Limits.requestTimeoutDefault
                 send(.feed(step), for: .feed(group), until: now.instant + timeout, into: &effects)
-            case .withdraw(let group): steps.withdrawAll(of: .feed(group), into: &effects)
+            case .withdraw(let group): deliveries.withdrawAll(of: .feed(group), into: &effects)
             case .accepted, .caughtUp, .deliver, .failed: break
             }
         }
