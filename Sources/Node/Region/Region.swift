@@ -6,7 +6,7 @@
 ///
 /// Each part owns its state, and does not know the region. The folder of a part also has the
 /// extension of `Region` that connects it with the others. A new feature becomes a part: of
-/// `Leadership` if only a leader has it, and otherwise of this type.
+/// `Leadership` if only a leader has it, and otherwise of this type. See `RegionPart`.
 ///
 /// A region takes its steps on the state of its shard (`ShardState`), which has what all regions of
 /// a core share. On a core without its replica, region 1 knows the time and until when it may read,
@@ -123,12 +123,16 @@ struct Region {
         var raft = status.nextDeadline
         if hasFailed { raft = nil }
         if standing.isCampaignHeld(at: raft) { raft = nil }
-        let (pause, isBusy) = (settings.timeRecordedEvery, proposals.countInFlight > 0)
-        let leader = leadership?.deadline(
-            in: range, recordsEvery: pause, hasEntriesInFlight: isBusy)
-        return min(
-            min(raft ?? .distantFuture, leader ?? .distantFuture),
-            min(readsDeadline, min(locksDeadline, admission.timeoutDeadline)))
+        var next = raft ?? .distantFuture
+        Self.forEachPart { if let due = $0.deadline(in: &self) { next = min(next, due) } }
+        return next
+    }
+
+    /// Whether this replica leads a region that may have versioned keys.
+    @inline(__always)
+    mutating func leadsVersions() -> Bool {
+        guard let record = leadership?.time.record else { return false }
+        return range.mayHaveVersions(by: record)
     }
 
     @inline(__always)
@@ -143,9 +147,7 @@ struct Region {
 
     /// Proposes the writes of this turn, and requests a read index for its reads.
     mutating func endTurn(at now: Now, on shard: inout ShardState) {
-        askOracle(on: &shard)
-        answerPolls(at: now, on: &shard)
-        admitWaitingFinishes(at: now, on: &shard)
+        Self.forEachPart { $0.endTurn(in: &self, at: now, on: &shard) }
         if isNextDue(), !proposals.waitsForMore { proposeNext(at: now, on: &shard) }
         if leadership?.drain.isOn(at: now.instant) == true { goOnWithDrain(at: now, on: &shard) }
         askWhetherCaughtUp(at: now, on: &shard)
@@ -220,14 +222,6 @@ struct Region {
         } else {
             stepReplica(.deadlineReached, at: now, on: &shard)
         }
-        expireReads(at: now, on: &shard)
-        let pause = settings.timeRecordedEvery
-        leadership?.time.recordWhenDue(every: pause, at: now.instant)
-        cleanUpWhenDue(at: now, on: &shard)
-        expireWhenDue(at: now, on: &shard)
-        resolveOverdueLocks(at: now, on: &shard)
-        endOverdueLockWaits(at: now, on: &shard)
-        reportOverdueIntent(at: now, on: &shard)
-        requestIDWhenDue(at: now, on: &shard)
+        Self.forEachPart { $0.wake(in: &self, at: now, on: &shard) }
     }
 }

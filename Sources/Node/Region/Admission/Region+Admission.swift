@@ -152,3 +152,14 @@ extension Region {
         endOverdueVersionReads(at: now, on: &shard)
     }
 }
+
+extension Admission: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        min(region.locksDeadline, region.admission.timeoutDeadline)
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.resolveOverdueLocks(at: now, on: &shard)
+        region.endOverdueLockWaits(at: now, on: &shard)
+    }
+}

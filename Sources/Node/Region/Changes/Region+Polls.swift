@@ -84,3 +84,11 @@ extension Region {
         for handle in leadership?.polls.takeAll() ?? [] { refuseReads(handle, refusal, on: &shard) }
     }
 }
+
+extension FeedPolls: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.leadership?.polls.deadline }
+
+    static func endTurn(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.answerPolls(at: now, on: &shard)
+    }
+}

@@ -157,3 +157,23 @@ extension Region {
             || shard.disk?.admit(byteCount, storesNothing: rules.cleansUpOnFullDisk) == nil
     }
 }
+
+extension Cleanup: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        let isShared = !region.range.hasAllVersions
+        return region.leadsVersions()
+            ? region.leadership?.cleanup.deadline(isShared: isShared) : nil
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.cleanUpWhenDue(at: now, on: &shard)
+    }
+
+    static func settle(
+        _ entry: UInt64, isApplied: Bool, in region: inout Region, at now: Now,
+        on shard: inout ShardState
+    ) {
+        region.goOnWithCleanup(at: now, on: &shard)
+        region.followSettings(on: &shard)
+    }
+}

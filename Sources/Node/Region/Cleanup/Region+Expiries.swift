@@ -77,3 +77,20 @@ extension Region {
         leadership?.expiries.written()
     }
 }
+
+extension ExpiryRounds: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        region.leadsVersions() ? region.leadership?.expiries.deadline : nil
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.expireWhenDue(at: now, on: &shard)
+    }
+
+    static func settle(
+        _ entry: UInt64, isApplied: Bool, in region: inout Region, at now: Now,
+        on shard: inout ShardState
+    ) {
+        region.leadership?.expiries.settled(entry, isApplied: isApplied)
+    }
+}

@@ -27,15 +27,4 @@ struct Leadership: Sendable {
     var pauses: VersionPauses?
     /// The last safe point that region 1 was told of.
     var reportedSafePoint = Timestamp.zero
-
-    /// See `Region.nextDeadline`.
-    mutating func deadline(
-        in range: borrowing RegionRange, recordsEvery pause: Duration, hasEntriesInFlight: Bool
-    ) -> Instant {
-        var next = time.deadline(every: pause, hasEntriesInFlight: hasEntriesInFlight)
-        next = min(next, min(intent.deadline, polls.deadline, split?.deadline ?? .distantFuture))
-        next = min(next, finishes.deadline)
-        guard range.mayHaveVersions(by: time.record) else { return next }
-        return min(next, min(expiries.deadline, cleanup.deadline(isShared: !range.hasAllVersions)))
-    }
 }

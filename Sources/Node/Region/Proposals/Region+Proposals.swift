@@ -110,14 +110,9 @@ extension Region {
         if refusal == nil, let (allocation, receiver) = entry.grant {
             send(allocation, to: receiver, at: now, on: &shard)
         }
-        if refusal != nil, leadership?.cleanup.refused(entry.number, at: now.instant) == .holds {
-            refuseVersionReads(.noLeader, on: &shard)
+        Self.forEachPart {
+            $0.settle(entry.number, isApplied: refusal == nil, in: &self, at: now, on: &shard)
         }
-        if refusal != nil { leadership?.closing.noteRefusal() }
-        leadership?.expiries.settled(entry.number, isApplied: refusal == nil)
-        goOnWithVersionReads(at: now, on: &shard)
-        goOnWithCleanup(at: now, on: &shard)
-        followSettings(on: &shard)
         injectBugAfterSettling(on: &shard)
     }
 

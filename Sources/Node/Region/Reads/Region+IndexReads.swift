@@ -108,3 +108,11 @@ extension Region {
         refuse(waiting.request.commands, of: waiting.handle, refusal, on: &shard)
     }
 }
+
+extension WaitingReads: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.readsDeadline }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.expireReads(at: now, on: &shard)
+    }
+}

@@ -141,3 +141,18 @@ extension Region {
         }
     }
 }
+
+extension VersionReads: RegionPart {
+    static func settle(
+        _ entry: UInt64, isApplied: Bool, in region: inout Region, at now: Now,
+        on shard: inout ShardState
+    ) {
+        if !isApplied {
+            if region.leadership?.cleanup.refused(entry, at: now.instant) == .holds {
+                region.refuseVersionReads(.noLeader, on: &shard)
+            }
+            region.leadership?.closing.noteRefusal()
+        }
+        region.goOnWithVersionReads(at: now, on: &shard)
+    }
+}

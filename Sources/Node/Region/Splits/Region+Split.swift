@@ -180,3 +180,11 @@ extension Region {
         return proposal
     }
 }
+
+extension SplitRequest: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.leadership?.split?.deadline }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.requestIDWhenDue(at: now, on: &shard)
+    }
+}

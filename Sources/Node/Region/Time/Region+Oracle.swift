@@ -147,3 +147,9 @@ extension Region {
         }
     }
 }
+
+extension OracleClient: RegionPart {
+    static func endTurn(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.askOracle(on: &shard)
+    }
+}

@@ -250,3 +250,15 @@ extension Region {
         leadership?.time.record(ifBefore: needed, every: pause, at: now.instant)
     }
 }
+
+extension RecordedTime: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        let (pause, count) = (region.settings.timeRecordedEvery, region.proposals.countInFlight)
+        return region.leadership?.time.deadline(every: pause, hasEntriesInFlight: count > 0)
+    }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        let pause = region.settings.timeRecordedEvery
+        region.leadership?.time.recordWhenDue(every: pause, at: now.instant)
+    }
+}

@@ -142,3 +142,13 @@ extension Region {
         }
     }
 }
+
+extension WaitingFinishes: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? {
+        region.leadership?.finishes.deadline
+    }
+
+    static func endTurn(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        region.admitWaitingFinishes(at: now, on: &shard)
+    }
+}

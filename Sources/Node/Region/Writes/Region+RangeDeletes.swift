@@ -89,14 +89,17 @@ extension Region {
     }
 
     /// The primary may be in another region, so the gateway of this core asks for the decision.
-    mutating func reportOverdueIntent(at now: Now, on shard: inout ShardState) {
-        guard let intent = leadership?.intent.takeOverdue(at: now.instant), rules.resolvesIntents
-        else { return }
-        shard.tellOwnGateway(.overdueIntent(intent))
-    }
-
     /// Whether a read must look for an intent. A serving leader knows that without a lookup.
     var mayBeClosed: Bool {
         isSplit && (isServing ? admission.hasIntent : rules.followersCheckIntents)
+    }
+}
+
+extension RangeIntent: RegionPart {
+    static func deadline(in region: inout Region) -> Instant? { region.leadership?.intent.deadline }
+
+    static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
+        guard let intent = region.leadership?.intent.takeOverdue(at: now.instant) else { return }
+        if region.rules.resolvesIntents { shard.tellOwnGateway(.overdueIntent(intent)) }
     }
 }
