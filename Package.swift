@@ -279,7 +279,10 @@ let package = Package(
         tests(of: "Commands", ["Base", "Storage", "Raw", "Transactions", "Replication"]),
         .testTarget(
             name: "PlacementTests",
-            dependencies: ["Placement", "Base", "Storage", "Raft", "Transactions", "Replication"],
+            dependencies: [
+                "ProcessSupport", "Placement", "Base", "Storage", "Raft", "Transactions",
+                "Replication",
+            ],
             swiftSettings: mutable + unoptimised),
         tests(of: "Transactions", ["Base", "Storage"]),
         tests(
@@ -304,7 +307,7 @@ let package = Package(
             of: "Peers",
             [
                 "Base", "Placement", "Node", "Raft", "Raw", "Replication", "Commands", "Storage",
-                "Transactions", "Rows",
+                "Transactions", "Rows", "ProcessSupport",
             ]),
         tests(of: "Telemetry", ["ProcessSupport", "Base"]),
         .testTarget(

@@ -4,6 +4,7 @@ import Base
 import Commands
 import Node
 import Peers
+import ProcessSupport
 import Raw
 import Replication
 import Testing
@@ -39,6 +40,8 @@ import Testing
         try #require(envelopes.count == golden.count)
         for (envelope, golden) in zip(envelopes, golden) {
             #expect(envelope.encoded().hex == golden, "\(envelope)")
+            let again = try Schema.peers.rewritten(envelope.encoded(), as: "PeerEnvelope")
+            #expect(again.hex == golden, "\(envelope)")
         }
     }
 

@@ -3,6 +3,7 @@ import Base
 import Commands
 import Node
 import Peers
+import ProcessSupport
 import Replication
 import Rows
 import Testing
@@ -12,7 +13,8 @@ import Transactions
     private static func transmit(_ body: PeerEnvelope.Body) throws -> PeerEnvelope.Body {
         var bytes = Bytes()
         PeerEnvelope(core: 0, body: body).encode(into: &bytes, at: .origin)
-        return try PeerEnvelope(decoding: WireReader(bytes), at: .origin).body
+        let again = try Schema.peers.rewritten(bytes, as: "PeerEnvelope")
+        return try PeerEnvelope(decoding: WireReader(again), at: .origin).body
     }
 
     @Test func steps() throws {

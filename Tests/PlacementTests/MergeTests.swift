@@ -1,6 +1,7 @@
 // The director's decisions about merges, with regions that answer only what a test lets them.
 import Base
 import Placement
+import ProcessSupport
 import Raft
 import Replication
 import Storage
@@ -148,11 +149,10 @@ import Testing
             .answer(route, nil), .answer(route, .tooLarge), .seed(try #require(seeds.first)),
         ]
         for message in messages {
-            var bytes = Bytes()
-            PlacementMessage.merge(message).append(1, to: &bytes)
-            var reader = WireReader(bytes)
-            let field = try #require(try reader.next())
-            #expect(try PlacementMessage(reading: reader.message(field)) == .merge(message))
+            let again = try Schema.placement.rewritten("placement.PlacementMessage") {
+                PlacementMessage.merge(message).append(1, to: &$0)
+            }
+            #expect(try PlacementMessage(reading: again) == .merge(message))
         }
     }
 }

@@ -2,6 +2,7 @@
 
 import Base
 import Placement
+import ProcessSupport
 import Raft
 import Replication
 import Storage
@@ -100,6 +101,10 @@ import Transactions
             var bytes = Bytes()
             message.append(1, to: &bytes)
             #expect(try decode(bytes) == message)
+            let again = try Schema.placement.rewritten("placement.PlacementMessage") {
+                message.append(1, to: &$0)
+            }
+            #expect(try PlacementMessage(reading: again) == message)
         }
     }
 

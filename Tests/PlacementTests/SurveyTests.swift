@@ -1,6 +1,7 @@
 /// The sum of the stores' answers, and their records.
 import Base
 import Placement
+import ProcessSupport
 import Replication
 import Testing
 
@@ -64,15 +65,15 @@ struct SurveyTests {
         var zeros = Self.measured(Self.range("c", "m"))
         zeros.sizes = [0, 7, 0]
         let bodies: [SurveyMessage.Body] = [
+            .question(.copies(absent: [StoreID(2)])),
             .question(.load), .question(.sizes(Self.asked + [.all, KeyRange(end: .least)])),
             .answer(nil), .answer(Survey.Answer()), .answer(Self.load(0..<7)), .answer(zeros),
         ]
         for message in bodies.map({ SurveyMessage(number: .max, $0) }) {
-            var bytes = Bytes()
-            message.append(80, to: &bytes)
-            var reader = WireReader(bytes)
-            let field = try #require(try reader.next())
-            #expect(try SurveyMessage(reading: reader.message(field)) == message)
+            let again = try Schema.placement.rewritten("placement.SurveyMessage") {
+                message.append(1, to: &$0)
+            }
+            #expect(try SurveyMessage(reading: again) == message)
         }
     }
 }

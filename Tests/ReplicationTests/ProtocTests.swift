@@ -1,36 +1,25 @@
 // The hand-written records against the schema, by the compiler of Protocol Buffers: what we write
 // it reads as the same text, and what it writes from that text we read as the same record.
 import Base
-import Foundation
 import ProcessSupport
 import Raft
 import Replication
 import Testing
 
 @Suite struct ProtocTests {
-    static let schema = URL(filePath: #filePath).deletingLastPathComponent()
-        .appending(path: "../../Sources/Replication/Records").standardizedFileURL
-
-    // `make test` installs the compiler; a bare `swift test` may be without it.
-    static let isThere = FileManager.default.isExecutableFile(atPath: "/usr/bin/protoc")
-
-    @Test(.enabled(if: isThere, "needs protoc"), arguments: RecordForm.all.map(\.name))
+    @Test(arguments: RecordForm.all.map(\.name))
     func theSchemaReadsAndWritesTheSameBytes(name: String) throws {
         let form = RecordForm.all.first { $0.name == name }!
         var generator = SeededGenerator(seed: 5)
         for _ in 0..<25 {
             let bytes = generator.record(name)
-            let text = try run("--decode", name, bytes)
-            // Fields that the schema does not know are printed by their numbers.
-            let strangers = String(decoding: text, as: UTF8.self).matches(of: /(?m)^\s*\d/)
-            #expect(strangers.isEmpty, "\(String(decoding: text, as: UTF8.self))")
-            let again = try run("--encode", name, text)
+            let again = try Schema.records.rewritten(bytes, as: name)
             #expect(again == bytes)
             #expect(try form.rewritten(again) == bytes)
         }
     }
 
-    @Test(.enabled(if: isThere, "needs protoc")) func theTextSaysWhatWasMeant() throws {
+    @Test func theTextSaysWhatWasMeant() throws {
         let entry = Entry(term: 7, .command(byteCount: 2))
         let record = EntryRecord.encode(entry, command: Bytes("hi".utf8))
         let append = Append(
@@ -41,8 +30,7 @@ import Testing
             message: RaftMessage(
                 from: ReplicaID(2), to: ReplicaID(3), term: 7, body: .append(append)),
             entries: [record])
-        let text = String(
-            decoding: try run("--decode", "PeerMessage", message.encoded), as: UTF8.self)
+        let text = try Schema.records.text(of: message.encoded, as: "PeerMessage")
         #expect(
             text == """
                 version: 1
@@ -67,15 +55,5 @@ import Testing
                 }
 
                 """)
-    }
-
-    private func run(_ verb: String, _ name: String, _ input: Bytes) throws -> Bytes {
-        var program = Program(
-            "\(verb)=martlet.\(name)", "--proto_path=\(Self.schema.path)", "records.proto"
-        ).reading(Data(input))
-        program.executable = URL(filePath: "/usr/bin/protoc")
-        let outcome = try program.run()
-        #expect(outcome.status == 0, "\(outcome.messages)")
-        return Bytes(outcome.output)
     }
 }

@@ -2,6 +2,7 @@
 import API
 import Base
 import Node
+import ProcessSupport
 import Replication
 import Storage
 import Testing
@@ -159,6 +160,8 @@ import Testing
             let field = try #require(try reader.next())
             let content = try reader.message(field).rest
             #expect(try AccessMessage(reading: WireReader(content)) == message)
+            let again = try Schema.access.rewritten(content, as: "access.AccessMessage")
+            #expect(try AccessMessage(reading: WireReader(again)) == message)
             for count in content.indices {
                 #expect(
                     (try? AccessMessage(reading: WireReader(content, in: 0..<count))) != message)
