@@ -140,7 +140,7 @@ let package = Package(
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
                 "Replication",
-                "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage",
+                "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage", "CZlib",
             ]),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
