@@ -88,7 +88,6 @@ extension Region {
         admission.setIntent(leadership?.intent.keys, on: &shard.work)
     }
 
-    /// The primary may be in another region, so the gateway of this core asks for the decision.
     /// Whether a read must look for an intent. A serving leader knows that without a lookup.
     var mayBeClosed: Bool {
         isSplit && (isServing ? admission.hasIntent : rules.followersCheckIntents)
@@ -98,6 +97,7 @@ extension Region {
 extension RangeIntent: RegionPart {
     static func deadline(in region: inout Region) -> Instant? { region.leadership?.intent.deadline }
 
+    /// The primary may be in another region, so the gateway of this core asks for the decision.
     static func wake(in region: inout Region, at now: Now, on shard: inout ShardState) {
         guard let intent = region.leadership?.intent.takeOverdue(at: now.instant) else { return }
         if region.rules.resolvesIntents { shard.tellOwnGateway(.overdueIntent(intent)) }
