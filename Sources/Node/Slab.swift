@@ -4,7 +4,6 @@
 /// completion that names a removed item finds nothing instead of another item. No allocation once
 /// it has grown. It lives beside its users: a generic type of another module is not specialised for
 /// them, and costs ten times as much.
-internal import Base
 
 package struct Slab<Item: Sendable>: Sendable {
     package struct Handle: Hashable, Sendable {
@@ -25,56 +24,76 @@ package struct Slab<Item: Sendable>: Sendable {
         }
     }
 
-    private var items: [Item?] = []
+    /// The first place is always empty, and stands for every stale handle.
+    ///
+    /// `@unchecked Sendable`: like the buffer of an array, it changes only while it has one owner.
+    private final class Places: @unchecked Sendable {
+        let items: UnsafeMutablePointer<Item?>
+        let capacity: Int
+
+        init(capacity: Int, copying other: Places? = nil) {
+            self.capacity = capacity
+            items = .allocate(capacity: capacity)
+            items.initialize(repeating: nil, count: capacity)
+            guard let other else { return }
+            withExtendedLifetime(other) { items.update(from: other.items, count: other.capacity) }
+        }
+
+        deinit { items.deinitialize(count: capacity).deallocate() }
+    }
+
+    private var places = Places(capacity: 1)
     private var generations: [UInt32] = []
     private var free: [UInt32] = []
-    private(set) var count = 0
+    package private(set) var count = 0
 
-    init() {}
+    package init() {}
 
     var isEmpty: Bool { count == 0 }
 
     package mutating func insert(_ item: consuming Item) -> Handle {
         count += 1
-        if let index = free.popLast() {
-            items[Int(index)] = item
-            return Handle(index: index, generation: generations[Int(index)])
+        let index = free.popLast() ?? UInt32(generations.count)
+        if index == generations.count { generations.append(0) }
+        if generations.count == places.capacity {
+            places = Places(capacity: 2 * places.capacity, copying: places)
         }
-        items.append(item)
-        generations.append(0)
-        return Handle(index: UInt32(items.count - 1), generation: 0)
+        let handle = Handle(index: index, generation: generations[Int(index)])
+        self[handle] = consume item
+        return handle
     }
 
+    /// A free place has a generation that no handle has received yet.
+    @inline(__always)
     func contains(_ handle: Handle) -> Bool {
-        Int(handle.index) < items.count && generations[Int(handle.index)] == handle.generation
-            && items[Int(handle.index)] != nil
+        Int(handle.index) < generations.count && generations[Int(handle.index)] == handle.generation
     }
 
-    /// The item; nil if the handle is stale. Setting through a stale handle does nothing.
-    subscript(_ handle: Handle) -> Item? {
-        // Yields a borrow, so that reading one field does not copy the item.
-        _read {
-            if contains(handle) {
-                yield items[Int(handle.index)]
-            } else {
-                yield nil
-            }
-        }
-        _modify {
-            if contains(handle) {
-                yield &items[Int(handle.index)]
-                invariant(items[Int(handle.index)] != nil, "an item leaves its slab by remove")
-            } else {
-                var none: Item?
-                yield &none
-            }
-        }
+    /// The item; nil if the handle is stale. Change it only by optional chaining.
+    // Hot path: `_read` and `_modify` would allocate a frame on each call, and `get` would copy.
+    package subscript(_ handle: Handle) -> Item? {
+        @inline(__always) unsafeAddress { address(of: handle) }
+        @inline(__always) unsafeMutableAddress { ownAddress(of: handle) }
     }
+
+    /// For the accessors of a subscript, during which the slab cannot change.
+    @inline(__always)
+    func address(of handle: Handle) -> UnsafePointer<Item?> {
+        UnsafePointer(places.items + (contains(handle) ? Int(handle.index) + 1 : 0))
+    }
+
+    @inline(__always)
+    mutating func ownAddress(of handle: Handle) -> UnsafeMutablePointer<Item?> {
+        if !isKnownUniquelyReferenced(&places) { unshare() }
+        return UnsafeMutablePointer(mutating: address(of: handle))
+    }
+
+    @inline(never)
+    private mutating func unshare() { places = Places(capacity: places.capacity, copying: places) }
 
     @discardableResult
-    mutating func remove(_ handle: Handle) -> Item? {
-        guard contains(handle) else { return nil }
-        let item = items[Int(handle.index)].take()
+    package mutating func remove(_ handle: Handle) -> Item? {
+        guard let item = self[handle].take() else { return nil }
         generations[Int(handle.index)] &+= 1
         free.append(handle.index)
         count -= 1
@@ -82,14 +101,14 @@ package struct Slab<Item: Sendable>: Sendable {
     }
 
     /// Every handle in use, in the order of their places.
-    var handles: [Handle] { handles { _ in true } }
+    package var handles: [Handle] { handles { _ in true } }
 
     @inline(__always)
     func handles(where isWanted: (Item) -> Bool) -> [Handle] {
         guard count > 0 else { return [] }
-        return items.indices.compactMap { index in
-            guard let item = items[index], isWanted(item) else { return nil }
-            return Handle(index: UInt32(index), generation: generations[index])
+        return generations.indices.compactMap { index in
+            let handle = Handle(index: UInt32(index), generation: generations[index])
+            return self[handle].map(isWanted) == true ? handle : nil
         }
     }
 }

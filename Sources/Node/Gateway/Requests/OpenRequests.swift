@@ -36,10 +36,10 @@ package struct OpenRequests: Sendable {
     // MARK: Requests for keys
 
     /// The exchange; nil if the handle is stale.
-    // Hot path: the accessors yield the exchange in its place, so that it is not copied.
+    // Hot path: see the subscript of `Slab`.
     package subscript(_ handle: CommandExchange.Handle) -> CommandExchange? {
-        @inline(__always) _read { yield exchanges[handle] }
-        @inline(__always) _modify { yield &exchanges[handle] }
+        @inline(__always) unsafeAddress { exchanges.address(of: handle) }
+        @inline(__always) unsafeMutableAddress { exchanges.ownAddress(of: handle) }
     }
 
     package func contains(_ handle: CommandExchange.Handle) -> Bool { exchanges.contains(handle) }
