@@ -87,10 +87,13 @@ package struct ByteCursor: Sendable {
 }
 
 extension Bytes {
+    package init(capacity: Int) {
+        self.init()
+        reserveCapacity(capacity)
+    }
+
     package mutating func appendUInt64(_ value: UInt64) {
-        for shift in stride(from: UInt64(56), through: 0, by: -8) {
-            append(UInt8(truncatingIfNeeded: value >> shift))
-        }
+        Swift.withUnsafeBytes(of: value.bigEndian) { append(contentsOf: $0) }
     }
 
     package mutating func appendVarint(_ value: UInt64) {

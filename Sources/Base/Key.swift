@@ -22,7 +22,12 @@ package struct Key: Hashable, Sendable, Comparable {
     }
 
     /// The smallest key that is greater than this one.
-    package var successor: Key { Key(bytes + [0]) }
+    package var successor: Key {
+        var next = Bytes(capacity: bytes.count + 1)
+        next.append(contentsOf: bytes)
+        next.append(0)
+        return Key(next)
+    }
 
     /// The smallest key that is greater than every key with this prefix; nil if all bytes are 0xFF.
     package var prefixSuccessor: Key? {

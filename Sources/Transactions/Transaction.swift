@@ -250,8 +250,10 @@ package struct Transaction: Hashable, Sendable {
     }
 
     package var footprint: Footprint {
-        var footprint = Footprint(keys: comparisons.map(\.key))
-        for operation in then + otherwise {
+        var footprint = Footprint()
+        footprint.keys.reserveCapacity(comparisons.count + then.count + otherwise.count)
+        for comparison in comparisons { footprint.keys.append(comparison.key) }
+        for operation in otherwise.isEmpty ? then : then + otherwise {
             switch operation {
             case .get(let key), .put(let key, _, _, _), .delete(let key, _),
                 .increment(let key, _, _), .touch(let key, _):

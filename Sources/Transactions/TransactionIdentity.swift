@@ -113,14 +113,21 @@ package enum OutcomeSpace {
 
     /// What all records of a name share.
     package static func prefix(of identity: TransactionIdentity) -> Key {
-        var stored: Bytes = [prefix]
-        VersionedSpace.append(identity.anchor.bytes, to: &stored)
-        VersionedSpace.append(identity.name, to: &stored)
-        return Key(stored)
+        Key(start(prefix, identity.anchor, identity.name))
     }
 
     package static func key(_ identity: TransactionIdentity, at version: Timestamp) -> Key {
-        VersionedSpace.key(prefix(of: identity).bytes, at: version)
+        VersionedSpace.key(start(prefix, identity.anchor, identity.name), at: version)
+    }
+
+    /// Everything before the timestamp. Locks have the same form with another first byte.
+    static func start(_ first: UInt8, _ anchor: Key, _ name: Bytes) -> Bytes {
+        let count = VersionedSpace.storedCount
+        var stored = Bytes(capacity: count(anchor.bytes) + count(name))
+        stored.append(first)
+        VersionedSpace.append(anchor.bytes, to: &stored)
+        VersionedSpace.append(name, to: &stored)
+        return stored
     }
 
     /// When the outcome was recorded.

@@ -232,5 +232,5 @@ struct FieldNames: OptionSet, Sendable {
 
     mutating func insert(_ name: FieldName) { rawValue |= 1 << UInt128(name.rawValue) }
 
-    var names: [FieldName] { FieldName.allCases.filter { contains($0) } }
+    var names: [FieldName] { rawValue == 0 ? [] : FieldName.allCases.filter { contains($0) } }
 }

@@ -134,6 +134,8 @@ struct Fields {
         }
         if case .member(let json) = value, json.kind == .null { return nulls.insert(name) }
         names.insert(name)
+        // An operation seldom has more members.
+        if values.isEmpty { values.reserveCapacity(4) }
         values.append((name, value))
     }
 

@@ -24,13 +24,15 @@ package struct LockID: Hashable, Sendable {
         self.anchor = anchor
     }
 
-    package var verdictKey: Key {
-        var name: Bytes = [0]
-        name.appendVarint(UInt64(part))
-        return OutcomeSpace.key(TransactionIdentity(anchor: anchor, name: name), at: start)
-    }
+    package var verdictKey: Key { key(after: OutcomeSpace.prefix) }
+    package var lockKey: Key { key(after: PartLock.prefix) }
 
-    package var lockKey: Key { Key([PartLock.prefix] + verdictKey.bytes.dropFirst()) }
+    private func key(after first: UInt8) -> Key {
+        var name = Bytes(capacity: 8)
+        name.append(0)
+        name.appendVarint(UInt64(part))
+        return VersionedSpace.key(OutcomeSpace.start(first, anchor, name), at: start)
+    }
 
     /// The recorded verdict of the part; nil if it has none.
     package func verdict(in view: any EngineView) throws(StorageError) -> Verdict? {
@@ -101,7 +103,8 @@ package struct PartLock: Hashable, Sendable {
     }
 
     package var encoded: Bytes {
-        var bytes = Bytes()
+        // The room of a usual lock, which has a few short keys.
+        var bytes = Bytes(capacity: 160)
         bytes.appendUInt64(id.start.rawValue)
         bytes.appendVarint(UInt64(id.part))
         bytes.appendPrefixed(id.anchor.bytes)

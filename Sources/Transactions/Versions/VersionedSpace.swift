@@ -21,12 +21,15 @@ package enum VersionedSpace {
 
     /// Everything that stands before the timestamp.
     package static func prefix(of user: Key) -> Bytes {
-        var stored = Bytes()
-        let groups = user.bytes.count / groupCount + 1
-        stored.reserveCapacity(1 + groups * (groupCount + 1) + timestampCount)
+        var stored = Bytes(capacity: storedCount(of: user.bytes))
         stored.append(prefix)
         append(user.bytes, to: &stored)
         return stored
+    }
+
+    /// The size of a stored key, with its prefix and its timestamp.
+    static func storedCount(of user: Bytes) -> Int {
+        1 + (user.count / groupCount + 1) * (groupCount + 1) + timestampCount
     }
 
     /// In groups, so that no encoding is the beginning of another one.
@@ -47,7 +50,7 @@ package enum VersionedSpace {
         key(prefix(of: user), at: version)
     }
 
-    static func key(_ prefix: Bytes, at version: Timestamp) -> Key {
+    static func key(_ prefix: consuming Bytes, at version: Timestamp) -> Key {
         var stored = prefix
         stored.appendUInt64(~version.rawValue)
         return Key(stored)
