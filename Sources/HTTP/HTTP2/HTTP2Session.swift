@@ -83,9 +83,10 @@ package final class HTTP2Session {
         budget = GlitchBudget(tick: state.tick)
         idleSince = state.tick
         var made: OpaquePointer?
-        let code = nghttp2_session_server_new2(
+        var memory = martlet_nghttp2_memory()
+        let code = nghttp2_session_server_new3(
             &made, HTTP2Callbacks.shared, Unmanaged.passUnretained(self).toOpaque(),
-            HTTP2Callbacks.options)
+            HTTP2Callbacks.options, &memory)
         invariant(code == 0, "nghttp2 has memory for a session")
         session = made
     }
