@@ -31,6 +31,7 @@ class Cluster(Regions):
         self.has_tokens = tokens
         self.options = list(options)
         self.program = PROGRAM
+        self.variables = {}
         self.nodes = []
         self.numbers = itertools.count(1)
         self.secret = None
@@ -106,6 +107,7 @@ class Cluster(Regions):
         join = [word for node in self.serving()[:3] for word in ("--join", node.url)]
         options = [*self.options, *join, *(self.token_options if join else []), *options]
         node = Node(self.folder / f"n{next(self.numbers)}", *options, program=self.program)
+        node.variables |= self.variables
         node.secret = self.secret
         self.nodes.append(node)
         return node
