@@ -16,8 +16,8 @@ package enum PlacementEvent: Sendable {
     case planted(GroupID)
     /// The estimated sizes of some regions that this store leads.
     case measured([GroupID: UInt64])
-    /// Gets exactly one `answer` with this number.
-    case asked(number: UInt64, AdminRequest)
+    /// Gets exactly one `answer` with this number, after `wait` at the latest.
+    case asked(number: UInt64, AdminRequest, wait: Duration)
     /// The address at which other stores reach this one, which may differ from start to start.
     case advertised(String)
     /// The result of a survey, for the planner and the metrics.

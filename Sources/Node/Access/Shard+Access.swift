@@ -1,6 +1,6 @@
 /// Connects the parts with which the shard of core 0 takes part in access control.
 ///
-///     gateways ─▶ TokenCalls ────▶ TokenKeeper, on the leader of region 1 ─▶ log
+///     gateways ─▶ SystemCalls ───▶ TokenKeeper, on the leader of region 1 ─▶ log
 ///         ▲                           │ changes   ▲ confirmations
 ///         └──────── TokenReporter ◀───┘───────────┘
 ///                        └─▶ host: the file, the peer secret
@@ -24,7 +24,6 @@ struct StoreAccess: Sendable {
     }
 
     var reporter: TokenReporter
-    var calls = TokenCalls()
     /// Present while this store leads region 1, from the first message about tokens on.
     var seat: Seat?
     /// The earliest deadline of the parts, as of the last end of a turn.
@@ -62,13 +61,8 @@ extension Shard {
         switch notice {
         case .adopted(let revision): stepReporter(.adopted(revision: revision, core: core), at: now)
         case .ask(let ticket, let request):
-            let number = placement.nextNumber(at: now)
-            if !access.calls.add(
-                request, number: number, core: core, ticket: ticket, at: now.instant)
-            {
-                execute(.ended(core: core, ticket, .refused(.busy)))
-            }
-            access.deadline = .origin
+            execute(call: placement.calls.begin(request, core: core, ticket: ticket, at: now))
+            placement.deadline = .origin
         case .copy, .answer, .used: invariant(false, "this notice is for gateways")
         }
     }
@@ -79,10 +73,11 @@ extension Shard {
         switch message {
         case .reply, .nudge: stepReporter(.received(message, from: sender), at: now)
         case .answer(let number, let answer):
-            let effect = access.calls.receive(answer, number: number, from: sender, at: now.instant)
-            if let effect { execute(effect) }
+            execute(
+                call: placement.calls.receive(answer, number: number, from: sender, at: now.instant)
+            )
         case .unconfirmed(let number, let revision, let answer):
-            _ = access.calls.receive(
+            _ = placement.calls.receive(
                 answer, unconfirmed: revision, number: number, from: sender, at: now.instant)
         case .report, .offer, .ask, .confirm:
             followFirstRegion(at: now)
@@ -93,7 +88,7 @@ extension Shard {
             }
             switch message {
             case .ask(let number, _), .confirm(let number, _):
-                send(.answer(number: number, .refused(.notLeader)), to: sender)
+                send(access: .answer(number: number, .refused(.notLeader)), to: sender)
             default: break
             }
         }
@@ -108,11 +103,7 @@ extension Shard {
         if access.reporter.isDue(for: leaderOfFirst, at: now.instant) {
             stepReporter(.deadlineReached, at: now)
         }
-        if access.calls.nextDeadline <= now.instant {
-            let leader = leaderOfFirst.flatMap { store in level(of: store).map { (store, $0) } }
-            for effect in access.calls.takeDue(leader: leader, at: now.instant) { execute(effect) }
-        }
-        var deadline = min(access.reporter.nextDeadline, access.calls.nextDeadline)
+        var deadline = access.reporter.nextDeadline
         deadline = min(deadline, access.seat?.keeper.nextDeadline ?? .distantFuture)
         if case .refused? = access.seat?.write { deadline = .origin }
         access.deadline = deadline
@@ -120,29 +111,20 @@ extension Shard {
 
     /// This store counts from the turn in which it serves, so a single node confirms its copy
     /// before its port opens.
-    private var leaderOfFirst: StoreID? {
+    var leaderOfFirst: StoreID? {
         guard placement.seat == nil else { return ownStore }
         let leader = isPlaced ? placement.contact.target : first.standing.leader?.store
         return leader == ownStore ? nil : leader
     }
 
     /// nil unless the store is connected.
-    private func level(of store: StoreID) -> ProgramLevel? {
+    func level(of store: StoreID) -> ProgramLevel? {
         store == ownStore ? .current : state.levels[store]
     }
 
-    private mutating func send(_ message: AccessMessage, to store: StoreID) {
+    mutating func send(access message: AccessMessage, to store: StoreID) {
         let receiver = UnitAddress(core: 0, unit: .shard, store: store == ownStore ? nil : store)
         state.send(.access(message), to: receiver)
-    }
-
-    private mutating func execute(_ effect: TokenCalls.Effect) {
-        switch effect {
-        case .send(let message, let store): send(message, to: store)
-        case .ended(let core, let ticket, let answer):
-            state.send(
-                .accessNotice(.answer(ticket, answer)), to: UnitAddress(core: core, unit: .gateway))
-        }
     }
 
     private mutating func stepReporter(_ event: TokenReporter.Event, at now: Now) {
@@ -150,7 +132,7 @@ extension Shard {
         access.reporter.step(event, leader: leaderOfFirst, at: now.instant, into: &effects)
         for effect in effects {
             switch effect {
-            case .send(let message, let store): send(message, to: store)
+            case .send(let message, let store): send(access: message, to: store)
             case .tellGateways(let copy): state.tellGateways(.accessNotice(.copy(copy)))
             case .save(let table): state.effects.append(.access(.save(table)))
             }
@@ -214,7 +196,7 @@ extension Shard {
         access.seat?.keeper.step(event, among: members, at: time, into: &effects)
         for effect in effects {
             switch effect {
-            case .send(let message, let store): send(message, to: store)
+            case .send(let message, let store): send(access: message, to: store)
             case .write(let batch):
                 var proposal: ProposalID?
                 withFirst(at: now) { proposal = $0.proposeAlone(batch, at: $1, on: &$2) }

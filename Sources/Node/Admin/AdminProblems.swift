@@ -2,7 +2,7 @@
 package import API
 package import Placement
 internal import Raft
-package import Replication
+internal import Replication
 
 extension AdminAnswer {
     /// The problem for a caller that has expected another answer.
@@ -41,7 +41,7 @@ extension AdminAnswer {
     }
 
     /// Takes the place of an answer that the leader's program cannot give.
-    package static func outdated(leader: StoreID) -> AdminAnswer {
+    static func outdated(leader: StoreID) -> AdminAnswer {
         .refused(
             .outdated,
             "Store \(leader) leads region 1 and runs an earlier version of Martlet. Nothing was "

@@ -246,7 +246,7 @@ package struct Shard {
     private mutating func endTurn(at now: Now) {
         state.conditionBytes = 0
         state.readBytes = 0
-        if isCoordinator, state.failure == nil { endPlacementTurn(at: now) }
+        if isCoordinator { endPlacementTurn(at: now) }
         if access.isInUse { endAccessTurn(at: now) }
         if state.isSplit {
             startWaitingCampaigns(at: now)
@@ -323,7 +323,7 @@ package struct Shard {
     mutating func noteUnreachable(_ store: StoreID, at now: Now) {
         withFirst(at: now) { $0.unreachable(store, at: $1, on: &$2) }
         if isPlaced, isCoordinator { doubt(store, at: now) }
-        access.calls.lose(store, at: now.instant)
+        placement.calls.lose(store, at: now.instant)
         state.lossCount += 1
         state.losses[store] = state.lossCount
         rounds.hurry(at: now.instant)

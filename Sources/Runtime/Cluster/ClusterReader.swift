@@ -13,15 +13,19 @@ internal import Replication
 internal import RocksStorage
 internal import Storage
 
-struct ClusterReader: Sendable {
+/// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
+final class ClusterReader: @unchecked Sendable {
     typealias Reply = @Sendable (Result<ClusterReport, Problem>) -> Void
 
     let identity: StoreIdentity
     let applied: AppliedStores
     let peers: PeerHub
-    let planner: AdminCaller
+    private var callers: [UInt64: @Sendable (AdminAnswer) -> Void] = [:]
+    private var lastNumber: UInt64 = 0
 
-    static let stopping = Problem(.notReady, "The node is stopping.")
+    init(identity: StoreIdentity, applied: AppliedStores, peers: PeerHub) {
+        (self.identity, self.applied, self.peers) = (identity, applied, peers)
+    }
 
     var own: StoreID { StoreID(UInt32(clamping: identity.store)) }
     private var core: Core? { peers.switchboard.all.first }
@@ -43,12 +47,26 @@ struct ClusterReader: Sendable {
         }
     }
 
+    /// Asks the planner. Calls `done` once, unless the node stops first.
+    func ask(
+        _ request: AdminRequest, wait: Duration, done: @escaping @Sendable (AdminAnswer) -> Void
+    ) {
+        lastNumber += 1
+        callers[lastNumber] = done
+        let event = Event.placement(.asked(number: lastNumber, request, wait: wait))
+        core?.post([Delivery(to: .shard, event)])
+    }
+
+    func answered(_ number: UInt64, _ answer: AdminAnswer) {
+        peers.loop.execute { self.callers.removeValue(forKey: number)?(answer) }
+    }
+
     /// Asks the planner, unless the local replica of region 1 knows that there is none.
     private func read(_ request: AdminRequest, done: @escaping @Sendable (AdminAnswer) -> Void) {
         if let status = core?.groupStatus, status.region.isInitialized, status.leader == nil {
             return done(.unanswered)
         }
-        planner.ask(request, wait: Limits.adminReadWait, done: done)
+        ask(request, wait: Limits.adminReadWait, done: done)
     }
 
     /// Other stores are connected only on demand, so the planner knows better whether they run.
@@ -63,7 +81,7 @@ struct ClusterReader: Sendable {
         guard let state else {
             return reply(Result { () throws(Problem) in .stores(try members(about: store)) })
         }
-        read(.overview) { answer in
+        read(.overview) { [self] answer in
             if case .overview(let overview) = answer {
                 return reply(.success(.stores(report(state, overview, about: store))))
             }
@@ -71,14 +89,14 @@ struct ClusterReader: Sendable {
             let isOpening = state.stores.keys.count { !reaches($0) && !isAlwaysConnected($0) } > 0
             let time = Clocks.monotonic() + (isOpening ? Limits.adminConnectWait : .zero)
             _ = peers.loop.schedule(at: time) {
-                reply(.success(.stores(report(state, nil, about: store))))
+                reply(.success(.stores(self.report(state, nil, about: store))))
             }
         }
     }
 
     /// The stores of a cluster that is not active are the members of region 1.
     private func members(about store: StoreID) throws(Problem) -> StoresReport {
-        guard let core, let status = core.groupStatus else { throw Self.stopping }
+        guard let core, let status = core.groupStatus else { throw StoreChanges.stopping }
         let table = try readTable()
         let full = core.inspect { $0.fullReplicas }
         let stores = status.membership.everyone.map { replica in
@@ -129,7 +147,7 @@ struct ClusterReader: Sendable {
             }
         }
         guard state != nil else { return answerLocally(isPartial: false) }
-        read(.regions(from: start, limit: count)) { answer in
+        read(.regions(from: start, limit: count)) { [self] answer in
             // The map is empty for a moment after the activation.
             guard case .regions(let records) = answer, let first = records.first else {
                 return answerLocally(isPartial: true)
@@ -147,8 +165,8 @@ struct ClusterReader: Sendable {
 
     func region(_ group: GroupID, _ reply: @escaping Reply) {
         guard state != nil else { return localRegion(group, reply) }
-        read(.region(group)) { answer in
-            InspectedRegion.collect([group], on: peers) { found in
+        read(.region(group)) { [self] answer in
+            InspectedRegion.collect([group], on: peers) { [self] found in
                 let local = found.first?.status.region
                 if case .regions(let records) = answer,
                     var listed = records.first(where: { !$0.record.isRemainder })
@@ -169,7 +187,7 @@ struct ClusterReader: Sendable {
     }
 
     func localRegion(_ group: GroupID, _ reply: @escaping Reply) {
-        InspectedRegion.collect([group], on: peers) { found in
+        InspectedRegion.collect([group], on: peers) { [self] found in
             reply(
                 found.first.map { .success(.region(report($0))) } ?? .failure(Self.missing(group)))
         }
@@ -185,7 +203,7 @@ struct ClusterReader: Sendable {
         let below = Key(bytes)
         let halves = localRegions(from: below, limit: 2).filter { $0.range.start <= key }
         awaitMap(from: below, having: halves, until: Clocks.monotonic() + Limits.adminReadWait) {
-            report(local: halves) { reply(.success(.regions($0, next: nil))) }
+            self.report(local: halves) { reply(.success(.regions($0, next: nil))) }
         }
     }
 
@@ -196,12 +214,12 @@ struct ClusterReader: Sendable {
         done: @escaping @Sendable () -> Void
     ) {
         guard state != nil, Clocks.monotonic() < deadline else { return done() }
-        read(.regions(from: key, limit: regions.count)) { answer in
+        read(.regions(from: key, limit: regions.count)) { [self] answer in
             guard case .regions(let listed) = answer,
                 listed.map(\.record.region.route.region) != regions.map(\.route.region)
             else { return done() }
             _ = peers.loop.schedule(at: Clocks.monotonic() + Limits.adminPause / 4) {
-                awaitMap(from: key, having: regions, until: deadline, done: done)
+                self.awaitMap(from: key, having: regions, until: deadline, done: done)
             }
         }
     }
@@ -221,7 +239,7 @@ struct ClusterReader: Sendable {
     private func report(
         local descriptors: [RegionDescriptor], done: @escaping @Sendable ([RegionReport]) -> Void
     ) {
-        InspectedRegion.collect(descriptors.map(\.route.region), on: peers) { found in
+        InspectedRegion.collect(descriptors.map(\.route.region), on: peers) { [self] found in
             let ranges = Dictionary(uniqueKeysWithValues: descriptors.map { ($0.route.region, $0) })
             let reports = found.map { region in
                 // The ranges are those of one moment, although a region may have split since.
@@ -237,8 +255,9 @@ struct ClusterReader: Sendable {
         listed: [ListedRegion], done: @escaping @Sendable ([RegionReport]) -> Void
     ) {
         let stores = Set(listed.flatMap { $0.record.membership.everyone.map(\.store) })
-        findPresence(of: stores.filter { !isAlwaysConnected($0) }) { presence in
-            InspectedRegion.collect(listed.map(\.record.region.route.region), on: peers) { found in
+        findPresence(of: stores.filter { !isAlwaysConnected($0) }) { [self] presence in
+            InspectedRegion.collect(listed.map(\.record.region.route.region), on: peers) {
+                [self] found in
                 let local = Dictionary(found.map { ($0.status.group, $0) }) { first, _ in first }
                 let reports = listed.map { region in
                     let replica = local[region.record.region.route.region]

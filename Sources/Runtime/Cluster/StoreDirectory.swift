@@ -1,9 +1,5 @@
-/// Carries out the commands about stores, regions and moves, on the event loop of core 0.
-///
-/// While every store has every region, the leader of region 1 changes the stores one at a time
-/// (`StoreChanges`): a new store is added to the table of stores, becomes a learner, and votes when
-/// it has all data. In an active cluster any store passes these commands to the planner. Splits,
-/// transfers and drains stay with the store that leads.
+/// The host of `StoreChanges`, on the event loop of core 0: shows it the cluster, executes its
+/// effects, and collects the reports for the responses.
 internal import API
 internal import Base
 internal import Failpoints
@@ -21,13 +17,12 @@ internal import RocksStorage
 final class StoreDirectory: @unchecked Sendable {
     private let peers: PeerHub
     private let switchboard: Switchboard
-    private let planner: AdminCaller
-    private let reader: ClusterReader
+    let reader: ClusterReader
     private let meter: SizeMeter
     private let surveyor: Surveyor
     private var changes = StoreChanges()
     /// The changes that have no answer yet.
-    private var pending: [StoreChanges.Asker: StoreCommand] = [:]
+    private var pending: Set<StoreChanges.Asker> = []
     private var timer: Scheduled<Void>?
     private var ending: EventLoopPromise<Void>?
 
@@ -38,8 +33,7 @@ final class StoreDirectory: @unchecked Sendable {
         self.meter = meter
         self.peers = peers
         self.switchboard = switchboard
-        planner = AdminCaller(peers)
-        reader = ClusterReader(identity: identity, applied: applied, peers: peers, planner: planner)
+        reader = ClusterReader(identity: identity, applied: applied, peers: peers)
         surveyor = Surveyor(reader, meter: meter)
     }
 
@@ -47,7 +41,7 @@ final class StoreDirectory: @unchecked Sendable {
 
     private var failpoints: FailpointRegistry { peers.settings.failpoints }
     private var own: StoreID { reader.own }
-    private var isActive: Bool { reader.state != nil }
+    private var firstStatus: GroupStatus? { switchboard.all.first?.groupStatus }
 
     /// Executes a command. Can be called from any core, but not within a step of its units.
     func perform(_ command: StoreCommand, core: Int, _ token: ScrapeToken) {
@@ -62,7 +56,7 @@ final class StoreDirectory: @unchecked Sendable {
     }
 
     private func answer(_ result: Result<ClusterReport, Problem>, _ asker: Asker) {
-        let isOfChange = pending.removeValue(forKey: asker) != nil
+        let isOfChange = pending.remove(asker) != nil
         if isOfChange, failpoints.reached(.changeAnswer) != nil { return }
         switchboard.post(asker.core, [Delivery(to: .gateway, .stores(asker.token, result))])
     }
@@ -78,51 +72,22 @@ final class StoreDirectory: @unchecked Sendable {
     }
 
     private func begin(_ command: StoreCommand, _ asker: Asker) throws(Problem) {
-        guard !switchboard.all.isEmpty else { throw ClusterReader.stopping }
+        guard !switchboard.all.isEmpty else { throw StoreChanges.stopping }
         if case .join(_, _, let shown) = command { try mayAsk(shown) }
-        if command.changes { pending[asker] = command }
+        if command.changes { pending.insert(asker) }
         switch command {
-        case .list(isBare: true) where !isActive: reader.stores(about: own, reply(to: asker))
+        case .list(isBare: true) where reader.state == nil:
+            reader.stores(about: own, reply(to: asker))
         case .list: listStores(asker)
-        case .mayStop(let store):
-            try mustBeListed(store)
-            listStores(asker, ifSafeToStop: store)
         case .regions(let query): listRegions(query, asker)
         case .region(let region): reader.region(GroupID(region), reply(to: asker))
-        case .moves: listMoves(asker)
         case .load(let count): try surveyor.load(keyCount: count, reply(to: asker))
         case .sizes(let query): try surveyor.sizes(query, reply(to: asker))
-        case .settings(let change, let rest): configure(change, then: rest, asker)
-        case .split(let region, let key):
-            change(GroupID(region), .split(region: region, border: key), asker)
-        case .transfer(let region, let store):
-            change(GroupID(region), .transfer(region: region, to: store), asker)
-        case .move(let region, let from, let to):
-            carryOut(.move(GroupID(region), from: from, to: to), asker) { [self] in
-                reader.region(GroupID(region), reply(to: asker))
+        case .split(let region, _), .transfer(let region, _):
+            InspectedRegion.collect([GroupID(region)], on: peers) { found in
+                self.step(for: asker, found.first?.status) { .asked(command, asker, $0) }
             }
-        case .merge(let border):
-            carryOut(.merge(border: border), asker) { [self] in
-                reader.regions(.key(border), reply(to: asker))
-            }
-        case .join(let address, let nonce, _): try join(address, nonce, asker)
-        case .remove(let store):
-            guard isActive else { return try changeMembers(.remove(store), asker) }
-            let table = try reader.readTable()
-            guard !table.hasRemoved(store) else { throw StoreChanges.notFound(store, in: table) }
-            carryOut(.remove(store), asker) { [self] in listStores(asker) }
-        case .drain(let store):
-            guard isActive else { return try changeMembers(.drain(store), asker) }
-            try mustBeOwn(store)
-            step(.drains(own, asker))
-        case .undrain(let store):
-            // Only the emptying is recorded in the cluster. A drain is in its store's memory.
-            if !isActive { try mustBeOwn(store) }
-            if store == own { switchboard.post(0, [Delivery(to: .shard, .placement(.undrained))]) }
-            setEmptying(store, false, asker)
-        case .setEmptying(let store, let isEmptying):
-            if !isActive { try mustBeListed(store) }
-            setEmptying(store, isEmptying, asker)
+        default: step(for: asker, firstStatus) { .asked(command, asker, $0) }
         }
     }
 
@@ -162,114 +127,6 @@ final class StoreDirectory: @unchecked Sendable {
         throw fault.problem
     }
 
-    private func mustBeListed(_ store: StoreID) throws(Problem) {
-        let table = try reader.readTable()
-        if store != own, table[store] == nil { throw StoreChanges.notFound(store, in: table) }
-    }
-
-    private func mustBeOwn(_ store: StoreID) throws(Problem) {
-        guard store != own else { return }
-        try mustBeListed(store)
-        throw StoreChanges.yieldsByItself(store, at: reader.address(of: store))
-    }
-
-    // MARK: Through the planner
-
-    /// The answer to a `PlacementEvent.asked`; called on the event loop of core 0.
-    func answered(_ number: UInt64, _ answer: AdminAnswer) {
-        peers.loop.execute { self.planner.answered(number, answer) }
-    }
-
-    private func carryOut(
-        _ request: AdminRequest, _ asker: Asker, then report: @escaping @Sendable () -> Void
-    ) {
-        planner.ask(request, wait: Limits.adminChangeWait) { [self] result in
-            result == .done ? report() : answer(.failure(result.problem(of: request)), asker)
-        }
-    }
-
-    private func setEmptying(_ store: StoreID, _ isEmptying: Bool, _ asker: Asker) {
-        let request = AdminRequest.setEmptying(store, isEmptying)
-        planner.ask(request, wait: Limits.adminChangeWait) { [self] result in
-            switch result {
-            case .done: break
-            // No store is being emptied before the activation.
-            case .notActive, .refused(.outdated, _), .unanswered:
-                guard isEmptying || isActive else { break }
-                fallthrough
-            default: return answer(.failure(result.problem(of: request)), asker)
-            }
-            listStores(asker)
-        }
-    }
-
-    private func listMoves(_ asker: Asker) {
-        guard isActive else { return answer(.success(.moves(nil)), asker) }
-        planner.ask(.overview, wait: Limits.adminElectionWait) { [self] result in
-            guard case .overview(let overview) = result else {
-                return answer(.failure(result.problem(of: .overview)), asker)
-            }
-            answer(.success(.moves(overview)), asker)
-        }
-    }
-
-    private func configure(
-        _ change: PlacementSettings.Change, then rest: CommandRequest, _ asker: Asker
-    ) {
-        let wait = change.isEmpty ? Limits.adminElectionWait : Limits.adminChangeWait
-        planner.ask(.configure(change), wait: wait) { [self] result in
-            var request = rest
-            if case .settings(let settings) = result {
-                request = rest.adding(settings, hasChanged: !change.isEmpty)
-            } else if !change.isEmpty {
-                return answer(.failure(result.problem(of: .configure(change))), asker)
-            } else if let state = reader.state {
-                request = rest.adding(state.settings, hasChanged: false)
-            }
-            answer(.success(.settings(then: request)), asker)
-        }
-    }
-
-    private func join(_ address: String, _ nonce: String?, _ asker: Asker) throws(Problem) {
-        let change = StoreChanges.Change.join(address: address, nonce: nonce)
-        // The first join also records the address of the founder, which the planner does not know.
-        let isRecorded = try reader.readTable()[own] != nil
-        guard isActive || switchboard.all.first?.groupStatus?.isServing == true && isRecorded else {
-            return try changeMembers(change, asker)
-        }
-        let request = AdminRequest.join(address: address, nonce: nonce)
-        planner.ask(request, wait: Limits.adminBriefWait) { [self] result in
-            answerFailure(asker) { () throws(Problem) in
-                if case .joined(let store) = result {
-                    execute(.learn(store, address: address))
-                    return reader.stores(about: store, reply(to: asker))
-                }
-                // If the activation has begun meanwhile, the shard refuses the change.
-                guard !isActive, result == .notActive || result == .unanswered else {
-                    throw result.problem(of: request)
-                }
-                try changeMembers(change, asker)
-            }
-        }
-    }
-
-    // MARK: Through the local leader
-
-    private func changeMembers(_ change: StoreChanges.Change, _ asker: Asker) throws(Problem) {
-        guard let status = switchboard.all.first?.groupStatus else { throw ClusterReader.stopping }
-        step(.asked(change, asker, try view(status)))
-    }
-
-    private func change(_ group: GroupID, _ change: StoreChanges.Change, _ asker: Asker) {
-        InspectedRegion.collect([group], on: peers) { [self] found in
-            answerFailure(asker) { () throws(Problem) in
-                guard let status = found.first?.status else { return refer(asker, to: group) }
-                if case .split(_, let key) = change { try mustContain(key, status.region) }
-                step(.asked(change, asker, try view(status)))
-            }
-        }
-    }
-
     /// Names the leader of a region that has no local replica.
     private func refer(_ asker: Asker, to group: GroupID) {
         reader.region(group) { [self] result in
@@ -280,32 +137,24 @@ final class StoreDirectory: @unchecked Sendable {
         }
     }
 
-    /// Ranges only shrink, so this refusal is also right on a store that lags.
-    private func mustContain(_ key: Key, _ region: RegionDescriptor) throws(Problem) {
-        guard !region.range.contains(key) else { return }
-        throw Problem(
-            .wrongRegion,
-            "The key is not in region \(region.route.region). Nothing was done. "
-                + "GET /v1/regions?key=KEY&space=SPACE returns its region.")
-    }
-
-    private func view(_ status: GroupStatus) throws(Problem) -> StoreChanges.View {
-        let table = try reader.readTable()
-        let members = status.membership.everyone.map(\.store)
-        var addresses: [StoreID: String] = [:]
-        for store in members {
-            addresses[store] = peers.addresses.address(of: store) ?? table[store]
+    /// Takes a step with the present view of the cluster.
+    private func step(
+        for asker: Asker, _ status: GroupStatus?, _ event: (StoreChanges.View) -> StoreChanges.Event
+    ) {
+        answerFailure(asker) { () throws(Problem) in
+            var view = StoreChanges.View(
+                own: own, status: status, cluster: reader.state, table: try reader.readTable())
+            for store in view.members + view.table.addresses.keys {
+                view.addresses[store] = peers.addresses.address(of: store) ?? view.table[store]
+            }
+            (view.ownAddress, view.called) = (peers.ownAddress, peers.table.called)
+            view.absent = Set(view.members.filter { !reader.reaches($0) })
+            step(event(view))
         }
-        return StoreChanges.View(
-            own: own, ownAddress: peers.ownAddress, status: status, table: table,
-            addresses: addresses, called: peers.table.called,
-            absent: Set(members.filter { !reader.reaches($0) }))
     }
 
     private func step(_ event: StoreChanges.Event) {
-        var effects: [StoreChanges.Effect] = []
-        changes.step(event, at: Clocks.monotonic(), into: &effects)
-        for effect in effects { execute(effect) }
+        for effect in changes.step(event, at: Clocks.monotonic()) { execute(effect) }
         timer?.cancel()
         timer = changes.nextDeadline.map {
             peers.loop.schedule(at: $0) { self.step(.deadlineReached) }
@@ -319,6 +168,11 @@ final class StoreDirectory: @unchecked Sendable {
                 return changed(id, GroupChangeResult(injected: fault))
             }
             switchboard.post(0, [Delivery(to: .shard, .change(group, id, change, table))])
+        case .call(let call):
+            reader.ask(call.request, wait: call.wait) { [self] answer in
+                step(for: call.asker, firstStatus) { .answered(call, answer, $0) }
+            }
+        case .undrain: switchboard.post(0, [Delivery(to: .shard, .placement(.undrained))])
         case .learn(let store, let address): peers.addresses.learn(store, address)
         case .forget(let store):
             peers.logger.notice(
@@ -328,7 +182,8 @@ final class StoreDirectory: @unchecked Sendable {
                     "address": "\(peers.addresses.address(of: store) ?? "unknown")",
                 ])
             peers.forget(store)
-        case .done(let asker, let store): reportChange(to: asker, about: store ?? own)
+        case .done(let asker, let receipt): collect(receipt, for: asker)
+        case .refer(let asker, let group): refer(asker, to: group)
         case .refused(let asker, let problem): answer(.failure(problem), asker)
         case .yielded:
             ending?.succeed()
@@ -341,16 +196,15 @@ final class StoreDirectory: @unchecked Sendable {
         peers.loop.execute { self.step(.told(id, result)) }
     }
 
-    private func reportChange(to asker: Asker, about store: StoreID) {
-        guard !switchboard.all.isEmpty else {
-            let problem = Problem(.outcomeUnknown, "It was done, and this node is stopping.")
-            return answer(.failure(problem), asker)
-        }
-        switch pending[asker] {
-        case .transfer(let region, _): reader.localRegion(GroupID(region), reply(to: asker))
-        case .split(_, let key): reader.halves(at: key, reply(to: asker))
-        case .join: reader.stores(about: store, reply(to: asker))
-        default: listStores(asker)
+    private func collect(_ receipt: StoreChanges.Receipt, for asker: Asker) {
+        switch receipt {
+        case .stores(let store): listStores(asker, ifSafeToStop: store)
+        case .joined(let store): reader.stores(about: store, reply(to: asker))
+        case .region(let group): reader.region(group, reply(to: asker))
+        case .localRegion(let group): reader.localRegion(group, reply(to: asker))
+        case .halves(let key): reader.halves(at: key, reply(to: asker))
+        case .merged(let key): reader.regions(.key(key), reply(to: asker))
+        case .complete(let report): answer(.success(report), asker)
         }
     }
 }
@@ -361,8 +215,7 @@ extension StoreDirectory {
     func isAlone() async throws -> Bool {
         try await peers.loop.submit {
             if let state = self.reader.state { return state.stores.count <= 1 }
-            let status = self.switchboard.all.first?.groupStatus
-            return status.map { $0.membership.everyone == [$0.replica] } ?? true
+            return self.firstStatus.map { $0.membership.everyone == [$0.replica] } ?? true
         }.get()
     }
 
@@ -373,14 +226,10 @@ extension StoreDirectory {
     }
 
     private func beginToYield() -> EventLoopFuture<Void> {
-        let status = switchboard.all.first?.groupStatus
-        guard reader.state.map({ $0.stores.count > 1 }) ?? (status != nil) else {
-            return peers.loop.makeSucceededVoidFuture()
-        }
         if let ending { return ending.futureResult }
         let promise = peers.loop.makePromise(of: Void.self)
         ending = promise
-        step(.ends(isActive ? nil : status))
+        step(.ends(firstStatus, reader.state))
         return promise.futureResult
     }
 }

@@ -208,7 +208,7 @@ final class Core: Serving, @unchecked Sendable {
         switch consume effect {
         case .send(let envelope) where envelope.to.store != nil: leaving.append(envelope)
         case .sendFromLog(let group, let message): outbox.send(group, message)
-        case .changed(SplitChecker.changeID, let result): services.splits.changed(result)
+        case .changed(.automatic, let result): services.splits.changed(result)
         case .changed(let id, let result): services.stores.changed(id, result)
         case .commandStores(let token, let command):
             services.stores.perform(command, core: index, token)

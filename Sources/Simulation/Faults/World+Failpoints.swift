@@ -99,7 +99,7 @@ extension World {
             guard let problem = Problem(injected: fault, at: point) else { return true }
             arrives(place, unit, .refused(exchange, request, problem))
         case .arrives(_, _, .change(_, let id, _, _)):
-            changed(id, fault == .overloaded ? .overloaded : .notLeader(nil))
+            changed(id, fault == .overloaded ? .overloaded : .notLeader(nil), on: node)
         case .carries(.raft, let link): mayResend(link)
         case .carries: network.noteArrival()
         case .writes(let part, _, _):

@@ -43,6 +43,10 @@ final class SimNode {
     var clearingCount = 0
     /// Up to this time compactions drop expired values, in a world with placement.
     var timeOfExpiry: WallTime?
+    var changes = StoreChanges()
+    /// The calls of `changes` that the shard has not answered, by the operator's numbers.
+    var plannerCalls: [UInt64: StoreChanges.PlannerCall] = [:]
+    var sizeChecks = SizeChecks(maySplit: false)
     var hasFailed = false
     /// The size of the entries submitted since the start and not yet applied.
     var unappliedBytes = 0
@@ -181,6 +185,7 @@ final class SimNode {
         for replica in replicas { replica.crash() }
         disk.crash(&generator, tail: tail)
         (clearingCount, timeOfExpiry) = (0, nil)
+        (changes, plannerCalls) = (StoreChanges(), [:])
         hasFailed = false
         unappliedBytes = 0
         (isListening, hasCaughtUp) = (false, false)

@@ -28,6 +28,7 @@ extension World {
         if let placement = shape.placement {
             let isFounder = node.store.number <= shape.nodes
             settings.placement = placement.options(ofNode: node.id, isFounder: isFounder)
+            node.sizeChecks = SizeChecks(maySplit: placement.isFounded || options.script != nil)
             settings.placement.mutations = options.plannerMutations
             settings.sweepPause = min(settings.sweepPause, placement.reportPause * 4)
             if options.hasHeat {
@@ -146,7 +147,7 @@ extension World {
         }
         for group in output.stoppedSnapshots { transfers.stop(group, from: node.id) }
         for wanted in output.snapshots { beginTransfer(wanted, node) }
-        for (id, result) in output.changed { changed(id, result) }
+        for (id, result) in output.changed { changed(id, result, on: node) }
         for effect in output.placement { execute(effect, on: node) }
         execute(tokenEffects: output.ofTokens, of: core, on: node)
         if case .unreadable? = output.damage, !tally.failpointHits.isEmpty {

@@ -34,7 +34,7 @@ extension World {
             begin(.plant(group, data), on: node)
         case .keep(let state): schedule(.keep(state), on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
-        case .answer(let number, let answer): answered(number, answer)
+        case .answer(let number, let answer): answered(number, answer, on: node)
         case .note(let note):
             if note.event == "leader_moved" { tally.countChange("led by a cooler store") }
             if note.event == "move_finished", note.text.split(separator: " ").contains("load,") {
@@ -115,18 +115,28 @@ extension World {
         guard let pause = shape.placement?.reportPause else { return }
         schedule(.measure, on: node, after: 3 * pause.wholeNanoseconds)
         node.timeOfExpiry = node.cores[0].timeOfExpiry(at: node.clock.now(at: events.now))
-        var sizes: [GroupID: UInt64] = [:]
-        for status in node.replicas.compactMap(\.status) where status.role == .leader {
-            do throws(StorageError) {
+        checkSizes(on: node)
+    }
+
+    /// - Parameter border: the region with this key counts as too large, and has its middle there.
+    func checkSizes(on node: SimNode, oversizedAround border: Key? = nil) {
+        let (core, now) = (node.cores[0], node.clock.now(at: events.now).instant)
+        guard let visit = node.sizeChecks.begin(on: core.units.shard, at: now) else { return }
+        do {
+            let found = try visit.examined(in: node.disk.engine.latest, clock: { now }) { region in
+                border.flatMap { region.range.contains($0) ? $0 : nil }
+            } bytes: { region in
                 let content = try ReplicasEqual.content(
-                    of: node.disk.engine, in: RegionDescriptor.spansOfKeys(in: status.region.range))
+                    of: node.disk.engine, in: RegionDescriptor.spansOfKeys(in: region.range))
                 let byteCount = content.reduce(0) { $0 + $1.key.bytes.count + $1.value.count }
-                sizes[status.group] = UInt64(byteCount) * Self.sizeScale
-            } catch {
-                violate(.durability, "region \(status.group) cannot be measured: \(error)")
+                return UInt64(byteCount) * Self.sizeScale
             }
+            for event in node.sizeChecks.end(found, on: core.units.shard, at: now) {
+                arrives(node.place(0), .shard, event)
+            }
+        } catch {
+            violate(.durability, "the regions of node \(node.id) cannot be measured: \(error)")
         }
-        if !sizes.isEmpty { arrives(node.place(0), .shard, .placement(.measured(sizes))) }
     }
 
     /// The engine drops the values that have expired for all local regions.

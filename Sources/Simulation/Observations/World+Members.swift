@@ -253,6 +253,6 @@ extension World {
     private func ask(_ request: AdminRequest) -> AdminAnswer? {
         admin.add(request)
         waitFor("answer") { admin.isIdle }
-        return admin.isIdle ? admin.lastAnswer : nil
+        return admin.isIdle ? try? admin.lastAnswer?.get() : nil
     }
 }

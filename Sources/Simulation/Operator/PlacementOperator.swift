@@ -4,6 +4,7 @@
 /// Like the command line, it sends each request to any node, and repeats it until the answer is
 /// final. It keeps enough stores for all replicas, and loses only one disk at a time. It has its
 /// own random stream.
+internal import API
 internal import Base
 internal import Placement
 internal import Raft
@@ -31,6 +32,11 @@ struct PlacementOperator {
         fileprivate var attempt: (number: UInt64, node: Int)?
     }
 
+    private static let temporary: [ProblemCode] = [
+        .outcomeUnknown, .changeInProgress, .storesJoining, .storeOutdated, .noLeader, .notLeader,
+        .notReady, .overloaded, .deadlineExceeded,
+    ]
+
     private let shape: Shape
     private var generator: SeededGenerator
     private(set) var requests: [Request] = []
@@ -42,7 +48,7 @@ struct PlacementOperator {
     /// Whether `replicas` is set or requested.
     private var isConfigured: Bool
     /// The answer that has ended the last request.
-    private(set) var lastAnswer: AdminAnswer?
+    private(set) var lastAnswer: Result<AdminAnswer, Problem>?
 
     init(shape: Shape, generator: SeededGenerator) {
         self.shape = shape
@@ -65,14 +71,17 @@ struct PlacementOperator {
     mutating func abandon() { for place in requests.indices { requests[place].isAbandoned = true } }
 
     /// Begins an attempt for each request that has none.
-    /// - Parameter nodes: those that accept connections.
+    /// - Parameters:
+    ///   - nodes: those that accept connections.
+    ///   - admitting: the leader to which the others refer a join before the activation.
     mutating func takeAttempts(
-        among nodes: [Int]
+        among nodes: [Int], admitting: Int?
     ) -> [(number: UInt64, content: AdminRequest, node: Int)] {
         var attempts: [(number: UInt64, content: AdminRequest, node: Int)] = []
         requests.removeAll { $0.isAbandoned && $0.attempt == nil }
         for place in requests.indices where requests[place].attempt == nil {
-            guard let node = nodes.randomElement(using: &generator) else { break }
+            guard var node = nodes.randomElement(using: &generator) else { break }
+            if let admitting, requests[place].joiner != nil { node = admitting }
             lastNumber += 1
             requests[place].attempt = (lastNumber, node)
             attempts.append((lastNumber, requests[place].content, node))
@@ -82,7 +91,7 @@ struct PlacementOperator {
 
     /// Ends an attempt. Returns nil if none with this number is outstanding.
     mutating func finish(
-        _ number: UInt64, with answer: AdminAnswer, at now: Instant
+        _ number: UInt64, with result: Result<AdminAnswer, Problem>, at now: Instant
     ) -> (request: Request, isFinal: Bool)? {
         guard let place = requests.firstIndex(where: { $0.attempt?.number == number }) else {
             return nil
@@ -90,27 +99,20 @@ struct PlacementOperator {
         requests[place].attempt = nil
         let request = requests[place]
         var isFinal = true
-        switch answer {
-        case .inProgress, .unanswered, .refused(.busy, _), .refused(.tooManyJoining, _),
-            .refused(.outdated, _):
+        if case .failure(let problem) = result, Self.temporary.contains(problem.code) {
             // The planner may undo a move before the operator sees it done.
             switch request.content {
             case .move: isFinal = now >= shape.healsAt
             case .merge: isFinal = now >= shape.healsAt && shape.placement?.mergeAfterSeconds != nil
             default: isFinal = false
             }
-        case .notActive: isFinal = request.joiner == nil
-        case .done, .joined, .settings, .overview, .regions, .refused: break
         }
         guard isFinal else { return (request, false) }
         if case .remove(let store) = request.content { leaving.removeAll { $0 == store } }
         requests.remove(at: place)
-        lastAnswer = answer
+        lastAnswer = result
         return (request, true)
     }
-
-    /// Ends a join that region 1 has carried out before the activation.
-    mutating func finishJoin(of node: Int) { requests.removeAll { $0.joiner == node } }
 
     /// The attempts at this node will get no answer.
     mutating func noteCrash(of node: Int) {
@@ -207,8 +209,22 @@ struct PlacementOperator {
 }
 
 extension AdminRequest {
+    /// The command of the API for a change; nil for a read.
+    var command: StoreCommand? {
+        switch self {
+        case .join(let address, let nonce): .join(address: address, nonce: nonce, shown: .clear)
+        case .remove(let store): .remove(store)
+        case .setEmptying(let store, let isEmptying): .setEmptying(store, isEmptying)
+        case .move(let group, let from, let to): .move(region: group.number, from: from, to: to)
+        case .merge(let border): .merge(border: border)
+        case .configure(let change):
+            .settings(change, then: CommandRequest(commands: [], answer: .init(.batch([]))))
+        case .overview, .regions, .region: nil
+        }
+    }
+
     /// Whether the request leaves as many stores for as many replicas as before.
-    fileprivate var keepsStores: Bool {
+    var keepsStores: Bool {
         switch self {
         case .remove, .setEmptying, .configure: false
         case .join, .move, .merge, .overview, .regions, .region: true

@@ -1,5 +1,6 @@
-/// Shows the cluster to `PlacementOperator`, sends its requests to the nodes, and starts and stops
-/// the machines that join and leave.
+/// Shows the cluster to `PlacementOperator`, passes its requests to the `StoreChanges` of the nodes,
+/// and starts and stops the machines that join and leave.
+internal import API
 internal import Base
 internal import Node
 internal import Placement
@@ -44,56 +45,84 @@ extension World {
             node.isListening && node.cores[0].pausedUntil == nil
                 && !admin.requests.contains { $0.content == .remove(node.store) }
         }
-        for (number, request, node) in admin.takeAttempts(among: usable.map(\.id)) {
-            arrives(nodes[node].place(0), .shard, .placement(.asked(number: number, request)))
+        let admitting = clusterState == nil ? usable.first { $0 === presentLeader }?.id : nil
+        for (number, request, id) in admin.takeAttempts(
+            among: usable.map(\.id), admitting: admitting)
+        {
+            guard let command = request.command else {
+                call(request, number: number, wait: Limits.adminReadWait, on: nodes[id])
+                continue
+            }
+            let asker = StoreChanges.Asker(core: 0, token: number)
+            step(.asked(command, asker, view(from: nodes[id])), on: nodes[id])
         }
     }
 
-    func answered(_ number: UInt64, _ answer: AdminAnswer) {
-        guard let (request, isFinal) = admin.finish(number, with: answer, at: events.now) else {
-            return violate(.answers, "admin request \(number) is answered twice: \(answer.shown)")
+    private func view(from node: SimNode) -> StoreChanges.View {
+        let core = node.cores[0]
+        let table = try? core.units.shard.readStores()
+        if table == nil { violate(.durability, "node \(node.id) cannot read the table of stores") }
+        return StoreChanges.View(
+            own: node.store, status: core.units.shard.groupStatus,
+            cluster: core.units.shard.clusterState, table: table ?? StoreTable())
+    }
+
+    func step(_ event: StoreChanges.Event, on node: SimNode) {
+        for effect in node.changes.step(event, at: node.clock.now(at: events.now).instant) {
+            switch effect {
+            case .change(let group, let id, let change, let table):
+                arrives(node.place(0), .shard, .change(group, id.mirrored, change, table))
+            case .call(let wanted):
+                node.plannerCalls[wanted.asker.token] = wanted
+                call(wanted.request, number: wanted.asker.token, wait: wanted.wait, on: node)
+            case .done(let asker, .joined(let store)): finish(asker.token, .success(.joined(store)))
+            case .done(let asker, _): finish(asker.token, .success(.done))
+            case .refused(let asker, let problem): finish(asker.token, .failure(problem))
+            case .learn, .forget: break
+            case .undrain, .refer, .yielded: invariant(false, "the operator has no such request")
+            }
         }
-        if isFinal { record("operator: \(request.content.shown): \(answer.shown)") }
-        switch (request.content, answer, request.joiner) {
-        case (.join, .joined(let store), let node?): admit(nodes[node], as: store)
-        case (.join(let address, let nonce?), .notActive, let node?):
-            joinFirstRegion(nodes[node], at: address, nonce: nonce)
-        case (.remove(let store), .done, _), (.remove(let store), .refused(.storeNotFound, _), _):
+    }
+
+    /// A world lasts only seconds. In a scenario the shard gets no time to repeat a move or a
+    /// merge, so that `abandon` takes effect at once.
+    private func call(_ request: AdminRequest, number: UInt64, wait: Duration, on node: SimNode) {
+        let isBrief = recorder.isRecording && request.keepsStores
+        let wait = min(wait, isBrief ? Limits.adminPause * 3 : Limits.leaderWait)
+        arrives(node.place(0), .shard, .placement(.asked(number: number, request, wait: wait)))
+    }
+
+    func answered(_ number: UInt64, _ answer: AdminAnswer, on node: SimNode) {
+        if let call = node.plannerCalls.removeValue(forKey: number) {
+            return step(.answered(call, answer, view(from: node)), on: node)
+        }
+        switch answer {
+        case .overview, .regions: finish(number, .success(answer))
+        default: finish(number, .failure(answer.problem(of: .overview)))
+        }
+    }
+
+    private func finish(_ number: UInt64, _ result: Result<AdminAnswer, Problem>) {
+        guard let (request, isFinal) = admin.finish(number, with: result, at: events.now) else {
+            return violate(.answers, "admin request \(number) is answered twice: \(result.shown)")
+        }
+        if isFinal { record("operator: \(request.content.shown): \(result.shown)") }
+        switch (request.content, result) {
+        case (.join, .success(.joined(let store))):
+            if let node = request.joiner { admit(nodes[node], as: store) }
+        case (.remove, .failure(let problem)) where problem.code != .storeNotFound: break
+        case (.remove(let store), _):
             tally.countChange("remove done")
             report(members.noteRemoved(store))
             // The node may be in the middle of its turn.
             if let node = node(of: store) { events.schedule(.retires(node: node), after: 0) }
-        case (.move, .done, _): tally.countChange("moved by hand")
-        case (.setEmptying(_, true), .done, _): tally.countChange("emptied")
+        case (.move, .success): tally.countChange("moved by hand")
+        case (.setEmptying(_, true), .success): tally.countChange("emptied")
         default: break
         }
     }
 
     // MARK: Machines
-
-    /// Before the activation, a new store becomes a member of region 1 and so of all regions.
-    private func joinFirstRegion(_ node: SimNode, at address: String, nonce: String) {
-        guard let leader = stableLeader(of: .first), let status = leader.status,
-            status.applied == status.last, operation.askedInRegions.isEmpty
-        else { return }
-        do {
-            let found = try leader.disk.engine.get(.meta, StoreTable.key, tier: .disk)
-            guard case .found(let bytes) = found else {
-                return violate(.durability, "node \(leader.id) has lost the table of stores")
-            }
-            var table = try StoreTable(decoding: bytes)
-            let store = table.store(withNonce: nonce) ?? StoreID(table.next)
-            guard status.membership.member(on: store) == nil else {
-                admin.finishJoin(of: node.id)
-                return admit(node, as: store)
-            }
-            table.add(store, at: address, nonce: nonce)
-            table.next = max(table.next, store.number + 1)
-            ask(.add(store), in: .first, keeping: table)
-        } catch {
-            violate(.durability, "the table of stores cannot be read: \(error)")
-        }
-    }
 
     private func admit(_ node: SimNode, as store: StoreID) {
         guard self.node(of: store) == nil, !members.hasRemoved(store) else {
@@ -113,4 +142,9 @@ extension World {
 
     /// Sometimes schedules a targeted fault for a node that takes a step of a move or destruction.
     func targetStepOfMove(on node: SimNode) { perform(admin.drawFault(on: node.id)) }
+}
+
+extension GroupChangeID {
+    /// Keeps the ids of `StoreChanges` apart from those of `SimOperator`; both count up from 1.
+    var mirrored: GroupChangeID { GroupChangeID(~number) }
 }

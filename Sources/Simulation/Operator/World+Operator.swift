@@ -43,20 +43,22 @@ extension World {
     }
 
     /// Requests a change of one region from its leader.
-    func ask(_ change: GroupChange, in group: GroupID, keeping stores: StoreTable? = nil) {
+    func ask(_ change: GroupChange, in group: GroupID) {
         guard let node = leader(of: group) else { return }
         let id = operation.beginInRegion(change, of: node.id, at: events.now)
         note(-1, .named("operator"), "asks node \(node.id): \(change)" + group.suffix)
-        arrives(node.place(0), .shard, .change(group, id, change, stores))
+        arrives(node.place(0), .shard, .change(group, id, change, nil))
     }
 
-    func changed(_ id: GroupChangeID, _ result: GroupChangeResult) {
+    func changed(_ id: GroupChangeID, _ result: GroupChangeResult, on node: SimNode) {
         note(-1, .named("operator"), "hears of change \(id.number): \(result)")
         if let change = operation.finish(id) {
             record("operator: \(change): \(result)")
             if result == .done { tally.countChange("\(change.kind) done") }
         } else if case .split(let border)? = operation.finishInRegion(id) {
             checkSplit(at: border, result)
+        } else {
+            step(.told(id.mirrored, result), on: node)
         }
     }
 

@@ -36,10 +36,8 @@ extension World {
             splits.begin()
             announceLevels()
         }
-        guard shape.placement?.mergeAfterSeconds == nil else {
-            guard let node = leader(of: group) else { return }
-            let change = Event.change(group, .automatic, .split(border: border), nil)
-            return arrives(node.place(0), .shard, change)
+        if shape.placement?.mergeAfterSeconds != nil, let node = leader(of: group) {
+            return checkSizes(on: node, oversizedAround: border)
         }
         ask(.split(border: border), in: group)
     }

@@ -1,4 +1,5 @@
 /// The messages, events and effects of placement in a few words, for traces and scenarios.
+internal import API
 internal import Base
 internal import Node
 internal import Placement
@@ -15,7 +16,7 @@ extension PlacementEvent {
             "read region \(group): \(answer?.shown ?? "too early")"
         case .planted(let group): "planted region \(group)"
         case .measured(let sizes): "measured \(sizes.count) regions"
-        case .asked(let number, let request): "asked \(number): \(request.shown)"
+        case .asked(let number, let request, _): "asked \(number): \(request.shown)"
         case .undrained: "undrained"
         case .surveyed(let copies): "surveyed: \(copies.weakRegions) weak regions"
         case .advertised(let address): "advertised \(address)"
@@ -100,6 +101,15 @@ extension AdminAnswer {
         case .regions(let listed): listed.map(\.record.shown).joined(separator: ", ")
         case .refused(let refusal, let text): "\(refusal): \(text)"
         case .unanswered: "unanswered"
+        }
+    }
+}
+
+extension Result<AdminAnswer, Problem> {
+    var shown: String {
+        switch self {
+        case .success(let answer): answer.shown
+        case .failure(let problem): "\(problem.code): \(problem.detail)"
         }
     }
 }

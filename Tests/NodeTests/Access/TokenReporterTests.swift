@@ -1,4 +1,4 @@
-// A store's copy of the tokens, and its calls to the leader of region 1.
+// A store's copy of the tokens.
 import API
 import Base
 import Node
@@ -81,53 +81,5 @@ import Testing
         host.reply(to: 0, .of(revision: 10), withChanges: false, at: 1)
         #expect(host.sent.last == .offer(TokenTable.of(revision: 20).whole))
         #expect(host.reporter.copy?.confirmedAt == nil)
-    }
-
-    @Test func aChangeIsRepeatedOnlyIfItsReceiverDidNothing() {
-        var calls = TokenCalls()
-        func due(_ store: UInt32, at time: UInt64) -> [TokenCalls.Effect] {
-            calls.takeDue(leader: (StoreID(store), .current), at: accessTime(time).instant)
-        }
-        let ask = AccessMessage.ask(number: 7, .revoke("a"))
-        _ = calls.add(.revoke("a"), number: 7, core: 1, ticket: 3, at: accessTime(0).instant)
-        #expect(due(1, at: 0) == [.send(ask, to: StoreID(1))])
-        #expect(due(2, at: 1_000).isEmpty)
-        _ = calls.receive(
-            .refused(.notLeader), number: 7, from: StoreID(1), at: accessTime(1_000).instant)
-        #expect(due(2, at: 1_100) == [.send(ask, to: StoreID(2))])
-        calls.lose(StoreID(2), at: accessTime(1_200).instant)
-        #expect(due(3, at: 1_200) == [.ended(core: 1, 3, .refused(.unknown))])
-        #expect(calls.nextDeadline == .distantFuture)
-    }
-
-    @Test(arguments: [true, false]) func anAppliedChangeIsOnlyConfirmedAgain(hasLeader: Bool) {
-        var calls = TokenCalls()
-        let (start, next) = (accessTime(0).instant, accessTime(100).instant)
-        let token = Token.named("a", TokenTerms())
-        let applied = TokenAnswer.done(token, isNew: true, pending: [StoreID(3)])
-        _ = calls.add(.put("a", token.terms), number: 7, core: 0, ticket: 1, at: start)
-        _ = calls.takeDue(leader: (StoreID(1), .current), at: start)
-        _ = calls.receive(applied, unconfirmed: 12, number: 7, from: StoreID(1), at: start)
-        guard hasLeader else {
-            let late = calls.takeDue(leader: nil, at: accessTime(3_000).instant)
-            #expect(late == [.ended(core: 0, 1, applied)])
-            return
-        }
-        let sent = calls.takeDue(leader: (StoreID(2), .current), at: next)
-        #expect(sent == [.send(.confirm(number: 7, revision: 12), to: StoreID(2))])
-        let end = calls.receive(
-            .done(nil, isNew: false, pending: []), number: 7, from: StoreID(2), at: next)
-        #expect(end == .ended(core: 0, 1, .done(token, isNew: true, pending: [])))
-    }
-
-    @Test func aChangeWithoutAFitLeaderIsRefused() {
-        var calls = TokenCalls()
-        _ = calls.add(.revoke("a"), number: 1, core: 0, ticket: 1, at: accessTime(0).instant)
-        #expect(calls.takeDue(leader: nil, at: accessTime(0).instant).isEmpty)
-        let late = calls.takeDue(leader: nil, at: accessTime(3_000).instant)
-        #expect(late == [.ended(core: 0, 1, .refused(.notLeader))])
-        _ = calls.add(.revoke("a"), number: 2, core: 0, ticket: 2, at: accessTime(3_000).instant)
-        let old = calls.takeDue(leader: (StoreID(2), .placement), at: accessTime(3_000).instant)
-        #expect(old == [.ended(core: 0, 2, .refused(.storeOutdated, StoreID(2)))])
     }
 }

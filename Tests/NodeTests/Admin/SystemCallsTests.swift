@@ -1,4 +1,4 @@
-// When a request of an operator is repeated, and how it ends.
+// When a call to the leader of region 1 is repeated, and how it ends.
 import API
 import Base
 import Node
@@ -7,61 +7,86 @@ import Raft
 import Replication
 import Testing
 
-struct OperatorCallsTests {
+struct SystemCallsTests {
+    /// Its clocks start at zero, so the numbers of the calls start at 1.
     private final class Host {
-        var calls = OperatorCalls()
-        var now = Instant.origin
+        var calls = SystemCalls(repeatingAfter: .seconds(2))
+        var now = Now(instant: .origin, wall: WallTime(milliseconds: 0))
+        var keeper: (store: StoreID, level: ProgramLevel)? = (StoreID(1), .current)
 
         @discardableResult
-        func step(_ event: OperatorCalls.Event) -> [OperatorCalls.Effect] {
-            var effects: [OperatorCalls.Effect] = []
-            calls.step(event, at: now, into: &effects)
-            return effects
+        func begin(_ request: AdminRequest, wait: Duration = .seconds(10)) -> [SystemCalls.Effect] {
+            calls.begin(request, ticket: 7, wait: wait, at: now).map { [$0] } ?? next()
         }
 
-        func wait() throws -> [OperatorCalls.Effect] {
-            now = try #require(calls.nextDeadline)
-            return step(.deadlineReached)
+        @discardableResult
+        func revoke() -> [SystemCalls.Effect] {
+            calls.begin(.revoke("a"), core: 1, ticket: 3, at: now).map { [$0] } ?? next()
+        }
+
+        func answer(_ number: UInt64, _ answer: AdminAnswer) -> [SystemCalls.Effect] {
+            calls.receive(answer, number: number, at: now).map { [$0] } ?? next()
+        }
+
+        func answer(
+            from store: UInt32, _ answer: TokenAnswer, unconfirmed: UInt64? = nil
+        ) -> [SystemCalls.Effect] {
+            let effect = calls.receive(
+                answer, unconfirmed: unconfirmed, number: 1, from: StoreID(store), at: now.instant)
+            return effect.map { [$0] } ?? next()
+        }
+
+        /// Waits for the next effects.
+        func next() -> [SystemCalls.Effect] {
+            while calls.nextDeadline < .distantFuture {
+                now.instant = calls.nextDeadline
+                let effects = calls.takeDue(keeper: keeper, at: now)
+                if !effects.isEmpty { return effects }
+            }
+            return []
         }
     }
 
     private let host = Host()
     private let move = AdminRequest.move(GroupID(2), from: StoreID(1), to: StoreID(4))
-    private let wait = Duration.seconds(10)
 
-    @Test func aChangeInProgressIsRepeatedThroughAnElection() throws {
-        #expect(host.step(.began(id: 7, move, wait: wait)) == [.ask(number: 1, move)])
-        #expect(host.step(.answered(number: 1, .inProgress("Copying."))) == [])
-        #expect(try host.wait() == [.ask(number: 2, move)])
-        #expect(host.step(.answered(number: 2, .unanswered)) == [])
-        #expect(try host.wait() == [.ask(number: 3, move)])
-        #expect(host.step(.answered(number: 3, .done)) == [.ended(id: 7, .done)])
-        #expect(host.calls.nextDeadline == nil)
+    @Test func aChangeInProgressIsRepeatedThroughAnElection() {
+        #expect(host.begin(move) == [.askPlanner(number: 1, move)])
+        #expect(host.answer(1, .inProgress("Copying.")) == [.askPlanner(number: 2, move)])
+        #expect(host.next() == [.askPlanner(number: 2, move)])
+        #expect(host.next() == [.askPlanner(number: 3, move)])
+        #expect(host.answer(3, .done) == [.answerHost(ticket: 7, .done)])
+        #expect(host.answer(3, .done) == [])
     }
 
-    @Test func aCallEndsOnceWithWhatIsKnown() throws {
-        host.step(.began(id: 1, move, wait: wait))
-        host.step(.began(id: 2, .overview, wait: wait))
-        host.step(.answered(number: 1, .inProgress("Copying.")))
-        _ = try host.wait()
-        #expect(
-            try host.wait() == [.ended(id: 1, .inProgress("Copying.")), .ended(id: 2, .unanswered)])
-        #expect(host.step(.answered(number: 3, .done)) == [])
+    @Test func callsWithoutAnAnswerAreRepeatedAndThenGivenUpOnce() {
+        host.begin(move)
+        host.begin(.overview)
+        #expect(host.next() == [.askPlanner(number: 1, move), .askPlanner(number: 2, .overview)])
+        #expect(host.next() == Array(repeating: .answerHost(ticket: 7, .unanswered), count: 2))
+        #expect(host.now.instant == Instant.origin + Limits.leaderWait)
+        #expect(host.answer(1, .done) == [])
     }
 
-    @Test func aBusyPlannerIsReportedAsBusyAndNotAsUnknown() throws {
+    @Test func aCallEndsAtItsDeadlineWithWhatIsKnown() {
+        host.begin(move, wait: .seconds(1))
+        _ = host.answer(1, .inProgress("Copying."))
+        #expect(host.next() == [.answerHost(ticket: 7, .inProgress("Copying."))])
+        #expect(host.now.instant == Instant.origin + .seconds(1))
+    }
+
+    @Test func aBusyPlannerIsReportedAsBusyAndNotAsUnknown() {
         let busy = AdminAnswer.refused(.busy, "Try again.")
-        var effects = host.step(.began(id: 1, move, wait: .seconds(1)))
-        for number in 1...10 as ClosedRange<UInt64> where effects == [.ask(number: number, move)] {
-            effects = host.step(.answered(number: number, busy))
-            if effects.isEmpty { effects = try host.wait() }
+        var effects = host.begin(move, wait: .seconds(1))
+        while case .askPlanner(let number, _)? = effects.first {
+            effects = host.answer(number, busy)
         }
-        #expect(effects == [.ended(id: 1, busy)])
-        #expect(host.now > Instant.origin + .milliseconds(500))
+        #expect(effects == [.answerHost(ticket: 7, busy)])
+        #expect(host.now.instant > Instant.origin + .milliseconds(500))
     }
 
     @Test(arguments: [nil, ClusterOverview.Store.State.up])
-    func aRemovalIsOnlyObservedOnceItHasBegun(end: ClusterOverview.Store.State?) throws {
+    func aRemovalIsOnlyObservedOnceItHasBegun(end: ClusterOverview.Store.State?) {
         func overview(_ state: ClusterOverview.Store.State?) -> AdminAnswer {
             var overview = ClusterOverview(leader: StoreID(1))
             if let state {
@@ -70,26 +95,59 @@ struct OperatorCallsTests {
             }
             return .overview(overview)
         }
-        host.step(.began(id: 1, .remove(StoreID(4)), wait: wait))
-        host.step(.answered(number: 1, .inProgress("Copying.")))
-        #expect(try host.wait() == [.ask(number: 2, .overview)])
-        #expect(host.step(.answered(number: 2, overview(.leaving))) == [])
-        #expect(try host.wait() == [.ask(number: 3, .overview)])
+        host.begin(.remove(StoreID(4)))
+        #expect(host.answer(1, .inProgress("Copying.")) == [.askPlanner(number: 2, .overview)])
+        #expect(host.answer(2, overview(.leaving)) == [.askPlanner(number: 3, .overview)])
         let cancelled = AdminAnswer.refused(
             .conflict, "The removal of store 4 was cancelled by an undrain.")
-        #expect(
-            host.step(.answered(number: 3, overview(end)))
-                == [.ended(id: 1, end == nil ? .done : cancelled)])
+        let last = end == nil ? AdminAnswer.done : cancelled
+        #expect(host.answer(3, overview(end)) == [.answerHost(ticket: 7, last)])
     }
 
-    @Test func theCallsAreBounded() {
-        for id in 0..<UInt64(Limits.adminCallsMax) { host.step(.began(id: id, move, wait: wait)) }
-        guard case .ended(9_999, let answer)? = host.step(.began(id: 9_999, move, wait: wait)).first
+    @Test func eachKindOfCallHasItsOwnLimit() {
+        for _ in 0..<Limits.adminCallsMax { host.begin(move) }
+        guard case .answerHost(_, let answer)? = host.begin(move).first,
+            case .askKeeper? = host.revoke().first
         else {
-            Issue.record("it was accepted")
+            Issue.record("the move was accepted, or the revocation refused")
             return
         }
         #expect(answer.problem(of: move).retry == "same_request")
+    }
+
+    @Test func aChangeOfTokensIsRepeatedOnlyIfItsReceiverDidNothing() {
+        let ask = AccessMessage.ask(number: 1, .revoke("a"))
+        #expect(host.revoke() == [.askKeeper(ask, on: StoreID(1))])
+        host.keeper?.store = StoreID(2)
+        host.calls.noteNewLeader(at: host.now.instant)
+        #expect(host.calls.nextDeadline > Instant.origin + Limits.leaderWait)
+        #expect(host.answer(from: 1, .refused(.notLeader)) == [.askKeeper(ask, on: StoreID(2))])
+        host.calls.lose(StoreID(2), at: host.now.instant)
+        #expect(host.calls.nextDeadline == host.now.instant)
+        #expect(host.next() == [.answerGateway(core: 1, 3, .refused(.unknown))])
+        #expect(host.next() == [])
+    }
+
+    @Test(arguments: [true, false]) func anAppliedChangeIsOnlyConfirmedAgain(hasLeader: Bool) {
+        let token = Token.named("a", TokenTerms())
+        let applied = TokenAnswer.done(token, isNew: true, pending: [StoreID(3)])
+        host.revoke()
+        host.keeper = hasLeader ? (StoreID(2), .current) : nil
+        let next = host.answer(from: 1, applied, unconfirmed: 12)
+        guard hasLeader else {
+            #expect(next == [.answerGateway(core: 1, 3, applied)])
+            return
+        }
+        #expect(next == [.askKeeper(.confirm(number: 1, revision: 12), on: StoreID(2))])
+        let end = host.answer(from: 2, .done(nil, isNew: false, pending: []))
+        #expect(end == [.answerGateway(core: 1, 3, .done(token, isNew: true, pending: []))])
+    }
+
+    @Test func aChangeOfTokensWithoutAFitLeaderIsRefused() {
+        host.keeper = nil
+        #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.notLeader))])
+        host.keeper = (StoreID(2), .placement)
+        #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.storeOutdated, StoreID(2)))])
     }
 
     @Test func onlyAChangeHasAnUnknownOutcome() {

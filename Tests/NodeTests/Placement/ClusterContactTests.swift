@@ -47,18 +47,6 @@ import Testing
         #expect(contact.target != StoreID(4))
     }
 
-    @Test func aCallIsRepeatedAndThenGivenUpOnce() {
-        var calls = AdminCalls(repeatingAfter: .seconds(1))
-        #expect(calls.add(.overview, number: 50, ticket: 1, at: start) == true)
-        #expect(calls.add(.overview, number: 51, ticket: 2, at: start) == true)
-        #expect(calls.takeDue(at: start).count == 2)
-        #expect(calls.finish(51) == 2)
-        #expect(calls.finish(51) == nil)
-        #expect(calls.takeDue(at: calls.nextDeadline) == [.send(number: 50, .overview)])
-        #expect(calls.takeDue(at: start + Limits.leaderWait) == [.giveUp(ticket: 1)])
-        #expect(calls.nextDeadline == .distantFuture)
-    }
-
     @Test func aKeyIsLookedUpAgainOnlyAfterItsAnswerOrAPause() {
         var lookups = RecentLookups()
         let key = Key(utf8: "ra")

@@ -3,6 +3,7 @@
 import API
 import Base
 import Node
+import Placement
 import Raft
 import Raw
 import Replication
@@ -29,17 +30,15 @@ struct StoreChangesTests {
             learners: learners.map { ReplicaID(on: StoreID($0)) })
         var table = StoreTable()
         table.next = next
-        return StoreChanges.View(
-            own: StoreID(1), ownAddress: "http://one", status: status, table: table,
-            addresses: [StoreID(2): "http://two"])
+        var view = StoreChanges.View(own: StoreID(1), status: status, cluster: nil, table: table)
+        (view.ownAddress, view.addresses) = ("http://one", [StoreID(2): "http://two"])
+        return view
     }
 
     private static func asker(_ token: ScrapeToken) -> Asker { Asker(core: 0, token: token) }
 
     private mutating func step(_ event: StoreChanges.Event) -> [StoreChanges.Effect] {
-        var effects: [StoreChanges.Effect] = []
-        changes.step(event, at: now, into: &effects)
-        return effects
+        changes.step(event, at: now)
     }
 
     private mutating func expect(_ event: StoreChanges.Event, makes wanted: [StoreChanges.Effect]) {
@@ -48,18 +47,47 @@ struct StoreChangesTests {
     }
 
     @Test mutating func aStoreWithoutRegionOneDrainsAndYields() throws {
+        var cluster = ClusterState()
+        cluster.stores = [StoreID(1): StoreRecord(), StoreID(4): StoreRecord()]
+        let view = StoreChanges.View(own: StoreID(4), status: nil, cluster: cluster, table: .init())
         let (first, second) = (GroupChangeID(1), GroupChangeID(2))
-        expect(.drains(StoreID(4), Self.asker(1)), makes: [.change(.first, first, .yield, nil)])
-        let again = step(.drains(StoreID(4), Self.asker(2)))
+        expect(
+            .asked(.drain(StoreID(4)), Self.asker(1), view),
+            makes: [.change(.first, first, .yield, nil)])
+        let again = step(.asked(.drain(StoreID(4)), Self.asker(2), view))
         #expect(Self.refusal(again)?.code == .changeInProgress)
-        expect(.told(first, .done), makes: [.done(Self.asker(1), about: StoreID(4))])
-        expect(.ends(nil), makes: [.change(.first, second, .yield, nil)])
+        expect(.told(first, .done), makes: [.done(Self.asker(1), .stores())])
+        expect(.ends(nil, cluster), makes: [.change(.first, second, .yield, nil)])
         expect(.told(second, .done), makes: [.yielded])
+    }
+
+    @Test mutating func aRegionWithoutALocalReplicaIsReferredToItsLeader() throws {
+        var view = try Self.view([1])
+        view.status = nil
+        let command = StoreCommand.transfer(region: 2, to: StoreID(2))
+        expect(.asked(command, Self.asker(1), view), makes: [.refer(Self.asker(1), to: GroupID(2))])
+    }
+
+    @Test(arguments: [true, false])
+    mutating func onlyAnActiveClusterNeedsThePlanner(isActive: Bool) throws {
+        var view = try Self.view([1, 2, 3])
+        view.table[view.own] = "http://one"
+        view.cluster = isActive ? ClusterState() : nil
+        let join = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
+        for command in [.undrain(view.own), join] {
+            guard case .call(let call)? = step(.asked(command, Self.asker(1), view)).last else {
+                Issue.record("the planner is not asked: \(command)")
+                continue
+            }
+            let effects = step(.answered(call, .unanswered, view))
+            #expect(Self.refusal(effects)?.code == (isActive ? .outcomeUnknown : nil))
+            #expect(isAddition(effects) == (command == join && !isActive))
+        }
     }
 
     @Test mutating func aTransferNeedsAReplicaOnItsTarget() throws {
         var view = try Self.view([1, 2, 3], next: 5)
-        view.status.membership.number = 1
+        view.status?.membership.number = 1
         view.table[StoreID(4)] = "http://four"
         let effects = step(.asked(.transfer(region: 1, to: StoreID(4)), Self.asker(1), view))
         #expect(Self.refusal(effects)?.detail.hasSuffix("move 1 --from 1 --to 4.") == true)
@@ -80,7 +108,7 @@ struct StoreChangesTests {
     /// History: a drain took the place of a join in hand, whose caller was never answered.
     @Test mutating func aDrainLeavesTheJoinInHandAlone() throws {
         let view = try Self.view([1, 2])
-        let asked = StoreChanges.Change.join(address: "http://x", nonce: nil)
+        let asked = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
         let join = try Self.id(step(.asked(asked, Self.asker(1), view)))
         let drain = step(.asked(.drain(StoreID(1)), Self.asker(2), view))
         let problem = try #require(Self.refusal(drain))
@@ -89,7 +117,7 @@ struct StoreChangesTests {
         expect(
             .told(join, .done),
             makes: [
-                .learn(StoreID(3), address: "http://x"), .done(Self.asker(1), about: StoreID(3)),
+                .learn(StoreID(3), address: "http://x"), .done(Self.asker(1), .joined(StoreID(3))),
             ])
         _ = try Self.id(step(.asked(.drain(StoreID(1)), Self.asker(3), view)))
     }
@@ -98,14 +126,14 @@ struct StoreChangesTests {
         var view = try Self.view([1, 2, 3], next: 4)
         view.addresses[StoreID(3)] = "http://three"
         let join = StoreChanges.Event.asked(
-            .join(address: "http://three", nonce: "n"), Self.asker(1), view)
+            .join(address: "http://three", nonce: "n", shown: .clear), Self.asker(1), view)
         // Reached, it is another that says so of itself.
         #expect(isAddition(step(join)))
         changes = StoreChanges()
         // It may be starting, or come from somewhere else.
         view.absent = [StoreID(3)]
         let again = StoreChanges.Event.asked(
-            .join(address: "http://three", nonce: "n"), Self.asker(1), view)
+            .join(address: "http://three", nonce: "n", shown: .clear), Self.asker(1), view)
         #expect(Self.refusal(step(again))?.code == .changeInProgress)
         now = now + Limits.storeGoneAfter
         let effects = step(again)
@@ -117,7 +145,8 @@ struct StoreChangesTests {
         #expect(told.first == .forget(StoreID(3)))
         #expect(Self.refusal(Array(told.dropFirst()))?.code == .changeInProgress)
         let next = try Self.view([1, 2], next: 4)
-        let last = step(.asked(.join(address: "http://three", nonce: "n"), Self.asker(2), next))
+        let last = step(
+            .asked(.join(address: "http://three", nonce: "n", shown: .clear), Self.asker(2), next))
         #expect(isAddition(last))
     }
 
@@ -139,7 +168,7 @@ struct StoreChangesTests {
     /// History: (1) a join was refused, (2) another leader gave the number to another store, (3)
     /// the first leader called that store at the address of the refused one.
     @Test mutating func whoIsNotTakenLeavesNoAddress() throws {
-        let join = StoreChanges.Change.join(address: "http://x", nonce: nil)
+        let join = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
         for result in [GroupChangeResult.overloaded, .notLeader(nil), .underWay, .unknown] {
             let asked = step(.asked(join, Self.asker(1), try Self.view([1, 2])))
             let told = step(.told(try Self.id(asked), result))
@@ -151,7 +180,7 @@ struct StoreChangesTests {
         for (next, number) in [(2, 8), (8, 8), (9, 9)] as [(UInt32, UInt32)] {
             changes = StoreChanges()
             let view = try Self.view([1, 2], learners: [7], next: next)
-            let join = StoreChanges.Change.join(address: "http://x", nonce: nil)
+            let join = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
             let effects = step(.asked(join, Self.asker(1), view))
             guard effects.count == 1,
                 case .change(_, _, .add(StoreID(number)), let table?) = effects[0]
@@ -167,7 +196,7 @@ struct StoreChangesTests {
 
     /// A container listens on [::], to which other stores cannot connect.
     @Test mutating func noNodeJoinsAStoreThatCannotBeCalled() throws {
-        let join = StoreChanges.Change.join(address: "http://x", nonce: nil)
+        let join = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
         var view = try Self.view([1])
         view.ownAddress = nil
         let problem = try #require(Self.refusal(step(.asked(join, Self.asker(1), view))))
@@ -186,7 +215,7 @@ struct StoreChangesTests {
     /// History: a joining node died before it had stored its identity. Two such stores blocked all
     /// further joins.
     @Test mutating func whoAsksAgainGetsTheSameNumber() throws {
-        let join = StoreChanges.Change.join(address: "http://x", nonce: "n")
+        let join = StoreCommand.join(address: "http://x", nonce: "n", shown: .clear)
         var view = try Self.view([1, 2])
         let effects = step(.asked(join, Self.asker(1), view))
         guard case .change(_, let id, .add(StoreID(3)), let table?) = effects.last else {
@@ -199,7 +228,7 @@ struct StoreChangesTests {
         let again = step(.asked(join, Self.asker(2), view))
         #expect(
             again == [
-                .learn(StoreID(3), address: "http://x"), .done(Self.asker(2), about: StoreID(3)),
+                .learn(StoreID(3), address: "http://x"), .done(Self.asker(2), .joined(StoreID(3))),
             ])
         // A store that has connected has an identity, so this request comes from another node.
         var called = view
@@ -221,10 +250,10 @@ struct StoreChangesTests {
     }
 
     @Test mutating func whatCannotBeginSaysWhyAndLeavesNothing() throws {
-        let join = StoreChanges.Change.join(address: "http://x", nonce: nil)
+        let join = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
         let three = try Self.view([1, 2, 3])
         let other = try Self.view([1, 2, 3], leads: false)
-        let cases: [(StoreChanges.Change, StoreChanges.View, ProblemCode, String)] = [
+        let cases: [(StoreCommand, StoreChanges.View, ProblemCode, String)] = [
             (join, other, .notLeader, "Store 2 leads at http://two"),
             (.remove(StoreID(3)), other, .notLeader, "Store 2 leads at http://two"),
             (.remove(StoreID(9)), three, .storeNotFound, "Store 9"),
@@ -232,7 +261,6 @@ struct StoreChangesTests {
             (.remove(StoreID(1)), try Self.view([1]), .membershipConflict, "Store 1 is the only"),
             (.drain(StoreID(99)), three, .storeNotFound, "Store 99"),
             (.drain(StoreID(2)), three, .membershipConflict, "ask store 2, at http://two"),
-            (.transfer(region: 2, to: StoreID(2)), three, .regionNotFound, "region 2"),
             (.transfer(region: 1, to: StoreID(9)), three, .storeNotFound, "Store 9"),
             (join, try Self.view([1], learners: [5, 6]), .storesJoining, "Stores 5 and 6"),
         ]
@@ -276,11 +304,11 @@ struct StoreChangesTests {
     @Test mutating func theEndAsksAgainAndNotForEver() throws {
         let view = try Self.view([1, 2, 3])
         let other = try Self.id(step(.asked(.remove(StoreID(3)), Self.asker(1), view)))
-        let yield = try Self.id(step(.ends(view.status)))
+        let yield = try Self.id(step(.ends(view.status, nil)))
         expect(.told(yield, .underWay), makes: [])
         expect(
             .told(other, .done),
-            makes: [.forget(StoreID(3)), .done(Self.asker(1), about: StoreID(1))])
+            makes: [.forget(StoreID(3)), .done(Self.asker(1), .stores())])
         now = try #require(changes.nextDeadline)
         let asked = try Self.id(step(.deadlineReached))
         #expect(asked == yield)
@@ -289,20 +317,20 @@ struct StoreChangesTests {
         expect(.deadlineReached, makes: [.yielded])
         #expect(changes.nextDeadline == nil)
         expect(.told(yield, .done), makes: [])
-        let again = try Self.id(step(.ends(view.status)))
+        let again = try Self.id(step(.ends(view.status, nil)))
         expect(.told(again, .done), makes: [.yielded])
     }
 
     @Test mutating func afterASplitAFollowerOfTheFirstRegionYieldsToo() throws {
         var status = try Self.view([1, 2], leads: false).status
-        status.region =
+        status?.region =
             RegionSplit(of: .whole, border: RawSpace.key(Key(utf8: "m")), child: GroupID(2)).parent
-        expect(.ends(status), makes: [.change(.first, GroupChangeID(1), .yield, nil)])
+        expect(.ends(status, nil), makes: [.change(.first, GroupChangeID(1), .yield, nil)])
     }
 
     @Test mutating func aSplitOrATransferThatTimesOutHasNotHappened() throws {
         let view = try Self.view([1, 2])
-        let wanted: [StoreChanges.Change] = [
+        let wanted: [StoreCommand] = [
             .split(region: 1, border: Key(utf8: "rm")), .transfer(region: 1, to: StoreID(2)),
         ]
         for change in wanted {
@@ -314,7 +342,7 @@ struct StoreChangesTests {
 
     @Test mutating func whoLeadsNothingEndsAtOnce() throws {
         for view in [try Self.view([1, 2], leads: false), try Self.view([1])] {
-            expect(.ends(view.status), makes: [.yielded])
+            expect(.ends(view.status, nil), makes: [.yielded])
         }
     }
 }

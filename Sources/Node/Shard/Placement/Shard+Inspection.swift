@@ -8,6 +8,11 @@ extension Shard {
     /// The store's copy; nil until it knows that its cluster is active.
     package var clusterState: ClusterState? { placement.contact.state }
 
+    /// The table of stores. Before the activation the read may wait for the disk.
+    package func readStores() throws -> StoreTable {
+        try clusterState?.table ?? state.storedStores() ?? StoreTable()
+    }
+
     /// What the regions of this core have served. Hosts ask every core for it.
     package func load(at now: Instant) -> LoadReport { state.traffic.report(at: now) }
 

@@ -21,12 +21,12 @@ extension Shard {
             for (group, bytes) in sizes.sorted(by: { $0.key < $1.key }) {
                 placement.reporter.note(bytes: max(bytes, 1), of: group)
             }
-        case .asked(let ticket, let request):
-            let number = placement.nextNumber(at: now)
-            if !placement.calls.add(request, number: number, ticket: ticket, at: now.instant) {
-                let advice = "Too many requests wait for the leader of region 1. Try again."
-                state.tellHost(.answer(number: ticket, .refused(.busy, advice)))
+        case .asked(let ticket, let request, let wait):
+            // A leader that runs an earlier program would never answer.
+            if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .placement {
+                return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
             }
+            execute(call: placement.calls.begin(request, ticket: ticket, wait: wait, at: now))
         case .surveyed(let copies):
             placement.seat?.copies = copies
             if isPlaced { stepDirector(.surveyed(copies), at: now) }
@@ -44,8 +44,7 @@ extension Shard {
             handle(request, from: ReplicaID(on: sender), at: now)
         case .reply(let reply): finishReport(with: reply, from: sender, at: now)
         case .answer(let number, let answer):
-            guard let ticket = placement.calls.finish(number) else { break }
-            state.tellHost(.answer(number: ticket, answer))
+            execute(call: placement.calls.receive(answer, number: number, at: now))
         case .order(let order): state.tell(order.route.region, .order(order))
         case .merge(let message): receive(message, from: sender, at: now)
         case .removed(let memberships):
@@ -72,6 +71,10 @@ extension Shard {
 
     /// Called at the end of each turn, before the regions propose.
     mutating func endPlacementTurn(at now: Now) {
+        guard state.failure == nil else {
+            sendCalls(to: nil, at: now)
+            return placement.deadline = placement.calls.nextDeadline
+        }
         if let unfinished = placement.unfinished.take() { resume(unfinished, at: now) }
         followFirstRegion(at: now)
         followDisk()
@@ -80,7 +83,7 @@ extension Shard {
         if placement.contact.follow(followed), let followed { hear(leader: followed, at: now) }
         if let range = directory.beginErasure() { state.tellHost(.erase(range)) }
         plantSeeds(at: now)
-        if placement.calls.nextDeadline <= now.instant { sendCalls(at: now) }
+        if placement.calls.nextDeadline <= now.instant { sendCalls(to: leaderOfFirst, at: now) }
         var deadline = placement.calls.nextDeadline
         if placement.contact.state != nil, !placement.isDiskHung {
             if placement.reporter.nextDeadline <= now.instant { report(at: now) }
@@ -129,7 +132,7 @@ extension Shard {
 
     private mutating func hear(leader: StoreID, at now: Now) {
         guard placement.contact.hear(leader: leader) else { return }
-        placement.calls.repeatAll(at: now.instant)
+        placement.calls.noteNewLeader(at: now.instant)
         announceFirstRegion()
     }
 
@@ -146,7 +149,7 @@ extension Shard {
             placement.contact.doubt(silent)
         }
         guard let target = placement.contact.target ?? ownStore else { return }
-        var report = PlacementReport(number: placement.nextNumber(at: now))
+        var report = PlacementReport(number: placement.calls.nextNumber(at: now))
         report.revision = placement.contact.state?.revision ?? 0
         report.address = placement.address
         report.labels = settings.placement.labels
@@ -185,14 +188,22 @@ extension Shard {
         state.store.loads.hear(work: reply.work, as: ownStore)
     }
 
-    private mutating func sendCalls(at now: Now) {
-        for step in placement.calls.takeDue(at: now.instant) {
-            switch step {
-            case .send(let number, let request):
-                guard let target = placement.contact.target else { continue }
-                send(.ask(number: number, request), to: target)
-            case .giveUp(let ticket): state.tellHost(.answer(number: ticket, .unanswered))
-            }
+    private mutating func sendCalls(to leader: StoreID?, at now: Now) {
+        let keeper = leader.flatMap { store in level(of: store).map { (store, $0) } }
+        for effect in placement.calls.takeDue(keeper: keeper, at: now) { execute(call: effect) }
+    }
+
+    mutating func execute(call effect: SystemCalls.Effect?) {
+        switch effect {
+        case .askPlanner(let number, let request):
+            guard let target = placement.contact.target, state.failure == nil else { break }
+            send(.ask(number: number, request), to: target)
+        case .askKeeper(let message, let store): send(access: message, to: store)
+        case .answerHost(let ticket, let answer): state.tellHost(.answer(number: ticket, answer))
+        case .answerGateway(let core, let ticket, let answer):
+            state.send(
+                .accessNotice(.answer(ticket, answer)), to: UnitAddress(core: core, unit: .gateway))
+        case nil: break
         }
     }
 

@@ -1,7 +1,7 @@
 /// The parts with which the shard of core 0 takes part in placement. The extensions of `Shard` in
 /// this folder connect them.
 ///
-///     Reporter, AdminCalls ─▶ ClusterContact ─▶ Director, on the leader of region 1
+///     Reporter, SystemCalls ▶ ClusterContact ─▶ Director, on the leader of region 1
 ///     RecentLookups ────────────────┘              │ orders        │ removals
 ///                                                  ▼               ▼
 ///                                        leader of a region   ReplicaRegister ─▶ host
@@ -18,7 +18,7 @@ struct StorePlacement: Sendable {
     var contact: ClusterContact
     var reporter: Reporter
     var heat = HeatReporter()
-    var calls: AdminCalls
+    var calls: SystemCalls
     var lookups = RecentLookups()
     var merges = StoreMerges()
     /// Present while this store leads region 1.
@@ -36,7 +36,6 @@ struct StorePlacement: Sendable {
     var unfinished: [GroupID]?
     /// The earliest deadline of the parts, as of the last end of a turn.
     var deadline = Instant.distantFuture
-    private var lastNumber: UInt64 = 0
 
     init(live: [Replica], past: StorePast, settings: ShardSettings) {
         register = ReplicaRegister(
@@ -44,15 +43,7 @@ struct StorePlacement: Sendable {
             unfinished: past.unfinished, mutations: settings.mutations)
         contact = ClusterContact(past.cluster)
         reporter = Reporter(pause: settings.placement.reportPause)
-        calls = AdminCalls(repeatingAfter: settings.placement.reportPause / 4)
-    }
-
-    /// A number for a report or a request. It begins at the clocks, so that a late answer from
-    /// before a restart matches none.
-    mutating func nextNumber(at now: Now) -> UInt64 {
-        if lastNumber == 0 { lastNumber = now.wall.milliseconds << 20 ^ now.instant.nanoseconds }
-        lastNumber &+= 1
-        return lastNumber
+        calls = SystemCalls(repeatingAfter: settings.placement.reportPause / 4)
     }
 }
 

@@ -9,7 +9,7 @@ extension StoreChanges {
     static func problem(_ result: GroupChangeResult, _ change: Waiting) -> Problem? {
         switch result {
         case .done: nil
-        case .notLeader(let leader): elsewhere(leader, change.own, change.addresses)
+        case .notLeader(let leader): elsewhere(leader, change.view.own, change.view.addresses)
         case .underWay: inProgress
         case .overloaded:
             Problem(
@@ -39,6 +39,7 @@ extension StoreChanges {
         }
     }
 
+    package static let stopping = Problem(.notReady, "The node is stopping.")
     static let inProgress = Problem(
         .changeInProgress, "Another change of the stores is in progress. Nothing was done.")
 
@@ -53,12 +54,12 @@ extension StoreChanges {
             .notLeader, "Store \(leader) leads\(place); ask it.", leader: addresses[leader])
     }
 
-    package static func notFound(_ store: StoreID, in table: StoreTable) -> Problem {
+    static func notFound(_ store: StoreID, in table: StoreTable) -> Problem {
         let fact = table.hasRemoved(store) ? "has been removed" : "is not one of the cluster's"
         return Problem(.storeNotFound, "Store \(store) \(fact).")
     }
 
-    package static func yieldsByItself(_ store: StoreID, at address: String?) -> Problem {
+    static func yieldsByItself(_ store: StoreID, at address: String?) -> Problem {
         let place = address.map { ", at \($0)" } ?? ""
         return Problem(.membershipConflict, "A store yields by itself: ask store \(store)\(place).")
     }
@@ -80,7 +81,7 @@ extension StoreChanges {
     }
 
     static func removesItself(_ view: View) -> Problem {
-        let membership = view.status.membership
+        let membership = view.membership
         let voters = membership.everyone.filter { $0.store != view.own && membership.isVoter($0) }
         let present = voters.filter { !view.absent.contains($0.store) }
         let target = (present.isEmpty ? voters : present).map(\.store.number).min()
@@ -93,7 +94,7 @@ extension StoreChanges {
             .storeLeads,
             "Store \(view.own) leads, and a leader does not remove itself. Let another lead first: "
                 + "martlet transfer-leader \(target), or POST "
-                + "/v1/regions/\(view.status.group.number)/transfer-leader with "
+                + "/v1/regions/1/transfer-leader with "
                 + "{\"store_id\":\"\(target)\"}.")
     }
 }

@@ -1,10 +1,12 @@
-/// Validates changes of the cluster's stores, assigns store ids, and tracks the waiting requests.
+/// Decides the commands about stores, regions and moves: validates them, assigns store ids, and
+/// passes each to a local leader or to the planner. The host collects the report for the response.
 ///
-/// One change runs at a time; a second one is refused and can be retried. A change completes even
-/// if its client has left. A stopping node also transfers its leadership here, and retries while
-/// the obstacle is temporary.
+/// One local change runs at a time; a second one is refused and can be retried. A change completes
+/// even if its client has left. A stopping node also transfers its leadership here, and retries
+/// while the obstacle is temporary.
 package import API
 package import Base
+package import Placement
 internal import Raft
 package import Replication
 
@@ -24,58 +26,70 @@ package struct StoreChanges: Sendable {
     package struct View: Sendable {
         package var own: StoreID
         package var ownAddress: String?
-        package var status: GroupStatus
+        /// The local replica of region 1, or of the region that a split or a transfer names.
+        package var status: GroupStatus?
+        /// nil while every store has every region.
+        package var cluster: ClusterState?
         package var table: StoreTable
-        /// The known addresses of members.
-        package var addresses: [StoreID: String]
+        /// The known addresses of stores.
+        package var addresses: [StoreID: String] = [:]
         /// Stores that have connected since this one started, and therefore know their ids.
-        package var called: Set<StoreID>
+        package var called: Set<StoreID> = []
         /// Unreachable members.
-        package var absent: Set<StoreID>
+        package var absent: Set<StoreID> = []
 
-        package init(
-            own: StoreID, ownAddress: String?, status: GroupStatus, table: StoreTable,
-            addresses: [StoreID: String], called: Set<StoreID> = [], absent: Set<StoreID> = []
-        ) {
-            self.own = own
-            self.ownAddress = ownAddress
-            self.status = status
-            self.table = table
-            self.addresses = addresses
-            self.called = called
-            self.absent = absent
+        package init(own: StoreID, status: GroupStatus?, cluster: ClusterState?, table: StoreTable)
+        {
+            (self.own, self.status, self.cluster, self.table) = (own, status, cluster, table)
         }
+
+        package var members: [StoreID] { membership.everyone.map(\.store) }
+        var membership: Membership { status?.membership ?? Membership() }
+        var isActive: Bool { cluster != nil }
     }
 
-    package enum Change: Hashable, Sendable {
-        case join(address: String, nonce: String?)
-        case remove(StoreID)
-        case drain(StoreID)
-        /// For this change and the next, `View.status` describes the named region.
-        case transfer(region: UInt64, to: StoreID)
-        case split(region: UInt64, border: Key)
+    package struct PlannerCall: Hashable, Sendable {
+        package let request: AdminRequest
+        package let wait: Duration
+        let command: StoreCommand
+        package let asker: Asker
+    }
+
+    /// The report with which a command succeeds.
+    package enum Receipt: Hashable, Sendable {
+        case stores(ifSafeToStop: StoreID? = nil)
+        case joined(StoreID)
+        case region(GroupID)
+        case localRegion(GroupID)
+        case halves(at: Key)
+        case merged(at: Key)
+        case complete(ClusterReport)
     }
 
     package enum Event: Sendable {
-        case asked(Change, Asker, View)
+        case asked(StoreCommand, Asker, View)
+        case answered(PlannerCall, AdminAnswer, View)
         /// The shard reports the result of a change.
         case told(GroupChangeID, GroupChangeResult)
-        /// A drain of this store in an active cluster, where it may lack region 1.
-        case drains(StoreID, Asker)
-        /// The node is stopping. nil: the cluster is active, so the store may lead any region.
-        case ends(GroupStatus?)
+        /// The node is stopping.
+        case ends(GroupStatus?, ClusterState?)
         case deadlineReached
     }
 
     package enum Effect: Hashable, Sendable {
         /// Pass the change to the shard, which proposes the table first.
         case change(GroupID, GroupChangeID, GroupChange, StoreTable?)
+        /// Pass the request to the shard, and report `answered`.
+        case call(PlannerCall)
+        /// Tell the shard that its drain has ended.
+        case undrain
         case learn(StoreID, address: String)
         /// Forget the address of a removed store.
         case forget(StoreID)
-        /// `about`: the store that the answer is about; nil: the region.
-        case done(Asker, about: StoreID?)
+        case done(Asker, Receipt)
         case refused(Asker, Problem)
+        /// Refuse with the leader of this region, which has no local replica.
+        case refer(Asker, to: GroupID)
         /// The leadership transfer before a stop has ended.
         case yielded
     }
@@ -83,19 +97,12 @@ package struct StoreChanges: Sendable {
     struct Waiting: Sendable {
         var change: GroupChange
         var asker: Asker
-        var store: StoreID?
-        /// The address of a joining store.
-        var address: String?
-        var removes: StoreID?
-        /// The problem to report after success, if this change only prepares the requested one.
-        var then: Problem?
-        var own: StoreID
-        var addresses: [StoreID: String]
+        var view: View
+        var success: [Effect]
     }
 
     private struct Yield: Sendable {
         var id: GroupChangeID
-        var group: GroupID
         var until: Instant
         /// When to retry; nil while the shard works on the transfer.
         var again: Instant?
@@ -113,125 +120,126 @@ package struct StoreChanges: Sendable {
 
     package var nextDeadline: Instant? { yield.map { min($0.until, $0.again ?? $0.until) } }
 
-    package mutating func step(
-        _ event: Event, at now: Instant, into effects: inout [Effect]
-    ) {
+    package mutating func step(_ event: Event, at now: Instant) -> [Effect] {
         switch event {
-        case .asked(let change, let asker, let view):
-            do throws(Problem) {
-                try begin(change, asker, view, at: now, into: &effects)
-            } catch {
-                effects.append(.refused(asker, error))
+        case .asked(let command, let asker, let view):
+            do { return try route(command, asker, view, at: now) } catch {
+                return [.refused(asker, error)]
             }
-        case .drains(let store, let asker):
-            guard waiting.isEmpty else { return effects.append(.refused(asker, Self.inProgress)) }
+        case .answered(let call, let answer, let view):
+            do { return try follow(answer, to: call, view, at: now) } catch {
+                return [.refused(call.asker, error)]
+            }
+        case .told(let id, let result):
+            if yield?.id == id { return yielded(result, at: now) }
+            guard let change = waiting.removeValue(forKey: id) else { return [] }
+            guard let problem = Self.problem(result, change) else { return change.success }
+            return [.refused(change.asker, problem)]
+        case .ends(let status, let cluster):
+            let hasSuccessor = cluster.map { $0.stores.count > 1 } ?? status.map(Self.canYield)
+            guard hasSuccessor == true else { return [.yielded] }
             let id = nextID()
-            waiting[id] = Waiting(
-                change: .yield, asker: asker, store: store, own: store, addresses: [:])
-            effects.append(.change(.first, id, .yield, nil))
-        case .told(let id, let result): told(id, result, at: now, into: &effects)
-        case .ends(let status): end(status, at: now, into: &effects)
-        case .deadlineReached: yieldAgain(at: now, into: &effects)
+            yield = Yield(id: id, until: now + Limits.leaderYields)
+            return [.change(.first, id, .yield, nil)]
+        case .deadlineReached: return yieldAgain(at: now)
         }
     }
 
-    // MARK: Validation
+    // MARK: Local changes
 
-    private mutating func begin(
-        _ change: Change, _ asker: Asker, _ view: View, at now: Instant,
-        into effects: inout [Effect]
-    ) throws(Problem) {
-        switch change {
-        case .join(let address, let nonce):
-            try mayChange(view)
-            if let store = known(nonce, view) {
-                effects += [.learn(store, address: address), .done(asker, about: store)]
-                return
-            }
-            switch vacated.former(at: address, view, at: now) {
-            case .noMember: break
-            case .mayCome(let store):
-                throw Problem(
-                    .changeInProgress,
-                    "Store \(store) was at \(address). Ask again: if it stays away for "
-                        + "\(Limits.storeGoneAfter.text), it is removed.")
-            case .isGone(let store):
-                let then = Problem(
-                    .changeInProgress,
-                    "Store \(store), which was at \(address), is removed. Ask again.")
-                return remove(store, for: asker, view, then: then, into: &effects)
-            }
-            try mayJoin(view.status)
-            let greatest = view.status.membership.everyone.map(\.store.number).max() ?? 0
-            let store = StoreID(max(view.table.next, greatest + 1))
-            var table = view.table
-            table.next = store.number + 1
-            if let address = view.ownAddress { table[view.own] = address }
-            guard table[view.own] != nil else { throw Self.hasNoAddress(view.own) }
-            table.add(store, at: address, nonce: nonce)
-            ask(.add(store), table, about: store, at: address, for: asker, view, into: &effects)
-        case .remove(let store):
-            try mayChange(view)
-            try mustBeMember(store, view)
-            guard store != view.own else { throw Self.removesItself(view) }
-            try mustLeaveMajority(without: store, view)
-            remove(store, for: asker, view, into: &effects)
-        case .drain(let store):
-            try mustBeMember(store, view)
-            guard store == view.own else {
-                throw Self.yieldsByItself(store, at: view.addresses[store])
-            }
-            try mustBeAlone()
-            ask(.yield, nil, about: view.own, for: asker, view, into: &effects)
-        case .split(let region, let key):
-            try mayChange(region: region, view)
-            ask(.split(border: key), nil, about: nil, for: asker, view, into: &effects)
-        case .transfer(let region, let store):
-            try mayChange(region: region, view)
-            if view.status.membership.number > 0, view.table[store] != nil,
-                view.status.membership.member(on: store) == nil
-            {
-                throw Self.hasNoReplica(store, of: view.status)
-            }
-            try mustBeMember(store, view)
-            ask(.transfer(to: store), nil, about: nil, for: asker, view, into: &effects)
+    /// A new store is added to the table, becomes a learner, and votes when it has all data.
+    mutating func join(
+        _ address: String, _ nonce: String?, _ asker: Asker, _ view: View, at now: Instant
+    ) throws(Problem) -> [Effect] {
+        func admit(_ store: StoreID) -> [Effect] {
+            [.learn(store, address: address), .done(asker, .joined(store))]
         }
+        try mayChange(view)
+        if let store = known(nonce, view) { return admit(store) }
+        var table = view.table
+        switch vacated.former(at: address, view, at: now) {
+        case .noMember: break
+        case .mayCome(let store):
+            throw Problem(
+                .changeInProgress,
+                "Store \(store) was at \(address). Ask again: if it stays away for "
+                    + "\(Limits.storeGoneAfter.text), it is removed.")
+        case .isGone(let store):
+            let again = Problem(
+                .changeInProgress,
+                "Store \(store), which was at \(address), is removed. Ask again.")
+            table[store] = nil
+            return ask(
+                .remove(store), table, asker, view, then: [.forget(store), .refused(asker, again)])
+        }
+        try mayJoin(view)
+        let store = StoreID(max(table.next, (view.members.max()?.number ?? 0) + 1))
+        table.next = store.number + 1
+        if let address = view.ownAddress { table[view.own] = address }
+        guard table[view.own] != nil else { throw Self.hasNoAddress(view.own) }
+        table.add(store, at: address, nonce: nonce)
+        return ask(.add(store), table, asker, view, then: admit(store))
+    }
+
+    mutating func remove(_ id: StoreID, _ asker: Asker, _ view: View) throws(Problem) -> [Effect] {
+        try mayChange(view)
+        try mustBeMember(id, view)
+        guard id != view.own else { throw Self.removesItself(view) }
+        try mustLeaveMajority(without: id, view)
+        var table = view.table
+        table[id] = nil
+        return ask(.remove(id), table, asker, view, then: [.forget(id), .done(asker, .stores())])
+    }
+
+    mutating func drain(_ id: StoreID, _ asker: Asker, _ view: View) throws(Problem) -> [Effect] {
+        if view.isActive { try mustBeListed(id, view) } else { try mustBeMember(id, view) }
+        guard id == view.own else { throw Self.yieldsByItself(id, at: view.addresses[id]) }
+        try mustBeAlone()
+        return ask(.yield, nil, asker, view, then: [.done(asker, .stores())])
+    }
+
+    mutating func split(
+        _ region: RegionDescriptor, at key: Key, _ asker: Asker, _ view: View
+    ) throws(Problem) -> [Effect] {
+        // Ranges only shrink, so this refusal is also right on a store that lags.
+        guard region.range.contains(key) else {
+            throw Problem(
+                .wrongRegion,
+                "The key is not in region \(region.route.region). Nothing was done. "
+                    + "GET /v1/regions?key=KEY&space=SPACE returns its region.")
+        }
+        try mayChange(view)
+        return ask(.split(border: key), nil, asker, view, then: [.done(asker, .halves(at: key))])
+    }
+
+    mutating func transfer(
+        _ status: GroupStatus, to store: StoreID, _ asker: Asker, _ view: View
+    ) throws(Problem) -> [Effect] {
+        try mayChange(view)
+        if status.membership.number > 0, view.table[store] != nil, !view.members.contains(store) {
+            throw Self.hasNoReplica(store, of: status)
+        }
+        try mustBeMember(store, view)
+        let done = Effect.done(asker, .localRegion(status.group))
+        return ask(.transfer(to: store), nil, asker, view, then: [done])
     }
 
     /// The id that an earlier attempt of this join received. Voters and stores that have connected
     /// are excluded: they have a data directory, and the joining store has none.
     private func known(_ nonce: String?, _ view: View) -> StoreID? {
         guard let nonce, let store = view.table.store(withNonce: nonce),
-            view.status.membership.learners.contains(where: { $0.store == store }),
+            view.membership.learners.contains(where: { $0.store == store }),
             !view.called.contains(store)
         else { return nil }
         return store
     }
 
-    private mutating func remove(
-        _ store: StoreID, for asker: Asker, _ view: View, then: Problem? = nil,
-        into effects: inout [Effect]
-    ) {
-        var table = view.table
-        table[store] = nil
-        ask(
-            .remove(store), table, about: view.own, for: asker, view, then: then, into: &effects)
-    }
-
     private mutating func ask(
-        _ change: GroupChange, _ table: StoreTable?, about store: StoreID?,
-        at address: String? = nil, for asker: Asker, _ view: View, then: Problem? = nil,
-        into effects: inout [Effect]
-    ) {
+        _ change: GroupChange, _ table: StoreTable?, _ asker: Asker, _ view: View, then: [Effect]
+    ) -> [Effect] {
         let id = nextID()
-        var removes: StoreID?
-        if case .remove(let store) = change { removes = store }
-        waiting[id] = Waiting(
-            change: change, asker: asker, store: store, address: address, removes: removes,
-            then: then,
-            own: view.own,
-            addresses: view.addresses)
-        effects.append(.change(view.status.group, id, change, table))
+        waiting[id] = Waiting(change: change, asker: asker, view: view, success: then)
+        return [.change(view.status?.group ?? .first, id, change, table)]
     }
 
     private mutating func nextID() -> GroupChangeID {
@@ -239,18 +247,14 @@ package struct StoreChanges: Sendable {
         return GroupChangeID(lastID)
     }
 
+    // MARK: Validation
+
     private func mayChange(_ view: View) throws(Problem) {
-        guard view.status.isServing else {
-            throw Self.elsewhere(view.status.leader?.store, view.own, view.addresses)
+        guard let status = view.status else { throw Self.stopping }
+        guard status.isServing else {
+            throw Self.elsewhere(status.leader?.store, view.own, view.addresses)
         }
         try mustBeAlone()
-    }
-
-    private func mayChange(region: UInt64, _ view: View) throws(Problem) {
-        guard region == view.status.group.number else {
-            throw Problem(.regionNotFound, "There is no region \(region).")
-        }
-        try mayChange(view)
     }
 
     private func mustBeAlone() throws(Problem) {
@@ -258,14 +262,17 @@ package struct StoreChanges: Sendable {
     }
 
     private func mustBeMember(_ store: StoreID, _ view: View) throws(Problem) {
-        guard view.status.membership.everyone.contains(where: { $0.store == store }) else {
-            throw Self.notFound(store, in: view.table)
-        }
+        guard view.status != nil else { throw Self.stopping }
+        guard view.members.contains(store) else { throw Self.notFound(store, in: view.table) }
+    }
+
+    func mustBeListed(_ id: StoreID, _ view: View) throws(Problem) {
+        if id != view.own, view.table[id] == nil { throw Self.notFound(id, in: view.table) }
     }
 
     /// Refuses a removal that leaves no reachable majority; it could neither commit nor be undone.
     private func mustLeaveMajority(without store: StoreID, _ view: View) throws(Problem) {
-        let membership = view.status.membership
+        let membership = view.membership
         let voters = membership.everyone.filter { membership.isVoter($0) }.map(\.store)
         let rest = voters.filter { $0 != store }
         let absent = rest.filter { view.absent.contains($0) }.map(\.number).sorted()
@@ -278,8 +285,8 @@ package struct StoreChanges: Sendable {
                 + "(martlet stores --remove \(absent[0])).")
     }
 
-    private func mayJoin(_ status: GroupStatus) throws(Problem) {
-        let learners = status.membership.learners.map(\.store.number).sorted()
+    private func mayJoin(_ view: View) throws(Problem) {
+        let learners = view.membership.learners.map(\.store.number).sorted()
         guard learners.count >= Limits.storesJoining else { return }
         let names = learners.map(String.init).joined(separator: " and ")
         throw Problem(
@@ -288,38 +295,7 @@ package struct StoreChanges: Sendable {
                 + "never will (DELETE /v1/stores/\(learners[0])).")
     }
 
-    // MARK: Results
-
-    private mutating func told(
-        _ id: GroupChangeID, _ result: GroupChangeResult, at now: Instant,
-        into effects: inout [Effect]
-    ) {
-        if yield?.id == id { return yielded(result, at: now, into: &effects) }
-        guard let change = waiting.removeValue(forKey: id) else { return }
-        if let problem = Self.problem(result, change) {
-            effects.append(.refused(change.asker, problem))
-        } else {
-            if let store = change.removes { effects.append(.forget(store)) }
-            if let store = change.store, let address = change.address {
-                effects.append(.learn(store, address: address))
-            }
-            effects.append(
-                change.then.map { .refused(change.asker, $0) }
-                    ?? .done(change.asker, about: change.store))
-        }
-    }
-
     // MARK: Stopping
-
-    private mutating func end(
-        _ status: GroupStatus?, at now: Instant, into effects: inout [Effect]
-    ) {
-        guard status.map(Self.canYield) ?? true else { return effects.append(.yielded) }
-        let id = nextID()
-        let group = status?.group ?? .first
-        yield = Yield(id: id, group: group, until: now + Limits.leaderYields)
-        effects.append(.change(group, id, .yield, nil))
-    }
 
     private static func canYield(_ status: GroupStatus) -> Bool {
         // After a split, a follower of region 1 may lead other regions.
@@ -329,26 +305,17 @@ package struct StoreChanges: Sendable {
             }
     }
 
-    private mutating func yielded(
-        _ result: GroupChangeResult, at now: Instant, into effects: inout [Effect]
-    ) {
+    private mutating func yielded(_ result: GroupChangeResult, at now: Instant) -> [Effect] {
         switch result {
-        case .underWay, .overloaded, .timedOut, .impossible:
-            yield?.again = now + Self.yieldsAgain
-        case .done, .notLeader, .unknown:
-            yield = nil
-            effects.append(.yielded)
+        case .underWay, .overloaded, .timedOut, .impossible: yield?.again = now + Self.yieldsAgain
+        case .done, .notLeader, .unknown: yield = nil
         }
+        return yield == nil ? [.yielded] : []
     }
 
-    private mutating func yieldAgain(at now: Instant, into effects: inout [Effect]) {
-        guard let yield else { return }
-        if yield.until <= now {
-            self.yield = nil
-            effects.append(.yielded)
-        } else if let again = yield.again, again <= now {
-            self.yield?.again = nil
-            effects.append(.change(yield.group, yield.id, .yield, nil))
-        }
+    private mutating func yieldAgain(at now: Instant) -> [Effect] {
+        guard let yield, let due = nextDeadline, due <= now else { return [] }
+        self.yield = now < yield.until ? Yield(id: yield.id, until: yield.until) : nil
+        return [self.yield == nil ? .yielded : .change(.first, yield.id, .yield, nil)]
     }
 }

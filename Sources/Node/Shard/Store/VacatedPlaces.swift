@@ -26,7 +26,7 @@ struct VacatedPlaces: Sendable {
         guard let store = absent.min(by: { $0.number < $1.number }) else { return .noMember }
         let since = absentSince[store] ?? now
         absentSince[store] = since
-        let isLearner = view.status.membership.learners.contains { $0.store == store }
+        let isLearner = view.membership.learners.contains { $0.store == store }
         return isLearner || now >= since + Limits.storeGoneAfter ? .isGone(store) : .mayCome(store)
     }
 }
