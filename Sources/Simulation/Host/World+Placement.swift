@@ -32,7 +32,13 @@ extension World {
         case .plant(let group, let data):
             checkPlanting(data, of: group)
             begin(.plant(group, data), on: node)
-        case .keep(let state): schedule(.keep(state), on: node, after: drawHostDelay())
+        case .keep(let state):
+            // The operator hears of a removal only after a pause, which could hide an early one.
+            for case .remove(let store) in admin.requests.map(\.content)
+            where state.table.hasRemoved(store) {
+                report(members.noteRemoved(store))
+            }
+            schedule(.keep(state), on: node, after: drawHostDelay())
         case .suspendExpiry: if rules.suspendsExpiry { node.timeOfExpiry = nil }
         case .answer(let number, let answer): answered(number, answer, on: node)
         case .note(let note):
