@@ -1,6 +1,6 @@
-# Installation, the Debian package and the container image.
+# Installation, the archive, the Debian package, the wheel and the container image.
 
-.PHONY: install deb man docker
+.PHONY: install dist deb wheel man docker version
 
 PREFIX := /usr/local
 # Where the settings are: in /etc, unless everything goes to a folder such as ~/.local.
@@ -41,6 +41,15 @@ install: $(PROGRAM) ## install program, manual page, completions and systemd uni
 $(PROGRAM):
 	$(MAKE) build
 
+ARCHIVE = .build/martlet-$(VERSION)-linux-$(shell uname -m).tar.gz
+
+dist: $(BUILT_PROGRAM) ## make an archive whose program needs only libc and OpenSSL
+	@make/packages patchelf
+	rm -rf .build/dist
+	umask 022 && $(MAKE) install PREFIX=/usr/local DESTDIR=.build/dist \
+	    FISH_COMPLETIONS=/usr/local/share/fish/vendor_completions.d && \
+	    make/dist .build/dist $(ARCHIVE)
+
 DEB = .build/martlet_$(VERSION)_$(shell dpkg --print-architecture 2>/dev/null).deb
 
 deb: $(PROGRAM) ## make a Debian package
@@ -49,6 +58,14 @@ deb: $(PROGRAM) ## make a Debian package
 	umask 022 && $(MAKE) install PREFIX=/usr DESTDIR=.build/deb \
 	    ZSH_COMPLETIONS=/usr/share/zsh/vendor-completions
 	make/deb $(VERSION) .build/deb $(DEB)
+
+wheel: ## make a wheel of the Python package
+	@make/packages python3-venv
+	python3 -m venv .build/wheel
+	.build/wheel/bin/pip wheel --disable-pip-version-check --wheel-dir .build Sources/Python
+
+version:
+	@echo $(VERSION)
 
 man: $(PROGRAM) ## write the manual page, .build/martlet.1
 	@command -v python3 >/dev/null || make/packages python3

@@ -1,7 +1,8 @@
 # The simulator and the long suites.
 
 .PHONY: build-sim sim sim-fixed mutants fuzz endurance test-scaling test-watch-long \
-    test-access-long test-backup-long test-engines test-python-engines test-postgres-engines
+    test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
+    test-dist
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -39,6 +40,10 @@ test-watch-long: setup-tools $(BUILT_PROGRAM) ## watches with Chromium, failures
 
 test-access-long: setup-tools $(BUILT_PROGRAM) ## tokens with the page, Prometheus and a partition
 	$(call pytest,.venv,access,long)
+
+test-dist: setup-test dist ## as root: run the archive in a minimal Debian 12 and 13
+	@make/packages debootstrap
+	MARTLET_ARCHIVE=$(ARCHIVE) $(call pytest,.venv,dist,long)
 
 test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and sqllogictest
 
