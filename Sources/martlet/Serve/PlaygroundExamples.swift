@@ -62,7 +62,7 @@ struct PlaygroundExamples {
     private func insist(_ request: ClientRequest) async throws {
         var refusal = ""
         for attempt in 0..<Self.attemptsMax {
-            let response = try await clients[attempt % clients.count].send(request)
+            let response = try await send(request, turn: attempt)
             if response.status < 300 { return }
             refusal = response.text
             try await Task.sleep(for: Self.pause)
@@ -92,8 +92,17 @@ struct PlaygroundExamples {
             }
             requests.append(Self.post("/v1/txn", #"{"then":[\#(steps.joined(separator: ","))]}"#))
         }
-        for request in requests { _ = try await clients[number % clients.count].send(request) }
+        for request in requests { _ = try await send(request, turn: number) }
         try await Task.sleep(for: Self.pause)
+    }
+
+    /// The first token ends the examples, because each refusal would be a line of the audit log.
+    private func send(_ request: ClientRequest, turn: Int) async throws -> ClientResponse {
+        let response = try await clients[turn % clients.count].send(request)
+        guard ![401, 403].contains(response.status) else {
+            throw Refusal(description: "they have no token; for more load, run martlet bench")
+        }
+        return response
     }
 
     private mutating func pick(_ names: [String]) -> String {

@@ -5,7 +5,7 @@ import re
 import signal
 import subprocess
 
-from harness import PROGRAM, ROOT, WAIT_SECONDS, clean_environment, free_port, until
+from harness import PROGRAM, ROOT, WAIT_SECONDS, clean_environment, free_port, send, until
 
 TYPES = {".html": "text/html", ".css": "text/css", ".js": "text/javascript"}
 
@@ -48,6 +48,11 @@ def test_the_playground_has_examples(page, tmp_path):
         page.wait(".listing code", folders)
         page.click("nav a", "Regions")
         page.wait("#regions h2", ["6 regions"])
+        page.open("about:blank")
+        origin = url.removesuffix("/ui/")
+        assert send(origin, "PUT", "/v1/tokens/admin", {"role": "admin"}).status == 201
+        until(lambda: "they have no token" in log.read_text(), "the examples stop")
+        assert log.read_text().count("status=401") <= 1
         process.send_signal(signal.SIGINT)
         assert process.wait(WAIT_SECONDS) == 0
         assert log.read_text().endswith("stopped cleanly, nothing to undo\n")
