@@ -24,6 +24,8 @@ struct CSVColumns {
         var isBase64 = false
     }
 
+    /// A column without a name, such as the index that pandas saves, is named by its number.
+    let members: [(name: String, isNamed: Bool)]
     private let names: [String]
     private let key: Source
     /// Nil if the value is the whole row as a JSON object.
@@ -56,6 +58,9 @@ struct CSVColumns {
             return Source(column: found[0], isBase64: header.names[found[0]].lowercased() != name)
         }
         width = (header.names.lastIndex { !$0.isEmpty } ?? 0) + 1
+        members = zip(1...width, header.names).map {
+            ($1.isEmpty ? "column_\($0)" : $1, !$1.isEmpty)
+        }
         guard let column = keyColumn.flatMap(header.column) else {
             let (key, value) = (try source("key"), try source("value"))
             (self.key, self.value, names) = (key, value, header.names)
@@ -73,7 +78,7 @@ struct CSVColumns {
     }
 
     /// - Parameter cells: UTF-8 text.
-    func entry(_ cells: [Bytes], line: Int) throws(CSVMistake) -> ImportEntry {
+    func entry(_ cells: [Bytes], line: Int, withObject: Bool) throws(CSVMistake) -> ImportEntry {
         func refused(_ fact: String) -> CSVMistake { CSVMistake(line: line, fact: fact) }
         func bytes(_ source: Source) throws(CSVMistake) -> Bytes {
             guard source.isBase64 else { return cells[source.column] }
@@ -97,7 +102,7 @@ struct CSVColumns {
             let name = Table.printable(names[self.key.column])
             throw refused("its \"\(name)\" is empty; fill it in or remove the row")
         }
-        let value = if let value { try bytes(value) } else { object(cells) }
+        let value = if let value { try bytes(value) } else { withObject ? object(cells) : Bytes() }
         do throws(TimeMistake) {
             return ImportEntry(key: key, value: value, expiry: try expiry(cells), line: line)
         } catch {
@@ -120,14 +125,10 @@ struct CSVColumns {
         return try .init(time: time)
     }
 
-    /// A column without a name, such as the index that pandas saves, is named by its number.
     private func object(_ cells: [Bytes]) -> Bytes {
         var object = JSONObject()
-        for (column, cell) in cells.prefix(width).enumerated() {
-            let name = names[column]
-            guard !name.isEmpty || !cell.isEmpty else { continue }
-            object.add(
-                name.isEmpty ? "column_\(column + 1)" : name, String(decoding: cell, as: UTF8.self))
+        for (member, cell) in zip(members, cells) where member.isNamed || !cell.isEmpty {
+            object.add(member.name, String(decoding: cell, as: UTF8.self))
         }
         return Bytes(object.text.utf8)
     }

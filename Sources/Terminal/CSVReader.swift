@@ -33,13 +33,14 @@ package struct CSVReader {
     private let columns: CSVColumns
     private var splitter: CSVSplitter
     private var encoding: Encoding
-    /// The hashes of the first keys.
-    private var keys = Set<UInt64>()
+    private var keys = SeenKeys()
+    /// The row of the last entry, with at least a cell for each of `members`.
+    package private(set) var cells: [Bytes] = []
+    /// If false, the values of whole rows stay empty, for a caller that makes them from `cells`.
+    package var shouldMakeObjects = true
 
     /// The amount of input in which the header is searched.
     package static let startBytes = 256 << 10
-    /// The rows of a full spreadsheet. Their hashes take 16 MiB.
-    private static let keysMax = 1 << 20
     /// The number of names, and of characters of a cell, that a message shows.
     private static let shownMax = (names: 12, characters: 40)
     /// The labels that spreadsheets give to a row of sums.
@@ -76,6 +77,12 @@ package struct CSVReader {
         }
     }
 
+    /// The members of a row as a JSON object.
+    package var members: [(name: String, isNamed: Bool)] { columns.members }
+
+    /// The index of a column, by the same rule as for the key column.
+    package func column(_ name: String) -> Int? { header.column(name) }
+
     /// Adds input. Call it only after `next` has returned nil.
     package mutating func append(_ bytes: Bytes) { splitter.append(bytes) }
 
@@ -105,7 +112,7 @@ package struct CSVReader {
             warn(.header, "line \(row.line) repeats the header and is not imported")
             return nil
         }
-        let entry = try columns.entry(cells, line: row.line)
+        let entry = try columns.entry(cells, line: row.line, withObject: shouldMakeObjects)
         if !header.isPadded, row.cells.contains(where: \.hasStraySpace) {
             warn(.spaces, "line \(row.line): the spaces at the start or end of a cell are stored")
         }
@@ -113,14 +120,8 @@ package struct CSVReader {
             let key = Self.shown(entry.key)
             warn(.total, "line \(row.line) may be a row of sums, and is stored with the key \(key)")
         }
-        let hash = Fingerprint(of: entry.key).low
-        if keys.contains(hash) {
-            warn(
-                .key,
-                "line \(row.line) replaces an earlier row with the key \(Self.shown(entry.key))")
-        } else if keys.count < Self.keysMax {
-            keys.insert(hash)
-        }
+        if !keys.insert(entry.key) { warn(.key, Warning(repeating: entry).fact) }
+        self.cells = cells
         return entry
     }
 
@@ -177,16 +178,25 @@ package struct CSVReader {
             remedy: .nameKeyColumn(isUsable == true ? nearest ?? "" : "NAME"))
     }
 
-    private static func shown(_ key: Bytes) -> String {
+    package static func shown(_ key: Bytes) -> String {
         shown([String(decoding: key, as: UTF8.self)])
     }
 
-    private static func shown(_ texts: [String]) -> String {
+    /// Quotes and shortens texts of the input for a message.
+    package static func shown(_ texts: [String]) -> String {
         let quoted = texts.prefix(shownMax.names).map { text in
             let start = text.prefix(shownMax.characters)
             return JSONObject.quoted(start + (start.endIndex < text.endIndex ? "…" : ""))
         }
         return quoted.joined(separator: ", ") + (texts.count > shownMax.names ? ", …" : "")
+    }
+}
+
+extension CSVReader.Warning {
+    package init(repeating entry: ImportEntry) {
+        let key = CSVReader.shown(entry.key)
+        self.init(
+            kind: .key, fact: "line \(entry.line) replaces an earlier row with the key \(key)")
     }
 }
 

@@ -22,6 +22,9 @@ package struct DocumentSplitter {
     }
 
     private let bytesMax: Int
+    /// The name of a page's list, with its quotes; empty if the input has no pages.
+    private var entriesName = [UInt8]("\"entries\"".utf8)
+    private var canNestPages = true
     private var chunk: [UInt8] = []
     private var index = 0
     private var line = 1
@@ -38,14 +41,24 @@ package struct DocumentSplitter {
     private var previous: UInt8 = 0
     /// The position in the document where the name of the current top-level member begins.
     private var nameStart: Int?
-    /// Whether the last name was `entries`.
+    /// Whether the last name was `entriesName`.
     private var isNamedEntries = false
 
-    private static let entriesName = [UInt8]("\"entries\"".utf8)
     private static let framesMax = 16
 
     /// - Parameter bytesMax: a longer document is returned incomplete.
     package init(bytesMax: Int) { self.bytesMax = bytesMax }
+
+    /// Splits records, whose members may have any name.
+    /// - Parameter list: the member of the pages that has the records; nil without pages.
+    package init(bytesMax: Int, recordsIn list: String?) {
+        self.bytesMax = bytesMax
+        entriesName = list.map { [UInt8](JSONObject.quoted($0).utf8) } ?? []
+        canNestPages = false
+    }
+
+    /// Whether the last document is in the list of a page.
+    package var isInPage: Bool { frames.contains { if case .page = $0 { true } else { false } } }
 
     /// Adds input. Call it only after `next` has returned nil.
     package mutating func append(_ bytes: [UInt8]) {
@@ -130,7 +143,7 @@ package struct DocumentSplitter {
             case UInt8(ascii: "{"), UInt8(ascii: "["):
                 guard mayBeginValue else { return finish(from: start) }
                 if byte == UInt8(ascii: "["), depth == 1, isNamedEntries,
-                    frames.count < Self.framesMax
+                    frames.count < Self.framesMax, canNestPages || !isInPage
                 {
                     if let page = finish(from: start) { frames.append(.page(page)) }
                     return nil
@@ -176,13 +189,14 @@ package struct DocumentSplitter {
         return false
     }
 
-    /// Records whether the string that has just ended is the name `entries` of a page.
+    /// Records whether the string that has just ended is the name of a page's list.
     private mutating func checkName(from start: Int) {
-        guard let nameStart, position(from: start) - nameStart == Self.entriesName.count else {
+        guard let nameStart, position(from: start) - nameStart == entriesName.count else {
             return
         }
-        let text = (document?.text ?? []) + chunk[start..<index]
-        isNamedEntries = text[nameStart...].elementsEqual(Self.entriesName)
+        let end = chunk[start..<index].suffix(entriesName.count)
+        let beginning = document?.text.suffix(entriesName.count - end.count) ?? []
+        isNamedEntries = entriesName.elementsEqual(beginning + end)
     }
 
     private mutating func finish(from start: Int? = nil) -> Document? {

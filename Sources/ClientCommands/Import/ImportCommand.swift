@@ -16,14 +16,14 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             : "martlet export | martlet kv import   # copies the keys of the raw space"
         return CommandConfiguration(
             commandName: "import",
-            abstract: "Store the entries of an export or of a CSV file.",
+            abstract: "Store the entries of an export, or the rows of CSV or JSON.",
             discussion: """
                 Replaces the values of keys that exist, and leaves other keys as they are. It
                 can be repeated: an entry that is stored twice is the same as one stored once.
 
                   martlet \(group)import all.ndjson
                   martlet \(group)import users.ndjson.gz
-                  martlet \(group)import staff.csv --key-column id --key-prefix staff/
+                  martlet \(group)import staff.csv --prefix staff/ --key-column id --types
                   \(copy)
 
                 An entry is {"key":"a","value":"1"}. Bytes that are not text are in
@@ -32,7 +32,8 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
                 the file may be UTF-8 or UTF-16, as it is or packed by gzip.
 
                 A CSV or TSV file has a header with the columns key and value, unless
-                --key-column names the column of the keys.
+                --key-column names the column of the keys. With that option, JSON is read
+                as records with any members, and their numbers keep all digits.
                 """)
     }
 
@@ -40,30 +41,24 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         help: "The file. Standard input is read if it is `-` or left out.", completion: .file())
     var file: String?
 
-    @Option(
-        help: ArgumentHelp(
-            "Store each row of a CSV or TSV file as a JSON object, under the key in this column.",
-            valueName: "name"))
-    var keyColumn: String?
+    @OptionGroup var options: ImportOptions
 
-    @Option(help: ArgumentHelp("Put this text before every key.", valueName: "prefix"))
+    @Option(
+        name: [.customLong("prefix"), .long],
+        help: ArgumentHelp("Put this text before every key.", valueName: "prefix"))
     var keyPrefix: String?
 
     @Flag(help: "Print the numbers of imported and expired entries as JSON.") var json = false
     @OptionGroup var connection: ConnectionOptions
 
-    func validate() throws {
-        if keyColumn == "" { throw ValidationError("--key-column needs the name of a column.") }
-    }
-
     func run() async throws {
         let server = try connection.connect(to: Space.space)
-        var entries = ImportEntries(
-            try ImportInput(source(at: server)), keyColumn: keyColumn,
-            keyPrefix: Bytes((keyPrefix ?? "").utf8))
+        var entries = try ImportEntries(
+            source(at: server), options: options, keyPrefix: Bytes((keyPrefix ?? "").utf8))
+        var columns = ImportedColumns()
         var load = ImportLoad(server)
         do throws(CommandFailure) {
-            try await copy(&entries, to: &load)
+            try await copy(&entries, to: &load, &columns)
         } catch {
             guard load.imported > 0 else { throw error }
             var failure = error
@@ -86,14 +81,19 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             var object = JSONObject()
             object.add("imported", load.imported)
             object.add("expired", load.expired)
+            if entries.hasTypes { object.add("columns", columns.json) }
             return printLine(object.text)
         }
         let expired = load.expired == 0 ? "" : "; \(load.expired) had expired"
         printLine(load.importedText + expired)
+        for line in columns.lines(prefix: keyPrefix, at: server) { printLine(line) }
+        if Space.space == .versioned, let advice = entries.typesAdvice {
+            report(advice, format: .text)
+        }
     }
 
     private func copy(
-        _ entries: inout ImportEntries, to load: inout ImportLoad
+        _ entries: inout ImportEntries, to load: inout ImportLoad, _ columns: inout ImportedColumns
     ) async throws(CommandFailure) {
         var progress = ProgressLine()
         defer {
@@ -101,6 +101,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
             for warning in entries.warnings { report(warning, format: .text) }
         }
         while let entry = try await next(&entries, &load) {
+            if entries.hasTypes { columns.add(entry) }
             guard load.add(entry) else { continue }
             try await load.flush()
             progress.show(load.importedText)
@@ -122,12 +123,12 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     }
 
     private func source(at server: Connection) throws(CommandFailure) -> ImportInput.Source {
-        let prefix = keyPrefix.map { " --key-prefix \(shellQuoted($0))" } ?? ""
+        let prefix = keyPrefix.map { " --prefix \(shellQuoted($0))" } ?? ""
         let command = server.keyCommand("import" + (json ? " --json" : "") + prefix)
         var source = try ImportInput.Source(file, command: command) {
             "Type entries like {\"key\":\"a\",\"value\":\"1\"}, and Ctrl-D to end."
         }
-        source.inputOptions = keyColumn.map { " --key-column \(shellQuoted($0))" } ?? ""
+        source.inputOptions = options.words
         return source
     }
 }

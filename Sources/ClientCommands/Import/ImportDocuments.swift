@@ -5,6 +5,7 @@
 /// `next_cursor` is only a part of its scan: unless the next page follows, the input is incomplete.
 internal import API
 internal import Base
+internal import Rows
 internal import Settings
 internal import Terminal
 
@@ -27,7 +28,7 @@ struct ImportDocuments {
 
     /// Returns nil at the end of complete input.
     mutating func next(from input: inout ImportInput) throws(CommandFailure) -> ImportEntry? {
-        while let document = try nextDocument(from: &input) {
+        while let document = try splitter.next(from: &input) {
             if let entry = try entry(in: document) {
                 pages.read(Key(entry.key))
                 return entry
@@ -37,38 +38,14 @@ struct ImportDocuments {
         return nil
     }
 
-    private mutating func nextDocument(from input: inout ImportInput) throws(CommandFailure)
-        -> DocumentSplitter.Document?
-    {
-        while true {
-            if let document = splitter.next() { return document }
-            if let text = try input.next() {
-                splitter.append(text)
-            } else if let document = splitter.last() {
-                return document
-            } else if let line = splitter.unfinished {
-                throw CommandFailure(
-                    Diagnosis(
-                        .error, "input_incomplete",
-                        "the input is cut off: what begins in line \(line) has no end",
-                        advice: "martlet export > FILE   # again, and import that"), .dataWrong)
-            } else {
-                return nil
-            }
-        }
-    }
-
     /// Returns nil for the end of a page, whose entries were returned before.
     private mutating func entry(
         in document: DocumentSplitter.Document
     ) throws(CommandFailure) -> ImportEntry? {
         let mistake = ImportMistake(document: document, source: source)
-        guard document.text.count <= ImportEntry.textBytesMax else {
-            throw mistake.refused("it is longer than \(ByteSize(bytes: ImportEntry.textBytesMax))")
-        }
         let object: AnswerObject
         do throws(Problem) {
-            object = try AnswerObject(document.text)
+            object = try Self.object(document.text)
         } catch {
             throw mistake.malformed(error.detail)
         }
@@ -86,6 +63,21 @@ struct ImportDocuments {
         }
         pages.end(cursor: object.text("next_cursor"))
         return nil
+    }
+
+    /// A value that is no string, and a key that is a number, become their JSON text. That happens
+    /// before the parser reads them, because it rounds or refuses long numbers.
+    private static func object(_ text: Bytes) throws(Problem) -> AnswerObject {
+        // An error that remains after the conversion is thrown below.
+        if let object = try? AnswerObject(text), object.hasText("key"), object.hasText("value") {
+            return object
+        }
+        let members = JSONText.members(of: text)?.map { name, value in
+            let isValue = name.elementsEqual("value".utf8) && !"\"n".utf8.contains(value.bytes[0])
+            let isKey = name.elementsEqual("key".utf8) && value.isNumber
+            return (name: name, value: isValue || isKey ? JSONText(string: value.bytes) : value)
+        }
+        return try AnswerObject(members.map { JSONText(members: $0).bytes } ?? text)
     }
 
     private func entry(
@@ -128,6 +120,35 @@ struct ImportDocuments {
                 advice: "martlet \(group)export --url SOURCE --cursor \(shellQuoted(cursor)) | "
                     + "\(source.command)   # the rest; SOURCE: the node that has it"),
             .dataWrong)
+    }
+}
+
+extension AnswerObject {
+    fileprivate func hasText(_ name: String) -> Bool {
+        if case .text? = self[name] ?? self[name + "_base64"] { true } else { false }
+    }
+}
+
+extension DocumentSplitter {
+    /// Returns nil at the end of complete input.
+    mutating func next(from input: inout ImportInput) throws(CommandFailure) -> Document? {
+        var found = next()
+        while found == nil, let text = try input.next() {
+            append(text)
+            found = next()
+        }
+        guard let document = found ?? last() else {
+            guard let line = unfinished else { return nil }
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "input_incomplete",
+                    "the input is cut off: what begins in line \(line) has no end",
+                    advice: "copy or export the file again, and import that"), .dataWrong)
+        }
+        guard document.text.count > ImportEntry.textBytesMax else { return document }
+        throw ImportMistake(document: document, source: input.source).refused(
+            "it is longer than \(ByteSize(bytes: ImportEntry.textBytesMax))",
+            "divide it; or, if a member has an array of records, name that with --records")
     }
 }
 

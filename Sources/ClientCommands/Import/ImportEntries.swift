@@ -7,37 +7,80 @@ internal import Terminal
 
 struct ImportEntries {
     private(set) var input: ImportInput
-    private let keyColumn: String?
+    private let options: ImportOptions
     private let keyPrefix: Bytes
-    /// One of the two readers exists once the start of the input has been read.
+    /// One of the three readers exists once the start of the input has been read.
     private var documents: ImportDocuments?
+    private var records: ImportRecords?
     private var table: CSVReader?
+    /// The types of the rows so far, and with `--types` those of all rows from the first reading.
+    private var survey: TableTypes?
+    private var types: TableTypes?
     private var looksLikeAssignments = false
 
     /// White space and the bytes of a byte-order mark.
     private static let blanks: Set<UInt8> = [0x20, 0x09, 0x0A, 0x0D, 0xEF, 0xBB, 0xBF]
 
-    init(_ input: ImportInput, keyColumn: String?, keyPrefix: Bytes) {
+    /// The lines that decide whether `--types` is advised.
+    private static let sampleLines = 1_000
+
+    /// With `--types`, this reads and checks the whole input.
+    init(_ source: ImportInput.Source, options: ImportOptions, keyPrefix: Bytes)
+        throws(CommandFailure)
+    {
+        var types: TableTypes?
+        if options.types {
+            types = try source.rewinding { () throws(CommandFailure) in
+                var entries = Self(try ImportInput(source), options, keyPrefix)
+                var progress = ProgressLine()
+                defer { progress.clear() }
+                while let entry = try entries.next() {
+                    if entry.line % 10_000 == 0 { progress.show("\(entry.line) lines checked") }
+                }
+                return entries.survey
+            }
+        }
+        self.init(try ImportInput(source), options, keyPrefix)
+        self.types = types
+    }
+
+    private init(_ input: ImportInput, _ options: ImportOptions, _ keyPrefix: Bytes) {
         self.input = input
-        self.keyColumn = keyColumn
+        self.options = options
         self.keyPrefix = keyPrefix
     }
 
-    var warnings: [Diagnosis] {
-        (table?.warnings ?? []).map { warning in
-            let more = warning.count > 1 ? " (\(warning.count) such lines)" : ""
-            return Diagnosis(
-                .warning, warning.kind.rawValue, warning.fact + more,
-                advice: warning.kind == .encoding ? conversion(because: "if that is wrong") : nil)
+    /// Whether the values are rows whose members have types.
+    var hasTypes: Bool { types != nil || (records != nil && options.keyColumn != nil) }
+
+    /// Names the columns other than the key that `--types` would have converted.
+    var typesAdvice: Diagnosis? {
+        let names = survey?.convertedNames.filter {
+            $0.lowercased() != options.keyColumn?.lowercased()
         }
+        guard let names, !names.isEmpty else { return nil }
+        return Diagnosis(
+            .warning, "types_unused",
+            "the cells of \(CSVReader.shown(names)) are stored as text, which no query can sum",
+            advice: options.command(for: input.source) { $0.types = true })
+    }
+
+    var warnings: [Diagnosis] {
+        let found = table?.warnings ?? [records?.warning].compactMap(\.self)
+        return (types?.warnings(for: input.source) ?? [])
+            + found.map { warning in
+                let more = warning.count > 1 ? " (\(warning.count) such lines)" : ""
+                return Diagnosis(
+                    .warning, warning.kind.rawValue, warning.fact + more,
+                    advice: warning.kind == .encoding
+                        ? conversion(because: "if that is wrong") : nil)
+            }
     }
 
     /// Returns nil at the end of complete input.
     mutating func next() throws(CommandFailure) -> ImportEntry? {
-        if documents == nil, table == nil { try begin() }
-        guard var entry = try table == nil ? documents?.next(from: &input) : nextRow() else {
-            return nil
-        }
+        if documents == nil, records == nil, table == nil { try begin() }
+        guard var entry = try read() else { return nil }
         if !entry.key.isEmpty { entry.key.insert(contentsOf: keyPrefix, at: 0) }
         guard 1...Limits.keyBytes ~= entry.key.count else {
             let fact = "a key has 1 to \(Limits.keyBytes) bytes, and not \(entry.key.count)"
@@ -50,24 +93,53 @@ struct ImportEntries {
         return entry
     }
 
+    private mutating func read() throws(CommandFailure) -> ImportEntry? {
+        if documents != nil { return try documents?.next(from: &input) }
+        if records != nil { return try records?.next(from: &input) }
+        guard var entry = try nextRow(), let cells = table?.cells else { return nil }
+        if let types {
+            guard let object = types.object(cells) else {
+                throw refused(entry.line, "the file has changed meanwhile", "repeat the command")
+            }
+            entry.value = object
+        } else if options.types || entry.line <= Self.sampleLines {
+            survey?.add(cells, line: entry.line)
+        }
+        return entry
+    }
+
     private mutating func begin() throws(CommandFailure) {
+        let keyColumn = options.keyColumn
         var start = Bytes()
         var first: UInt8?
-        var isJSON: Bool { first.map { keyColumn == nil && "{[".utf8.contains($0) } ?? false }
+        var hasBracket: Bool { first.map("{[".utf8.contains) ?? false }
+        var isJSON: Bool { keyColumn == nil && hasBracket }
         while !isJSON, start.count < CSVReader.startBytes, let more = try input.next() {
             start += more
             first = first ?? more.first { !Self.blanks.contains($0) }
         }
-        guard first != nil, !isJSON else {
-            documents = ImportDocuments(start: start, source: input.source)
-            return
-        }
         if let (fact, advice) = input.source.wrapping(of: start) { throw refused(1, fact, advice) }
+        guard first != nil, !isJSON, !options.namesAsKeys, options.records == nil,
+            !hasBracket || !ImportRecords.areFirst(in: start, keyColumn: keyColumn)
+        else { return beginJSON(start) }
         looksLikeAssignments = keyColumn == nil && Self.isAssignments(start)
         do throws(CSVMistake) {
             table = try CSVReader(start: start, keyColumn: keyColumn)
         } catch {
+            guard !hasBracket else { return beginJSON(start) }
             throw refused(error)
+        }
+        table?.shouldMakeObjects = !options.types
+        if let table, keyColumn != nil, types == nil {
+            survey = try TableTypes(of: table, options: options)
+        }
+    }
+
+    private mutating func beginJSON(_ start: Bytes) {
+        if options.keyColumn == nil, !options.namesAsKeys {
+            documents = ImportDocuments(start: start, source: input.source)
+        } else {
+            records = ImportRecords(start: start, options: options)
         }
     }
 
@@ -103,8 +175,8 @@ struct ImportEntries {
             case .edit: "correct the line and repeat the command"
             case .convertEncoding: conversion(because: "with the encoding of the file")
             case .nameKeyColumn(let name):
-                "\(source.plainCommand) --key-column \(shellQuoted(name)) \(source.operand)   "
-                    + "# stores rows as JSON; or add the first line key,value"
+                options.command(for: source) { $0.keyColumn = name }
+                    + "   # stores rows as JSON; or add the first line key,value"
             }
         return refused(mistake.line, mistake.fact, advice)
     }

@@ -32,6 +32,38 @@ struct ImportInput {
             if StandardStream.isInteractive(descriptor) { writeLine(prompt(), to: STDERR_FILENO) }
         }
 
+        /// Calls `read`, and then returns to the same place. A pipe is first replaced by a copy.
+        func rewinding<Value>(
+            after read: () throws(CommandFailure) -> Value
+        ) throws(CommandFailure) -> Value {
+            if lseek(descriptor, 0, SEEK_CUR) < 0 { try replaceByCopy() }
+            let offset = lseek(descriptor, 0, SEEK_CUR)
+            let value = try read()
+            guard lseek(descriptor, offset, SEEK_SET) >= 0 else { throw unreadable(self, .last) }
+            return value
+        }
+
+        /// The copy has no name, so it ends with the process. /tmp may be in memory.
+        private func replaceByCopy() throws(CommandFailure) {
+            let folder = environmentVariables()["TMPDIR"] ?? "/var/tmp"
+            func require(_ hasSucceeded: Bool) throws(CommandFailure) {
+                guard !hasSucceeded else { return }
+                let reason = SystemError.last.reason
+                throw CommandFailure(
+                    Diagnosis(
+                        .error, "output_unwritable",
+                        "--types needs a copy of the pipe in \(shellQuoted(folder)): \(reason)",
+                        advice: "import a file, or set TMPDIR to a folder with space"), .disk)
+            }
+            var path = Array("\(folder)/martlet-XXXXXX".utf8CString)
+            let copy = mkstemp(&path)
+            try require(copy >= 0 && unlink(path) == 0)
+            defer { close(copy) }
+            var input = try ImportInput(self)
+            while let piece = try input.read() { try require(writeAll(piece, to: copy)) }
+            try require(lseek(copy, 0, SEEK_SET) == 0 && dup2(copy, descriptor) >= 0)
+        }
+
         /// The command with all its options.
         var command: String { plainCommand + inputOptions }
 
@@ -94,9 +126,8 @@ struct ImportInput {
         else { return }
         var check = self
         check.gzip = GzipDecoder()
-        while try check.unpacked() != nil {}
-        guard lseek(source.descriptor, offset, SEEK_SET) == offset else {
-            throw Self.unreadable(source, .last)
+        try source.rewinding { () throws(CommandFailure) in
+            while try check.unpacked() != nil {}
         }
         isChecked = true
     }

@@ -1,6 +1,7 @@
 /// Explains why `martlet import` refuses a document. If the document is the output of a known
 /// program, the advice is the command that converts it.
 internal import Base
+internal import Rows
 internal import Settings
 internal import Terminal
 
@@ -18,8 +19,8 @@ struct ImportMistake {
     }
 
     /// - Parameter detail: the parser's message.
-    func malformed(_ detail: String) -> CommandFailure {
-        refused(detail.replacing("The JSON body", with: "it"))
+    func malformed(_ detail: String, _ advice: String? = nil) -> CommandFailure {
+        refused(detail.replacing("The JSON body", with: "it"), advice)
     }
 
     func missing(_ name: String, in object: AnswerObject) -> CommandFailure {
@@ -31,9 +32,7 @@ struct ImportMistake {
                 "it has no \"\(name)\" that is a text, nor one in base64",
                 "\(Self.example); a scan with keys_only has no values")
         }
-        return refused(
-            "it has no \"\(name)\" that is a text, but one of another type",
-            converted(".\(name) |= (if type == \"string\" then . else tojson end)"))
+        return refused("its \"\(name)\" is neither a text nor a number")
     }
 
     func unknown(_ name: String, in object: AnswerObject, known: [String]) -> CommandFailure {
@@ -54,19 +53,20 @@ struct ImportMistake {
                 converted(".[] | {key: .Key, value_base64: (.Value // \"\")}"))
         }
         let fact = "it has a member \"\(Table.printable(name))\""
-        if let nearest = NearestName.find(name, among: known) {
+        let column = shellQuoted(JSONText.members(of: document.text)?.keyName ?? "NAME")
+        let records =
+            "\(source.command) --key-column \(column) \(source.operand)   # stores records"
+        if known.contains(where: { has($0) }), let nearest = NearestName.find(name, among: known) {
             return refused("\(fact). Did you mean \"\(nearest)\"?")
         }
-        guard !has("key"), !has("key_base64"), !has("value") else { return refused(fact) }
-        return refused(
-            "\(fact), and no \"key\"",
-            converted(
-                "to_entries[] | "
-                    + "{key, value: (.value | if type == \"string\" then . else tojson end)}",
-                because: "if its names are keys"))
+        guard !has("key"), !has("key_base64") else {
+            return refused(fact, has("value") || has("value_base64") ? nil : records)
+        }
+        return refused("\(fact), and no \"key\"", "\(records); or --names-as-keys")
     }
 
-    private func converted(_ filter: String, because reason: String? = nil) -> String {
-        source.command(after: "jq -c \(shellQuoted(filter))", because: reason)
+    /// The filter must pass no numbers on, because jq rounds them.
+    private func converted(_ filter: String) -> String {
+        source.command(after: "jq -c \(shellQuoted(filter))")
     }
 }

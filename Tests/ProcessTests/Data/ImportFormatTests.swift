@@ -121,7 +121,6 @@ import Testing
         (#"[{"key":"a","flags":0,"value":"MQ=="}]"#, "an entry of Consul"),
         (#"[{"Key":"a","Flags":0,"Value":"MQ==","LockIndex":0}]"#, "an entry of Consul"),
         (#"{"header":{},"kvs":[{"key":"YQ==","value":"MQ=="}],"count":1}"#, "an answer of etcd"),
-        (#"{"a":"1"}"#, "and no \"key\""), (#"{"key":"a","value":1}"#, "one of another type"),
     ]) func filesOfOtherPrograms(_ input: String, _ fact: String) throws {
         let jq = try Tool.system("jq", package: "jq")
         try withNode { _, url, folder in
