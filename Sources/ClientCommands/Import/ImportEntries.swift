@@ -127,7 +127,10 @@ struct ImportEntries {
             table = try CSVReader(start: start, keyColumn: keyColumn)
         } catch {
             guard !hasBracket else { return beginJSON(start) }
-            throw refused(error)
+            guard !looksLikeAssignments, Self.hasLaterJSON(start) else { throw refused(error) }
+            throw refused(
+                1, "text precedes the JSON, such as a comment or a Markdown fence",
+                "remove the lines that are not JSON, and repeat the command")
         }
         table?.shouldMakeObjects = !options.types
         if let table, keyColumn != nil, types == nil {
@@ -141,6 +144,10 @@ struct ImportEntries {
         } else {
             records = ImportRecords(start: start, options: options)
         }
+    }
+
+    private static func hasLaterJSON(_ start: Bytes) -> Bool {
+        String(decoding: start.prefix(1 << 10), as: UTF8.self).contains(/\R\[?\s*\{\s*"[^"]+"\s*:/)
     }
 
     /// Whether the first line that is not a comment is `NAME=value`.

@@ -31,7 +31,7 @@ struct ImportRecords {
         guard let second = splitter.next(), second.text.first != UInt8(ascii: "{") else {
             return true
         }
-        // A record with the array ["a","id","b"] looks like a header, so the search begins after it.
+        // A record with the array ["a","id","b"] looks like a header, so the search skips it.
         let rest = Bytes(start.drop { $0 != 0x0A })
         // The mistake only says that no table follows.
         return (try? CSVReader(start: rest, keyColumn: keyColumn)) == nil

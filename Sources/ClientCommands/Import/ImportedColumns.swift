@@ -46,7 +46,9 @@ struct ImportedColumns {
         let listed = all.prefix(Self.shownMax.listed).map(declaration).joined(separator: ", ")
         let types = "types: \(listed)\(all.count > Self.shownMax.listed ? ", …" : "")"
         guard server.space == .versioned else { return [types] }
-        let queried = all.filter(Self.isDeclarable).prefix(Self.shownMax.queried).map(declaration)
+        let queried = all.prefix(Self.shownMax.listed).filter(Self.isDeclarable).prefix(
+            Self.shownMax.queried
+        ).map(declaration)
         let list = queried.isEmpty ? "_key:text" : queried.joined(separator: ",")
         let range = prefix.map { ($0.hasPrefix("-") ? " --prefix=" : " ") + shellQuoted($0) }
         // Without a prefix, the query also reads the keys that were there before.

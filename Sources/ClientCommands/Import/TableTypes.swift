@@ -143,7 +143,7 @@ struct TableTypes {
         }
         if text.contains(/^ *[0+][0-9]+ *$/) { return ("would lose its first character", nil) }
         return (
-            "has no type in common with the other cells",
+            "has no type, or another one than the cells above",
             "write all as 1234.5, true or 2026-12-24T18:00:00Z, or leave the cell empty"
         )
     }

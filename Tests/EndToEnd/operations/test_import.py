@@ -155,3 +155,8 @@ def test_the_advice_imports_the_file(text, options, node, shell, tmp_path):
 def test_a_message_names_the_record(line, status, message, shell, tmp_path):
     (tmp_path / "f").write_text(f"{RECORD}\n{line}")
     assert message in shell(f"{IMPORT} f --key-column id", status).messages
+
+
+def test_json_after_a_comment_is_not_taken_for_a_table(shell, tmp_path):
+    (tmp_path / "f").write_text('// saved today\r\n[{"id":1,"n":2}]')
+    assert "text precedes the JSON" in shell(f"{IMPORT} f --key-column id", 65).messages
