@@ -124,7 +124,7 @@ let package = Package(
         // What a gateway asks of a region, and the reads that answer it; pure.
         library(
             "Commands",
-            ["Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
+            ["Base", "Rows", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
         // 5: the client side of reads, scans and batches, pure.
         .target(
             name: "Placement",

@@ -873,6 +873,35 @@ paths:
         '410': { $ref: '#/components/responses/Problem' }
         '422': { $ref: '#/components/responses/Problem' }
         default: { $ref: '#/components/responses/Problem' }
+  /v1/columns:
+    get:
+      operationId: listColumns
+      tags: [KV]
+      summary: List the members of the JSON values in a range, with types for a query
+      description: |
+        The members of the first keys, in the order of their appearance, and also those of nested
+        objects. Each type fits all values that were read. Values of several kinds are `json`.
+      parameters:
+        - { $ref: '#/components/parameters/Prefix' }
+        - { $ref: '#/components/parameters/PrefixBase64' }
+        - { $ref: '#/components/parameters/Start' }
+        - { $ref: '#/components/parameters/StartBase64' }
+        - { $ref: '#/components/parameters/End' }
+        - { $ref: '#/components/parameters/EndBase64' }
+        - { $ref: '#/components/parameters/ListedKeys' }
+        - { $ref: '#/components/parameters/At' }
+        - { $ref: '#/components/parameters/Pretty' }
+        - { $ref: '#/components/parameters/TimeoutMs' }
+      responses:
+        '200':
+          description: The members.
+          headers:
+            Martlet-Served-By: { $ref: '#/components/headers/ServedBy' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ColumnList' }
+        '410': { $ref: '#/components/responses/Problem' }
+        default: { $ref: '#/components/responses/Problem' }
   /v1/ranges:
     get:
       operationId: divideRange
@@ -2092,10 +2121,15 @@ components:
       description: The maximum number of locks or versions; 100 by default.
       schema: { type: integer, format: int32, minimum: 1, maximum: 500 }
       example: 20
+    ListedKeys:
+      name: limit
+      in: query
+      description: The maximum number of keys to read; 10000 by default.
+      schema: { type: integer, format: int64, minimum: 1, maximum: 140737488355328 }
     QueryColumns:
       name: columns
       in: query
-      description: The members with their types, with commas; see QueryColumn.
+      description: The members with their types, with commas; see QueryColumn. A name with a dot is a path.
       schema: { type: string }
       example: 'channel:text,amount:decimal(12,2)'
     QuerySelect:
@@ -2796,12 +2830,13 @@ components:
       additionalProperties: false
       required: [name, type]
       properties:
-        name: { type: string, description: 'A member of the JSON objects, or `_key` or `_version`.' }
+        name: { type: string, description: 'A top-level member, `_key` or `_version`; with `path`, any other name.' }
         type:
           type: string
           description: |
             `int64`, `decimal(p,s)`, `decimal`, `float64`, `text`, `bool`, `date`, `timestamp`,
-            `bytes` or `json`. Conversions are exact. A missing member and `null` are NULL.
+            `timestamp_ntz` (without a zone), `bytes` or `json`. A missing member and `null` are NULL.
+        path: { type: string, description: 'A nested member, such as `user.name` or `tags.0`.' }
       example: { name: amount, type: 'decimal(12,2)' }
     QueryCondition:
       type: object
@@ -2813,7 +2848,7 @@ components:
           type: string
           description: |
             `eq`, `ne`, `lt`, `le`, `gt`, `ge`, `in`, `prefix`, `is_null` or `not_null`. Only the
-            last two go with `decimal`, `float64` and `json`.
+            last two go with `decimal` and `json`.
         value: { type: string, description: 'The constant. It is a string for all types, so that no client rounds it.' }
         values: { type: array, items: { type: string }, description: The constants of `in`. }
       example: { column: amount, op: lt, value: '25' }
@@ -2832,12 +2867,40 @@ components:
       properties:
         rows:
           type: array
-          description: The numbers have all their digits, which some JSON libraries round.
+          description: The numbers have all their digits, which some JSON libraries round. `_version` is a string, unless `columns` declares it.
           items: { type: object, additionalProperties: {} }
         scanned: { type: integer, format: int64, description: The number of keys that were read. }
         version: { type: string, description: The version of the snapshot that all pages show. }
         next_cursor: { type: string, description: Absent on the last page. }
+        missing_columns:
+          type: array
+          description: The used columns that none of these keys has. Check their spelling; a nested member needs `path`.
+          items: { type: string }
       example: { rows: [{ channel: air, count: 2, sum_amount: 10.3 }], scanned: 3, version: '9' }
+    ColumnList:
+      type: object
+      required: [columns, scanned, skipped, more, truncated, version]
+      properties:
+        columns: { type: array, items: { $ref: '#/components/schemas/ListedColumn' } }
+        scanned: { type: integer, format: int64, description: The number of keys that were read. }
+        skipped: { type: integer, format: int64, description: How many of their values were no JSON object. }
+        more: { type: boolean, description: Whether `limit` was reached before the end of the range. }
+        truncated:
+          type: boolean
+          description: |
+            Whether members are left out: beyond 1000 top-level or 1000 nested ones, beyond the
+            limits of a path, or with the name `_key` or `_version`.
+        version: { type: string }
+      example: { columns: [{ name: id, type: int64, count: 3 }], scanned: 3, skipped: 0, more: false, truncated: false, version: '9' }
+    ListedColumn:
+      type: object
+      required: [name, type, count]
+      properties:
+        name: { type: string }
+        path: { type: string, description: Only for a nested member. }
+        type: { type: string, description: See QueryColumn. }
+        count: { type: integer, format: int64, description: The number of values other than `null`. }
+      example: { name: user.name, path: user.name, type: text, count: 3 }
     RangeParts:
       type: object
       required: [ranges, version]

@@ -18,6 +18,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case scan
     case count
     case query
+    case columns
     case ranges
     case version
     case batch
@@ -79,6 +80,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .scan: .scan
         case .count: .count
         case .query: .query
+        case .columns: .columns
         case .ranges: .ranges
         case .version: .version
         case .batch: .batch
@@ -108,9 +110,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
 
     package var template: String {
         switch self {
-        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
-            .commit,
-            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
+        case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
+            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .locks, .storedVersions:
             versioned?.rawValue ?? ""
         case .rawValue: "/v1/raw/kv/{key}"
         case .rawEntry: "/v1/raw/entry"
@@ -160,9 +162,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
 
     package var methods: [Method] {
         switch self {
-        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
-            .commit,
-            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
+        case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
+            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .locks, .storedVersions:
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
         case .rawEntry: [.get, .head, .put, .delete]
@@ -202,13 +204,11 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             true
         case .backup, .restore, .restores, .restoreByID: false
         case .load, .sizes: false
-        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
-            .commit, .outcome,
-            .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
-            .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
-            .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
-            .moves,
-            .tokens, .token, .ownToken, .failpoints,
+        case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
+            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .locks, .storedVersions, .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness,
+            .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
+            .transferLeader, .split, .merge, .move, .moves, .tokens, .token, .ownToken, .failpoints,
             .failpoint, .page, .unknown:
             false
         case .watch, .changes: false

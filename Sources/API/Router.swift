@@ -74,9 +74,9 @@ package struct Router: Sendable {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             return .commands(try rawRequest(route, request, tail: tail, query: query))
-        case .value, .entry, .scan, .count, .query, .ranges, .version, .batch, .transaction,
-            .commit,
-            .outcome, .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions:
+        case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
+            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .locks, .storedVersions:
             guard let versioned = route.versioned else { throw Route.notFound(tail) }
             let made = try versionedRequest(versioned, request, tail: tail, query: query)
             return versioned == .settings ? try settings(request, then: made) : .commands(made)

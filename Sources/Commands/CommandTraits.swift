@@ -5,6 +5,7 @@
 package import Base
 package import Raw
 package import Replication
+internal import Rows
 internal import Transactions
 
 extension Command {
@@ -120,7 +121,7 @@ extension Transaction {
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
         if restoringUndo != nil { return .services }
-        if query != nil { return .services }
+        if let query { return query.isBeyondFirstRelease ? .health : .services }
         if identity?.subject != nil { return .comparisons }
         for comparison in comparisons {
             switch comparison.expectation {

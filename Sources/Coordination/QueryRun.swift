@@ -29,6 +29,7 @@ struct QueryRun: Sendable {
         if case .version(let named) = asOf, !whole.isEmpty { version = named }
         switch whole.work {
         case .divide(let count): joiner = JoinedRanges(count: count)
+        case .listColumns(let limit): joiner = JoinedColumns(keyLimit: limit)
         case .evaluate(let query, let format, _) where query.isGrouped:
             joiner = JoinedGroups(query, as: format)
         case .evaluate: joiner = FirstPage(whole)

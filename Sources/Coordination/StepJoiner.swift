@@ -1,4 +1,4 @@
-/// The three ways in which the results of steps become that of a query (`QueryRun`).
+/// The ways in which the results of steps become that of a query (`QueryRun`).
 internal import Base
 internal import Rows
 
@@ -68,6 +68,11 @@ struct JoinedGroups: StepJoiner {
     func work(for piece: KeyRange) -> QueryStep.Work { .evaluate(query, format, limit: nil) }
 
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        if total.scannedCount == 0 {
+            total.missingColumns = step.missingColumns
+        } else if step.scannedCount > 0 {
+            total.missingColumns.removeAll { !step.missingColumns.contains($0) }
+        }
         total.scannedCount += step.scannedCount
         total.failure = step.failure
         do throws(QueryFailure) {
@@ -75,6 +80,24 @@ struct JoinedGroups: StepJoiner {
         } catch {
             total.failure = error
         }
+        return step.next.map { [KeyRange(start: $0, end: piece.end)] } ?? []
+    }
+}
+
+/// The members of the first keys. After the last of them, steps only look for a further key.
+struct JoinedColumns: StepJoiner {
+    private var listing: ColumnListing
+    let stepsAtOnce = 1
+
+    init(keyLimit: Int) { listing = ColumnListing(keyLimit: keyLimit) }
+
+    var isComplete: Bool { listing.keysLeft <= 0 && result.next != nil }
+    var result: QueryResult { listing.result }
+
+    func work(for piece: KeyRange) -> QueryStep.Work { .listColumns(keyLimit: listing.keysLeft) }
+
+    mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        listing.merge(step)
         return step.next.map { [KeyRange(start: $0, end: piece.end)] } ?? []
     }
 }

@@ -33,7 +33,7 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let placement = ProgramLevel(6)
     /// Added the change feed, tokens, restores and queries.
     package static let services = ProgramLevel(7)
-    /// Added the survey of health, and the lineages of stores.
+    /// Added the survey of health, the lineages of stores, and `QueryStep.isBeyondFirstRelease`.
     package static let health = ProgramLevel(8)
 
     /// The level of this program: the highest of those above.

@@ -22,7 +22,7 @@ struct ArrowColumn {
             switch type {
             case .bool: .bits
             case .date: .int32
-            case .int64, .float64, .timestamp: .int64
+            case .int64, .float64, .timestamp, .localTimestamp: .int64
             case .decimal: .int128
             case .digits, .text, .bytes, .json: .varying
             }

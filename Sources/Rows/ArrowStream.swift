@@ -49,6 +49,7 @@ package enum ArrowStream {
         case .date: (8, .table([.short(0)]))
         // Timestamp: microseconds, zone.
         case .timestamp: (10, .table([.short(2), .text(Bytes("UTC".utf8))]))
+        case .localTimestamp: (10, .table([.short(2)]))
         }
     }
 

@@ -56,6 +56,19 @@ enum CivilDays {
         return validDays.contains(split(time).days) ? time : nil
     }
 
+    /// Reads `2026-01-02 03:04:05.678` as if it were in UTC. It may have a `T` for the space, and
+    /// end after the day or the minute.
+    static func microseconds(ofLocal text: UnsafeRawBufferPointer) -> Int? {
+        guard text.count > dateCount else { return days(of: text).map { $0 * microsecondsPerDay } }
+        return withUnsafeTemporaryAllocation(byteCount: text.count + 4, alignment: 1) { full in
+            let ending = (text.count < secondsEnd ? ":00Z" : "Z").utf8
+            full.copyMemory(from: text)
+            for (index, byte) in zip(text.count..., ending) { full[index] = byte }
+            if full[dateCount] == UInt8(ascii: " ") { full[dateCount] = UInt8(ascii: "T") }
+            return microseconds(of: .init(rebasing: full[..<(text.count + ending.count)]))
+        }
+    }
+
     private static func offsetMinutes(_ zone: UnsafeRawBufferPointer) -> Int? {
         if zone.count == 1 { return zone[0] | 0x20 == UInt8(ascii: "z") ? 0 : nil }
         guard zone.count == offsetCount, zone[3] == UInt8(ascii: ":"),
@@ -103,7 +116,7 @@ enum CivilDays {
         append(dayOfYear - (153 * monthFromMarch + 2) / 5 + 1, width: 2, after: "-", to: &bytes)
     }
 
-    /// Writes the time in UTC, with six digits of a fraction or with none.
+    /// Writes the time without a zone, with six digits of a fraction or with none.
     static func append(microseconds time: Int, to bytes: inout Bytes) {
         let (days, rest) = split(time)
         let (seconds, fraction) = rest.quotientAndRemainder(dividingBy: 1_000_000)
@@ -112,7 +125,6 @@ enum CivilDays {
         append(seconds / 60 % 60, width: 2, after: ":", to: &bytes)
         append(seconds % 60, width: 2, after: ":", to: &bytes)
         if fraction != 0 { append(fraction, width: 6, after: ".", to: &bytes) }
-        bytes.append(UInt8(ascii: "Z"))
     }
 
     private static func append(

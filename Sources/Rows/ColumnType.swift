@@ -7,16 +7,17 @@ package enum ColumnType: Hashable, Sendable {
     /// `decimal` without a precision: any number, as the text of its digits.
     case digits
     case float64, text, bool, date, timestamp, bytes, json
+    /// A date and a time of day without a zone.
+    case localTimestamp
 
     /// The most digits that 128 bits always hold.
     static let precisionMax = 38
 
     private static let simple: [ColumnType] = [
-        .int64, .digits, .float64, .text, .bool, .date, .timestamp, .bytes, .json,
+        .int64, .digits, .float64, .text, .bool, .date, .timestamp, .localTimestamp, .bytes, .json,
     ]
 
-    static let names =
-        "int64, decimal(p,s), decimal, float64, text, bool, date, timestamp, bytes, json"
+    static let names = (["decimal(p,s)"] + simple.map(\.name)).joined(separator: ", ")
 
     package init?(name: String) {
         if let found = Self.simple.first(where: { $0.name == name }) {
@@ -43,14 +44,14 @@ package enum ColumnType: Hashable, Sendable {
         case .bool: "bool"
         case .date: "date"
         case .timestamp: "timestamp"
+        case .localTimestamp: "timestamp_ntz"
         case .bytes: "bytes"
         case .json: "json"
         }
     }
 
-    /// Whether values can be compared and grouped. Engines disagree about the order of NaN, and the
-    /// other two types are text of no useful order.
-    var isOrdered: Bool { self != .float64 && self != .digits && self != .json }
+    /// Whether values can be compared and grouped. The other two types are text of no useful order.
+    var isOrdered: Bool { self != .digits && self != .json }
 
     /// The number of digits after the point; nil for types that are no exact numbers.
     var scale: Int? {

@@ -73,14 +73,22 @@ struct Condition: Hashable, Sendable {
         case .date: number = CivilDays.days(of: constant).map { ExactNumber(whole: $0) }
         case .timestamp:
             number = CivilDays.microseconds(of: constant).map { ExactNumber(whole: $0) }
+        case .localTimestamp:
+            number = CivilDays.microseconds(ofLocal: constant).map { ExactNumber(whole: $0) }
+        case .float64:
+            let isNumber = JSONScanner(constant)?.number(at: 0) == constant.count
+            let value = isNumber ? Double(number: constant) : Double(notFinite: constant)
+            number = value.map { ExactNumber(whole: Int($0.rank)) }
         case .text: text = TextScan.isUTF8(constant) ? Bytes(constant) : nil
         case .bytes: text = Base64.decode(canonical: constant)
-        case .bool, .digits, .float64, .json: break
+        case .bool, .digits, .json: break
         }
         if let number { numbers.append(number) }
         if let text { texts.append(text) }
         return number != nil || text != nil
     }
+
+    var isComparison: Bool { operation != .isNull && operation != .notNull }
 
     /// A comparison with NULL is not true.
     // Hot path: once per row and condition.
@@ -119,8 +127,9 @@ struct Condition: Hashable, Sendable {
             return number > constant.floor
                 ? 1 : number == constant.floor && constant.isExact ? 0 : -1
         case .bytes(let bytes): return texts[index].withUnsafeBytes { compareBytes(bytes, $0) }
-        case .null, .float:
-            invariant(false, "only values of ordered types are compared")
+        case .float(let value): return Int((value.rank - numbers[index].floor).signum())
+        case .null:
+            invariant(false, "NULL is not compared")
             return 0
         }
     }

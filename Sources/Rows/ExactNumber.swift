@@ -45,14 +45,19 @@ struct ExactNumber: Hashable, Sendable {
         self.init(whole: isNegative ? -digits : digits)
     }
 
-    private init(long text: UnsafeRawBufferPointer, isNegative: Bool, scale: Int) {
+    /// The exponent of a well-formed JSON number, and the place where its mantissa ends.
+    static func exponent(of text: UnsafeRawBufferPointer) -> (end: Int, exponent: Int) {
         let end = text.firstIndex { $0 | 0x20 == UInt8(ascii: "e") } ?? text.count
-        let mantissa = text[(isNegative ? 1 : 0)..<end]
         var exponent = 0
         for byte in text[end...] where byte &- UInt8(ascii: "0") < 10 {
             exponent = min(exponent * 10 + Int(byte - UInt8(ascii: "0")), Self.exponentMax)
         }
-        if text[end...].contains(UInt8(ascii: "-")) { exponent = -exponent }
+        return (end, text[end...].contains(UInt8(ascii: "-")) ? -exponent : exponent)
+    }
+
+    private init(long text: UnsafeRawBufferPointer, isNegative: Bool, scale: Int) {
+        let (end, exponent) = Self.exponent(of: text)
+        let mantissa = text[(isNegative ? 1 : 0)..<end]
         let limit = Self.powers[ColumnType.precisionMax]
         let tenth = Self.powers[ColumnType.precisionMax - 1]
         // The digits that are still to come before the point of the result.

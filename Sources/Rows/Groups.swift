@@ -6,12 +6,12 @@ package import Base
 package struct Accumulator: Hashable, Sendable {
     /// The number of rows, or of values other than NULL.
     package var count = 0
-    /// The least or greatest number, or the sum modulo 2^128.
+    /// The least or greatest number or rank of a float, or the sum modulo 2^128.
     package var number: Int128 = 0
     /// How often the sum has wrapped around, upwards less downwards. Only the final sum has to fit,
     /// so that the order of the steps does not decide about an overflow.
     package var carry = 0
-    /// The least or greatest text.
+    /// The least or greatest text, or a `FloatSum`.
     package var bytes = Bytes()
 
     package init() {}
@@ -20,7 +20,10 @@ package struct Accumulator: Hashable, Sendable {
     fileprivate mutating func add(_ cell: Cell, by operation: Query.Aggregate.Operation) {
         switch (cell, operation) {
         case (.null, _): return
-        case (_, .count), (.float, _), (.bytes, .sum): break
+        case (_, .count), (.bytes, .sum): break
+        case (.float(let other), .sum): FloatSum.add(other, to: &bytes)
+        case (.float(let other), .min): if count == 0 || other.rank < number { number = other.rank }
+        case (.float(let other), .max): if count == 0 || other.rank > number { number = other.rank }
         case (.number(let other), .sum):
             let (sum, wraps) = number.addingReportingOverflow(other)
             number = sum
@@ -38,6 +41,10 @@ package struct Accumulator: Hashable, Sendable {
         _ other: Accumulator, by operation: Query.Aggregate.Operation, of type: ColumnType
     ) {
         guard other.count > 0 else { return }
+        if operation == .sum, type == .float64 {
+            count += other.count
+            return FloatSum.merge(other.bytes, into: &bytes)
+        }
         other.withValue(of: type) { add($0, by: operation) }
         count += other.count - 1
         carry += other.carry
@@ -45,6 +52,9 @@ package struct Accumulator: Hashable, Sendable {
 
     fileprivate func withValue(of type: ColumnType, _ body: (Cell) -> Void) {
         guard count > 0 else { return body(.null) }
+        if type == .float64 {
+            return body(.float(bytes.isEmpty ? Double(rank: number) : FloatSum.value(of: bytes)))
+        }
         guard type.hasBytes else { return body(.number(number)) }
         bytes.withUnsafeBytes { body(.bytes($0)) }
     }
@@ -189,6 +199,7 @@ extension ColumnType {
 ///
 ///     NULL      02
 ///     number    01, then 16 bytes big-endian with the sign inverted
+///     float     its rank as a number
 ///     bytes     01, then the bytes with FF after each 00, then 00 00
 private struct GroupKey: Hashable, Sendable {
     var bytes = Bytes()
@@ -202,7 +213,8 @@ private struct GroupKey: Hashable, Sendable {
 
     mutating func append(_ cell: Cell) {
         switch cell {
-        case .null, .float: bytes.append(Self.null)
+        case .null: bytes.append(Self.null)
+        case .float(let value): append(.number(value.rank))
         case .number(let number):
             bytes.append(Self.value)
             withUnsafeBytes(of: (number ^ .min).bigEndian) { bytes.append(contentsOf: $0) }
@@ -225,7 +237,8 @@ private struct GroupKey: Hashable, Sendable {
         guard type.hasBytes else {
             let number: Int128 = key.prefix(numberCount).reduce(0) { $0 << 8 | Int128($1) }
             key = key.dropFirst(numberCount)
-            return body(.number(number ^ .min))
+            let signed = number ^ .min
+            return body(type == .float64 ? .float(Double(rank: signed)) : .number(signed))
         }
         var text = Bytes()
         while let byte = key.popFirst(), byte != 0 || key.popFirst() == 0xFF { text.append(byte) }

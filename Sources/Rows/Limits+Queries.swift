@@ -17,10 +17,20 @@ extension Limits {
     /// on its event loop.
     package static let groupsPerQuery = 10_000
     package static let groupBytesPerQuery = 8 << 20
-    /// Maximum number of queries with `group_by` on one core. Together they hold at most 256 MiB.
+    /// Maximum number of listings and queries with `group_by` on one core. They hold up to 256 MiB.
     package static let groupingQueriesPerCore = 32
     /// Maximum nesting of a stored value. The scanner needs a stack frame for each level.
     package static let rowDepth = 512
+
+    /// Maximum number of parts of a path. Each may scan most of a value again.
+    package static let partsPerPath = 16
+    /// Maximum number of listed top-level members, and of nested ones. They are counted apart, so
+    /// that an object with ids as its names displaces no top-level member.
+    package static let listedColumns = 1_000
+    /// Default number of keys whose members are listed.
+    package static let keysPerListingDefault = 10_000
+    /// Bytes after which a step of a listing ends. Unlike a query, it examines every member.
+    package static let inputBytesPerListingStep = 4 << 20
 
     /// Stored versions after which a step ends: some tens of milliseconds of a reader thread.
     package static let versionsPerQueryStep = 50_000

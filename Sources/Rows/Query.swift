@@ -10,6 +10,7 @@ package struct Query: Hashable, Sendable {
         let name: Bytes
         let type: ColumnType
         let source: Source
+        var path: Bytes?
     }
 
     struct Aggregate: Hashable, Sendable {
@@ -26,6 +27,8 @@ package struct Query: Hashable, Sendable {
     package struct Output: Hashable, Sendable {
         package let name: Bytes
         package let type: ColumnType
+        /// Whether JSON has the number as a string, because JavaScript would round a version.
+        var isQuoted = false
     }
 
     package let text: QueryText
@@ -39,8 +42,8 @@ package struct Query: Hashable, Sendable {
     package private(set) var outputs: [Output] = []
     private var places: [Bytes: Int] = [:]
 
-    private static let keyName = Bytes("_key".utf8)
-    private static let versionName = Bytes("_version".utf8)
+    static let keyName = Bytes("_key".utf8)
+    static let versionName = Bytes("_version".utf8)
     /// The names that a misspelt one is compared with. This may happen on an event loop.
     private static let suggestionsMax = 128
 
@@ -69,6 +72,24 @@ package struct Query: Hashable, Sendable {
     var usedColumns: [Int] {
         let named = selection + conditions.map(\.column) + groupColumns
         return Set(named + aggregates.compactMap(\.column)).sorted()
+    }
+
+    /// Whether it has a path, a time without a zone, or the order or the sum of a `float64`.
+    var isBeyondFirstRelease: Bool {
+        var ordered = groupColumns + conditions.filter(\.isComparison).map(\.column)
+        ordered += aggregates.filter { $0.operation != .count }.compactMap(\.column)
+        return ordered.contains { columns[$0].type == .float64 }
+            || columns.contains { $0.path != nil || $0.type == .localTimestamp }
+    }
+
+    static func isValid(path: Bytes) -> Bool {
+        path.count <= Limits.columnNameBytes
+            && path.count(where: { $0 == PathReader.dot }) < Limits.partsPerPath
+    }
+
+    /// A `_version` that the client has declared as `int64` stays a number.
+    private func isQuoted(_ place: Int) -> Bool {
+        columns[place].source == .version && place >= text.columns.count
     }
 
     private func checkSizes() throws(QueryMistake) {
@@ -123,7 +144,15 @@ package struct Query: Hashable, Sendable {
                 throw QueryMistake(
                     .columns, index, "_key must be text or bytes, and _version must be int64.")
             }
-            add(Column(name: declared.name, type: type, source: source))
+            if let path = declared.path, source != .member || !Self.isValid(path: path) {
+                throw QueryMistake(
+                    .columns, index,
+                    source != .member
+                        ? "_key and _version have no path. Give the column another name."
+                        : "A path has at most \(Limits.partsPerPath) parts and "
+                            + "\(Limits.columnNameBytes) bytes. Read an outer object as json.")
+            }
+            add(Column(name: declared.name, type: type, source: source, path: declared.path))
         }
         add(Column(name: Self.keyName, type: .text, source: .key))
         add(Column(name: Self.versionName, type: .int64, source: .version))
@@ -155,12 +184,13 @@ package struct Query: Hashable, Sendable {
         guard text.selection != nil || !text.columns.isEmpty else {
             throw QueryMistake(
                 .columns, nil,
-                "Required: the names and types of members, unless select or aggregates is given.")
+                "Required: the names and types of members, unless select or aggregates is given. "
+                    + "martlet kv columns and GET /v1/columns list them.")
         }
         for (index, name) in (text.selection ?? text.columns.map(\.name)).enumerated() {
             let place = try place(of: name, .select, index)
             selection.append(place)
-            outputs.append(Output(name: name, type: columns[place].type))
+            outputs.append(Output(name: name, type: columns[place].type, isQuoted: isQuoted(place)))
         }
     }
 
@@ -174,7 +204,7 @@ package struct Query: Hashable, Sendable {
             let place = try place(of: name, .groupColumns, index)
             try columns[place].requireOrder(.groupColumns, index)
             groupColumns.append(place)
-            outputs.append(Output(name: name, type: columns[place].type))
+            outputs.append(Output(name: name, type: columns[place].type, isQuoted: isQuoted(place)))
         }
         for (index, aggregate) in text.aggregates.enumerated() { try add(aggregate, index) }
     }
@@ -199,7 +229,8 @@ package struct Query: Hashable, Sendable {
         }
         if let own = given.name { try Self.check(name: own, .aggregates, index) }
         aggregates.append(Aggregate(operation: operation, column: column))
-        outputs.append(Output(name: given.name ?? name, type: type))
+        let isVersion = (operation == .min || operation == .max) && column.map(isQuoted) == true
+        outputs.append(Output(name: given.name ?? name, type: type, isQuoted: isVersion))
     }
 }
 
@@ -208,8 +239,8 @@ extension Query.Column {
         guard !type.isOrdered else { return }
         throw QueryMistake(
             part, index,
-            "\(name.shown) is \(type.name), which has no order. Declare it as int64, decimal(p,s) "
-                + "or text, or select it and compare it in the client.")
+            "\(name.shown) is \(type.name), which has no order. Declare it as int64, decimal(p,s), "
+                + "float64 or text, or select it and compare it in the client.")
     }
 
     /// The type of an aggregate of this column.
@@ -221,12 +252,13 @@ extension Query.Column {
         case .min, .max:
             try requireOrder(.aggregates, index)
             return type
+        case .sum where type == .float64: return type
         case .sum:
             guard let scale = type.scale else {
                 throw QueryMistake(
                     .aggregates, index,
-                    "Sums are exact, and \(name.shown) is \(type.name). Declare it as int64, or "
-                        + "with a precision and a scale, such as decimal(38,6).")
+                    "\(name.shown) is \(type.name), which has no sum. Declare it as int64, as "
+                        + "float64, or with a precision and a scale, such as decimal(38,6).")
             }
             return .decimal(precision: ColumnType.precisionMax, scale: scale)
         }

@@ -66,6 +66,7 @@ package struct QueryEvaluation {
         var result = progress
         result.page = writer.page
         result.groups = groups.all
+        result.missingColumns = row.missingColumns
         return result
     }
 }

@@ -10,6 +10,8 @@ package struct QueryStep: Hashable, Sendable {
         case evaluate(Query, RowFormat, limit: Int?)
         /// About `count` ranges of equal size.
         case divide(count: Int)
+        /// The members of the first keys.
+        case listColumns(keyLimit: Int)
     }
 
     package var range: KeyRange
@@ -20,9 +22,22 @@ package struct QueryStep: Hashable, Sendable {
         self.work = work
     }
 
-    /// Whether a gateway collects groups for it, which may take `Limits.groupBytesPerQuery`.
+    /// Whether a gateway collects groups or columns for it, within `Limits.groupBytesPerQuery`.
     package var hasGroups: Bool {
-        if case .evaluate(let query, _, _) = work { !query.groupColumns.isEmpty } else { false }
+        switch work {
+        case .evaluate(let query, _, _): !query.groupColumns.isEmpty
+        case .divide: false
+        case .listColumns: true
+        }
+    }
+
+    /// Whether release 0.2.0 lacks a part of it. That release would ignore a path, and return NULL.
+    package var isBeyondFirstRelease: Bool {
+        switch work {
+        case .evaluate(let query, _, _): query.isBeyondFirstRelease
+        case .divide: false
+        case .listColumns: true
+        }
     }
 
     /// Whether no key has to be read. HEAD asks for no rows, and so only learns the version.
@@ -44,10 +59,16 @@ package enum QueryFailure: Error, Hashable, Sendable {
         switch self {
         case .mismatch(_, let place?, let shown) where query.columns.indices.contains(place):
             let column = query.columns[place]
+            let isLocal = shown.dropFirst().dropLast().withUnsafeBytes {
+                column.type == .timestamp && CivilDays.microseconds(ofLocal: $0) != nil
+            }
+            let advice =
+                isLocal
+                ? "Declare times without a zone as timestamp_ntz" : "Correct the value or the type"
             return column.source == .key
                 ? "is no text. Declare _key as bytes"
                 : "has \(String(decoding: shown, as: UTF8.self)) in \(column.name.shown), which is "
-                    + "no \(column.type.name). Correct the value or the type"
+                    + "no \(column.type.name). \(advice)"
         case .mismatch: return "has a value that is no JSON object. Correct it"
         case .tooManyGroups:
             return "The result has more than \(Limits.groupsPerQuery) groups, or more than "
@@ -78,6 +99,12 @@ package struct QueryResult: Hashable, Sendable {
     /// The groups of one step.
     package var groups: [Group] = []
     package var ranges: [SizedRange] = []
+    /// The places of the used columns that no scanned value has, in ascending order.
+    package var missingColumns: [Int] = []
+    /// The members of a listing, whether there are others, and the values that were no objects.
+    package var columns: [FoundColumn] = []
+    package var omitsColumns = false
+    package var skippedCount = 0
     /// The first key that was not read; nil if the range was read to its end.
     package var next: Key?
     package var failure: QueryFailure?
@@ -85,7 +112,8 @@ package struct QueryResult: Hashable, Sendable {
     package init() {}
 
     package var byteCount: Int {
-        page.bytes.count + groups.reduce(0) { $0 + $1.byteCount }
-            + ranges.reduce(0) { $0 + $1.keys.byteCount }
+        let listed = columns.reduce(0) { $0 + $1.name.count + MemoryLayout<FoundColumn>.size }
+        let grouped = groups.reduce(0) { $0 + $1.byteCount }
+        return page.bytes.count + grouped + listed + ranges.reduce(0) { $0 + $1.keys.byteCount }
     }
 }

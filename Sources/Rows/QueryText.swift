@@ -8,10 +8,13 @@ package struct QueryText: Hashable, Sendable {
     package struct Column: Hashable, Sendable {
         package var name: Bytes
         package var type: String
+        /// nil reads the top-level member with the column's name.
+        package var path: Bytes?
 
-        package init(name: Bytes, type: String) {
+        package init(name: Bytes, type: String, path: Bytes? = nil) {
             self.name = name
             self.type = type
+            self.path = path
         }
     }
 
@@ -96,7 +99,7 @@ extension QueryText {
         return names
     }
 
-    /// Reads `id:int64,amount:decimal(12,2)`.
+    /// Reads `id:int64,amount:decimal(12,2)`. A name with a dot is a path.
     package mutating func add(columns list: Bytes) throws(QueryMistake) {
         for item in Self.names(in: list) {
             guard let colon = item.lastIndex(of: UInt8(ascii: ":")) else {
@@ -105,27 +108,45 @@ extension QueryText {
                     "\(item.shown) has no type. Write NAME:TYPE, as in id:int64,city:text.")
             }
             let type = String(decoding: item[(colon + 1)...], as: UTF8.self)
-            columns.append(Column(name: Bytes(item[..<colon]), type: type))
+            let name = Bytes(item[..<colon])
+            let isPath = name.contains(Self.dot)
+            columns.append(Column(name: name, type: type, path: isPath ? name : nil))
         }
     }
 
-    /// Reads `amount.lt.25`, `city.is_null` or `city.in.Rome,Paris`.
+    /// Reads `amount.lt.25`, `city.is_null` or `city.in.Rome,Paris`, after the columns.
     package mutating func add(condition text: Bytes) throws(QueryMistake) {
-        let parts = text.split(separator: Self.dot, maxSplits: 2, omittingEmptySubsequences: false)
-        guard parts.count >= 2 else {
+        guard let end = endOfColumn(in: text) else {
             throw QueryMistake(
                 .conditions, conditions.count,
                 "\(text.shown) is no condition. Write COLUMN.OP.CONSTANT, as in amount.lt.25.")
         }
-        let operation = String(decoding: parts[1], as: UTF8.self)
-        let constants = parts.dropFirst(2).flatMap { rest in
+        let parts = text[(end + 1)...].split(
+            separator: Self.dot, maxSplits: 1, omittingEmptySubsequences: false)
+        let operation = String(decoding: parts[0], as: UTF8.self)
+        let constants = parts.dropFirst().flatMap { rest in
             operation == "in"
                 ? rest.split(separator: Self.comma, omittingEmptySubsequences: false) : [rest]
         }
         conditions.append(
             Condition(
-                column: Bytes(parts[0]), operation: operation,
+                column: Bytes(text[..<end]), operation: operation,
                 constants: constants.map { Bytes($0) }))
+    }
+
+    /// Both a column and a constant may have dots, and `bytes.in` may be a column. The other
+    /// choices only make the mistake name the right word.
+    private func endOfColumn(in text: Bytes) -> Int? {
+        func precedesOperation(_ end: Int) -> Bool {
+            let word = text[(end + 1)...].prefix { $0 != Self.dot }
+            return Rows.Condition.Operation(rawValue: String(decoding: word, as: UTF8.self)) != nil
+        }
+        let dots = text.indices.filter { text[$0] == Self.dot }.prefix(Limits.partsPerPath)
+        // A query beyond the limit is refused, and must not cost a search for each condition.
+        guard conditions.count < Limits.conditionsPerQuery else { return dots.first }
+        let declared = dots.filter { end in columns.contains { $0.name[...] == text[..<end] } }
+        if let end = declared.first(where: precedesOperation) { return end }
+        return dots.first(where: precedesOperation) ?? declared.last ?? dots.first
     }
 
     /// Reads `count,sum.amount`.

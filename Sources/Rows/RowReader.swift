@@ -15,6 +15,8 @@ struct RowReader {
 
     private var slots: [Slot]
     private let members: MemberTable
+    private var paths: PathReader?
+    private let usedMembers: [Int]
     private let needsMembers: Bool
     private let isInvalidNull: Bool
     private let scratch = Scratch()
@@ -27,10 +29,17 @@ struct RowReader {
     init(_ query: Query) {
         slots = query.columns.map { Slot(type: $0.type, source: $0.source) }
         let used = query.usedColumns.filter { query.columns[$0].source == .member }
-        members = MemberTable(used.map { (query.columns[$0].name, $0) })
+        let plain = used.filter { query.columns[$0].path == nil }
+        members = MemberTable(plain.map { (query.columns[$0].name, $0) })
+        paths = PathReader(
+            used.compactMap { place in query.columns[place].path.map { ($0, place) } })
+        usedMembers = used
         needsMembers = !used.isEmpty
         isInvalidNull = query.text.isInvalidNull
     }
+
+    /// The used columns that no row so far has, not even as null.
+    var missingColumns: [Int] { usedMembers.filter { slots[$0].row == 0 } }
 
     /// Begins the next row. Its bytes must stay valid while its cells are read.
     // Hot path: every row of a query.
@@ -47,9 +56,22 @@ struct RowReader {
             guard name.hasEscapes || members.mayHave(content) else { return }
             note(token, named: content, hasEscapes: name.hasEscapes)
         }
-        guard isObject != true else { return }
+        guard isObject != true else {
+            if paths != nil { followPaths() }
+            return
+        }
         guard isInvalidNull else { throw .mismatch(Key(Bytes(key)), column: nil, shown: []) }
         row += 1
+    }
+
+    @inline(never)
+    private mutating func followPaths() {
+        paths?.read(value)
+        for (column, node) in paths?.targets ?? [] {
+            guard let token = paths?.token(of: node) else { continue }
+            slots[column].token = token
+            slots[column].row = row
+        }
     }
 
     @inline(never)
@@ -124,11 +146,8 @@ struct RowReader {
             return number.isExact && ExactNumber.fits(number.floor, precision: precision)
                 ? .number(number.floor) : nil
         case .digits: return .bytes(text)
-        case .float64:
-            return Double(String(decoding: text, as: UTF8.self)).flatMap {
-                $0.isFinite ? .float($0) : nil
-            }
-        case .text, .bool, .date, .timestamp, .bytes, .json: return nil
+        case .float64: return Double(number: text).map { .float($0) }
+        case .text, .bool, .date, .timestamp, .localTimestamp, .bytes, .json: return nil
         }
     }
 
@@ -137,6 +156,7 @@ struct RowReader {
         case .text: .bytes(text)
         case .date: CivilDays.days(of: text).map { .number(Int128($0)) }
         case .timestamp: CivilDays.microseconds(of: text).map { .number(Int128($0)) }
+        case .localTimestamp: CivilDays.microseconds(ofLocal: text).map { .number(Int128($0)) }
         case .bytes: Base64.decode(canonical: text).map { .bytes(scratch.keep($0)) }
         case .float64: Double(notFinite: text).map { .float($0) }
         case .digits: Double(notFinite: text).map { _ in .bytes(text) }

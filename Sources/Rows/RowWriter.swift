@@ -25,6 +25,7 @@ package struct RowPage: Hashable, Sendable {
 struct RowWriter {
     private let format: RowFormat
     private let types: [ColumnType]
+    private let isQuoted: [Bool]
     /// What precedes each value in JSON, such as `,"name":`.
     private var labels: [Bytes] = []
     private var json = Bytes()
@@ -35,6 +36,7 @@ struct RowWriter {
     init(_ outputs: [Query.Output], as format: RowFormat) {
         self.format = format
         types = outputs.map(\.type)
+        isQuoted = outputs.map(\.isQuoted)
         guard format != .arrow else {
             columns = types.map(ArrowColumn.init)
             return
@@ -66,6 +68,9 @@ struct RowWriter {
             columnBytes += columns[index].append(cell, row: rowCount)
         } else {
             json.append(contentsOf: labels[index])
+            if isQuoted[index], case .number(let number) = cell {
+                return quoted { ExactNumber.append(number, scale: 0, to: &$0) }
+            }
             write(cell, as: types[index])
         }
     }
@@ -85,8 +90,11 @@ struct RowWriter {
         case (.number(let number), .bool): json += (number == 0 ? "false" : "true").utf8
         case (.number(let days), .date):
             quoted { CivilDays.append(days: Int(clamping: days), to: &$0) }
-        case (.number(let time), .timestamp):
-            quoted { CivilDays.append(microseconds: Int(clamping: time), to: &$0) }
+        case (.number(let time), .timestamp), (.number(let time), .localTimestamp):
+            quoted {
+                CivilDays.append(microseconds: Int(clamping: time), to: &$0)
+                if type == .timestamp { $0.append(UInt8(ascii: "Z")) }
+            }
         case (.number(let number), _): ExactNumber.append(number, scale: type.scale ?? 0, to: &json)
         case (.float(let number), _) where number.isFinite: json += number.description.utf8
         case (.float(let number), _):

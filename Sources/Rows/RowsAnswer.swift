@@ -7,6 +7,8 @@ package struct RowsAnswer: Hashable, Sendable {
     /// The text of each string, the JSON of other values, and nil for NULL.
     package private(set) var rows: [[Bytes?]] = []
     package private(set) var nextCursor: Bytes?
+    /// The columns that no key of the page has; nil if it has read no key.
+    package private(set) var missingColumns: [Bytes]?
 
     /// nil if the document is no such page.
     package init?(_ document: Bytes) {
@@ -14,6 +16,10 @@ package struct RowsAnswer: Hashable, Sendable {
             let list = members.last(where: { $0.name.elementsEqual("rows".utf8) })?.text
         else { return nil }
         nextCursor = members.last { $0.name.elementsEqual("next_cursor".utf8) }?.text
+        if members.last(where: { $0.name.elementsEqual("scanned".utf8) })?.text != Bytes("0".utf8) {
+            let list = members.last { $0.name.elementsEqual("missing_columns".utf8) }?.text
+            missingColumns = (list ?? []).withUnsafeBytes(Self.strings)
+        }
         var isValid = true
         let isArray = list.withUnsafeBytes { text in
             JSONScanner(text)?.forEachElement { element in
@@ -25,6 +31,17 @@ package struct RowsAnswer: Hashable, Sendable {
             }
         }
         guard isArray == true, isValid else { return nil }
+    }
+
+    private static func strings(of array: UnsafeRawBufferPointer) -> [Bytes] {
+        var strings: [Bytes] = []
+        _ = JSONScanner(array)?.forEachElement { element in
+            var text = Bytes()
+            if array[element.start] == UInt8(ascii: "\""), text.append(element, of: array) {
+                strings.append(text)
+            }
+        }
+        return strings
     }
 
     private static func members(of object: UnsafeRawBufferPointer) -> [(name: Bytes, text: Bytes?)]?

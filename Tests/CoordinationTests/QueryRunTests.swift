@@ -116,6 +116,13 @@ private struct Cluster {
         #expect(next == nil && lines == Bytes(expected.joined().utf8))
     }
 
+    @Test(arguments: [1, 60, 500]) func aListingCountsTheFirstKeysOnce(limit: Int) throws {
+        var cluster = try Cluster(seed: UInt64(limit))
+        let result = try cluster.result(of: .listColumns(keyLimit: limit), over: .all)
+        #expect(result.columns.map(\.count) == [min(limit, cluster.numbers.count)])
+        #expect((result.next != nil) == (limit < cluster.numbers.count))
+    }
+
     @Test(arguments: 0..<6 as Range<UInt64>) func rangesLeaveNoGap(seed: UInt64) throws {
         var cluster = try Cluster(seed: seed)
         let whole = KeyRange(prefix: Key(utf8: "k"))

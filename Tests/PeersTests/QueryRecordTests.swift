@@ -17,7 +17,7 @@ import Transactions
 
     @Test func steps() throws {
         var rows = QueryText()
-        try rows.add(columns: Bytes(":text,n:decimal(9,2)".utf8))
+        try rows.add(columns: Bytes(":text,x:float64,n:decimal(9,2)".utf8))
         for condition in [".in.,a", ".eq.", "n.is_null"] {
             try rows.add(condition: Bytes(condition.utf8))
         }
@@ -32,11 +32,21 @@ import Transactions
             .evaluate(try Query(none), .arrow, limit: 3),
             .evaluate(try Query(groups), .lines, limit: nil),
         ]
-        let commands = works.map { work in
+        var later: [QueryStep.Work] = [.listColumns(keyLimit: 0)]
+        for (column, aggregate) in [
+            ("a.b:text", ""), ("t:timestamp_ntz", ""), ("x:float64", "sum.x"),
+        ] {
+            var text = QueryText()
+            try text.add(columns: Bytes(column.utf8))
+            text.add(aggregates: Bytes(aggregate.utf8))
+            later.append(.evaluate(try Query(text), .lines, limit: nil))
+        }
+        let commands = (works + later).map { work in
             Command.transaction(
                 Transaction(then: [.query(.init(work, over: KeyRange(only: Key([1]))))]))
         }
-        #expect(commands.allSatisfy { $0.level == .services })
+        #expect(commands.prefix(works.count).allSatisfy { $0.level == .services })
+        #expect(commands.suffix(later.count).allSatisfy { $0.level == .health })
         var received: [Command] = []
         let sent = RegionRequest(number: 1, deadline: .origin, commands: commands)
         if case .request(let request) = try Self.transmit(.request(sent)) {
@@ -54,6 +64,11 @@ import Transactions
         full.ranges = [
             SizedRange(.all, byteCount: 0), SizedRange(.init(only: Key([1])), byteCount: 9),
         ]
+        var column = FoundColumn()
+        (column.name, column.isNested, column.count) = ([97], true, 2)
+        (column.kinds, column.wholeDigits, column.scale) = (6, 1 << 40, 3)
+        (full.columns, full.omitsColumns, full.skippedCount) = ([FoundColumn(), column], true, 1)
+        full.missingColumns = [0, 2]
         let failures: [QueryFailure?] = [
             nil, .tooManyGroups, .mismatch(Key([1]), column: 0, shown: [49]),
             .mismatch(Key([1]), column: nil, shown: []),

@@ -79,7 +79,7 @@ struct ConversionTests {
 
     @Test func aBrokenValueLeavesNoMembersBehind() throws {
         let lenient = try query("a:int64", select: "_key,_version,a", isInvalidNull: true)
-        #expect(try rows(lenient, [#"{"a":1,"#]) == [#"{"_key":"k0","_version":100,"a":null}"#])
+        #expect(try rows(lenient, [#"{"a":1,"#]) == [#"{"_key":"k0","_version":"100","a":null}"#])
     }
 
     @Test func valuesAreOnlyCheckedIfAMemberIsUsed() throws {

@@ -48,7 +48,7 @@ extension Route {
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .value, .entry, .scan, .count, .batch,
             .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions,
-            .query, .ranges:
+            .query, .columns, .ranges:
             .keys
         case .watch, .changes: .keys
         case .metrics, .status: .role(.monitor)

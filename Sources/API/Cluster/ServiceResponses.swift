@@ -32,6 +32,7 @@ extension Response {
             json.member("watch", Route.watch.template + "?prefix=")
             json.member("changes", Route.changes.template + "?prefix=&since=")
             json.member("query", VersionedRoute.query.rawValue + "?select=_key&prefix=")
+            json.member("columns", VersionedRoute.columns.rawValue + "?prefix=")
             json.member("ranges", VersionedRoute.ranges.rawValue + "?prefix=")
             json.member("current_version", VersionedRoute.version.rawValue)
             json.member("transaction", VersionedRoute.transaction.rawValue)

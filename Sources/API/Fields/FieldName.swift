@@ -63,6 +63,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case replicas, spreadBy, replaceAfter, mergeAfter, moveRate, balance
     case empty, safeToStop
     case fromStoreID, toStoreID
+    case path
 
     package var text: String {
         switch self {
@@ -123,6 +124,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .secretDigest: "secret_sha256"
         case .rotate: "rotate"
         case .space: "space"
+        case .path: "path"
         case .ranges: "ranges"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"

@@ -64,7 +64,7 @@ extension Route {
         case .backup, .restore, .restores, .restoreByID: false
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .query,
-            .ranges, .limits,
+            .columns, .ranges, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,
             .moves,

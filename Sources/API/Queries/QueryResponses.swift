@@ -1,4 +1,4 @@
-/// The responses of `/v1/query` and `/v1/ranges`. The rows arrive in their final format.
+/// The responses of `/v1/query`, `/v1/columns` and `/v1/ranges`. Rows arrive in their final format.
 internal import Base
 internal import Rows
 internal import Transactions
@@ -10,6 +10,9 @@ func queryResponse(
     guard case .queried(let result)? = outcome.results.first, let step = request.transaction?.query
     else { return .unexpected(requestID) }
     let version = String(outcome.version.rawValue)
+    if answer == .columns {
+        return columnsResponse(result, version: version, request.answer, requestID: requestID)
+    }
     guard case .evaluate(let query, let format, _) = step.work else {
         return rangesResponse(result.ranges, version: version, request.answer, requestID: requestID)
     }
@@ -35,6 +38,14 @@ func queryResponse(
     var rest = JSONWriter(pretty: request.answer.isPretty)
     rest.beginObject()
     rest.member("scanned", result.scannedCount)
+    if result.scannedCount > 0, !result.missingColumns.isEmpty {
+        rest.name("missing_columns")
+        rest.beginArray()
+        for place in result.missingColumns where query.text.columns.indices.contains(place) {
+            rest.string(query.text.columns[place].name)
+        }
+        rest.endArray()
+    }
     rest.member("version", version)
     if let next { rest.member("next_cursor", next) }
     rest.endObject()
@@ -62,6 +73,32 @@ private func object(withRows rows: Bytes, _ format: RowFormat, before rest: Byte
     }
     body += rest.dropFirst()
     return body
+}
+
+private func columnsResponse(
+    _ result: QueryResult, version: String, _ answer: AnswerFormat, requestID: Bytes
+) -> Response {
+    .json(pretty: answer.isPretty, requestID: requestID, capacity: 2 * result.byteCount + 128) {
+        json in
+        json.beginObject()
+        json.name("columns")
+        json.beginArray()
+        for column in result.columns {
+            json.beginObject()
+            json.member("name", column.name)
+            if column.isNested { json.member("path", column.name) }
+            json.member("type", column.type.name)
+            json.member("count", column.count)
+            json.endObject()
+        }
+        json.endArray()
+        json.member("scanned", result.scannedCount)
+        json.member("skipped", result.skippedCount)
+        json.member("more", result.next != nil)
+        json.member("truncated", result.omitsColumns)
+        json.member("version", version)
+        json.endObject()
+    }
 }
 
 private func rangesResponse(

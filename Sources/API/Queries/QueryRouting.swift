@@ -1,4 +1,4 @@
-/// The routes `/v1/query` and `/v1/ranges`. A query is a JSON body, or has short forms in a URL.
+/// `/v1/query`, `/v1/columns` and `/v1/ranges`. A query is a JSON body, or short forms in a URL.
 internal import Base
 internal import Commands
 internal import Rows
@@ -31,6 +31,14 @@ extension Router {
             return Self.request(
                 step, at: cursor.version.map { .version($0) } ?? .latest, .query(cursor))
         }
+    }
+
+    func columns(_ fields: Fields) throws(Problem) -> CommandRequest {
+        let limit = try fields.integer(.limit, in: 1...Self.rowLimitMax)
+        let step = QueryStep(
+            .listColumns(keyLimit: limit.map { Int($0) } ?? Limits.keysPerListingDefault),
+            over: try fields.bounds()?.range ?? .all)
+        return Self.request(step, at: try fields.asOf(), .columns)
     }
 
     func ranges(_ fields: Fields) throws(Problem) -> CommandRequest {
@@ -104,9 +112,11 @@ extension Fields {
         var text = QueryText()
         text.selection = try texts(.select)?.map { Bytes($0.utf8) }
         text.groupColumns = try texts(.groupBy)?.map { Bytes($0.utf8) } ?? []
-        text.columns = try objects(.columns, of: body, FieldNames(.name, .type)) {
+        text.columns = try objects(.columns, of: body, FieldNames(.name, .type, .path)) {
             (each) throws(Problem) in
-            .init(name: try each.required(.name), type: try each.word(.type))
+            .init(
+                name: try each.required(.name), type: try each.word(.type),
+                path: try each.bytes(.path))
         }
         let conditionNames = FieldNames(.column, .operation, .value, .values)
         text.conditions = try objects(.conditions, of: body, conditionNames) {

@@ -27,7 +27,7 @@ extension Router {
             case .rawTouch: try alone(.touch, request)
             case .rawIncrement: try alone(.increment, request)
             case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-                .watch, .changes, .query, .ranges,
+                .watch, .changes, .query, .columns, .ranges,
                 .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions,
                 .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness,
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
@@ -114,7 +114,7 @@ extension Router {
         case .rawBatch, .rawCompareAndSwap: return shown
         case .backup, .restore, .restores, .restoreByID: return []
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
-            .watch, .changes, .query, .ranges,
+            .watch, .changes, .query, .columns, .ranges,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,
             .status, .root, .openAPIYAML, .openAPIJSON, .liveness, .readiness, .metrics, .problem,
             .stores, .store, .drain, .regions, .region, .transferLeader, .split, .merge, .move,

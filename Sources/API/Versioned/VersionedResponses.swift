@@ -21,7 +21,7 @@ package enum VersionedAnswer: Hashable, Sendable {
     indirect case query(ScanCursor)
     /// The head of a stream, whose body `QueryStream` writes.
     case queryStream
-    case ranges
+    case columns, ranges
     case undone
     case settings
     /// The settings with those of placement, which the request may have changed already.
@@ -86,7 +86,7 @@ private func respond(
     case .lines(let cursor):
         return linesResponse(outcome, cursor, request.answer, requestID: requestID)
     case .stream: return headOfStream(outcome, requestID: requestID)
-    case .query, .queryStream, .ranges:
+    case .query, .queryStream, .columns, .ranges:
         return queryResponse(outcome, answer, to: request, requestID: requestID)
     case .entry where outcome.results == [.missing], .written where outcome.results == [.missing]:
         return .valueMissing(requestID: requestID)

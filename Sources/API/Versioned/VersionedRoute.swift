@@ -7,6 +7,7 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     case scan = "/v1/scan"
     case count = "/v1/count"
     case query = "/v1/query"
+    case columns = "/v1/columns"
     case ranges = "/v1/ranges"
     case version = "/v1/version"
     case batch = "/v1/batch"
@@ -24,7 +25,7 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     var methods: [Method] {
         switch self {
         case .value, .entry: [.get, .head, .put, .delete]
-        case .scan, .count, .ranges, .version, .locks, .storedVersions: [.get, .head]
+        case .scan, .count, .columns, .ranges, .version, .locks, .storedVersions: [.get, .head]
         case .query: [.get, .head, .post]
         // The question may cancel the request, so it needs an unsafe method (RFC 9110 §9.2.1).
         case .outcome: [.get, .head, .post]
@@ -50,6 +51,7 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
             Fields.boundNames.union(read).union(FieldNames(.pretty, .timeout))
         case (.query, .post): FieldNames(.pretty, .timeout)
         case (.query, _): Fields.queryNames.union(FieldNames(.timeout))
+        case (.columns, _): Fields.boundNames.union(FieldNames(.at, .limit, .pretty, .timeout))
         case (.ranges, _): shown.union(Fields.boundNames).union(FieldNames(.at, .count))
         case (.version, _): FieldNames(.pretty, .timeout, .time, .age)
         case (.outcome, _), (.deleteRange, _), (.touch, _), (.increment, _), (.settings, _):

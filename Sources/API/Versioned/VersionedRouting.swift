@@ -28,6 +28,7 @@ extension Router {
                 Self.alone(
                     .count(try fields.bounds()?.range ?? .all), .count, at: try fields.asOf())
             case .query: try self.query(request, fields)
+            case .columns: try columns(fields)
             case .ranges: try ranges(fields)
             case .version: try version(fields)
             case .batch: try batch(request)

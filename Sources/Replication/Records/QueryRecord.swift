@@ -7,6 +7,7 @@ package enum QueryRecord {
         bytes.appendMessage(number) { bytes in
             switch work {
             case .divide(let count): bytes.appendField(1, varint: UInt64(count))
+            case .listColumns(let limit): bytes.appendField(10, optionalVarint: UInt64(limit))
             case .evaluate(let query, let format, let limit):
                 bytes.appendField(2, varint: format.rawValue)
                 bytes.appendField(3, optionalVarint: limit.map { UInt64($0) })
@@ -16,7 +17,9 @@ package enum QueryRecord {
     }
 
     private static func append(_ text: QueryText, to bytes: inout Bytes) {
-        for column in text.columns { Term(column.type, column.name).append(4, to: &bytes) }
+        for column in text.columns {
+            Term(column.type, column.name, column.path.map { [$0] } ?? []).append(4, to: &bytes)
+        }
         if let selection = text.selection { Term("", nil, selection).append(5, to: &bytes) }
         for each in text.conditions {
             Term(each.operation, each.column, each.constants).append(6, to: &bytes)
@@ -32,7 +35,7 @@ package enum QueryRecord {
         var reader = reader
         let start = reader.offset
         var text = QueryText()
-        var (count, limit) = (0, Int?.none)
+        var (count, limit, keyLimit) = (0, Int?.none, Int?.none)
         var format: RowFormat? = .elements
         while let field = try reader.next() {
             switch field.number {
@@ -41,7 +44,8 @@ package enum QueryRecord {
             case 3: limit = try reader.count(field)
             case 4:
                 let term = try Term(reader.message(field))
-                text.columns.append(.init(name: term.column ?? [], type: term.word))
+                text.columns.append(
+                    .init(name: term.column ?? [], type: term.word, path: term.texts.first))
             case 5: text.selection = try Term(reader.message(field)).texts
             case 6:
                 let term = try Term(reader.message(field))
@@ -53,12 +57,14 @@ package enum QueryRecord {
                 text.aggregates.append(
                     .init(operation: term.word, column: term.column, name: term.texts.first))
             case 9: text.isInvalidNull = try reader.bool(field)
+            case 10: keyLimit = try reader.count(field)
             default: try reader.skip(field)
             }
         }
         guard count <= Limits.rangesPerRegion, let format else {
             throw DecodeError(expected: "a query within its limits", offset: start)
         }
+        if let keyLimit { return .listColumns(keyLimit: keyLimit) }
         guard count == 0 else { return .divide(count: count) }
         do throws(QueryMistake) {
             return .evaluate(try Query(text), format, limit: limit)
@@ -124,7 +130,22 @@ extension QueryRecord {
             case .tooManyGroups: bytes.appendField(10, bool: true)
             case .overflow: invariant(false, "only the gateway knows the final sums")
             }
+            for place in result.missingColumns {
+                bytes.appendField(11, optionalVarint: UInt64(place))
+            }
+            for column in result.columns { bytes.appendMessage(12) { append(column, to: &$0) } }
+            bytes.appendField(13, bool: result.omitsColumns)
+            bytes.appendField(14, varint: UInt64(result.skippedCount))
         }
+    }
+
+    private static func append(_ column: FoundColumn, to bytes: inout Bytes) {
+        bytes.appendField(1, bytes: column.name)
+        bytes.appendField(2, bool: column.isNested)
+        bytes.appendField(3, varint: UInt64(column.count))
+        bytes.appendField(4, varint: column.kinds)
+        bytes.appendField(5, varint: UInt64(column.wholeDigits))
+        bytes.appendField(6, varint: UInt64(column.scale))
     }
 
     private static func append(_ group: Group, to bytes: inout Bytes) {
@@ -156,11 +177,32 @@ extension QueryRecord {
             case 8: column = try reader.count(field)
             case 9: shown = try reader.copied(field)
             case 10: result.failure = try reader.bool(field) ? .tooManyGroups : nil
+            case 11: result.missingColumns.append(try reader.count(field))
+            case 12: result.columns.append(try foundColumn(reader.message(field)))
+            case 13: result.omitsColumns = try reader.bool(field)
+            case 14: result.skippedCount = try reader.count(field)
             default: try reader.skip(field)
             }
         }
         if let key { result.failure = .mismatch(key, column: column, shown: shown) }
         return result
+    }
+
+    private static func foundColumn(_ reader: WireReader) throws(DecodeError) -> FoundColumn {
+        var reader = reader
+        var column = FoundColumn()
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: column.name = try reader.copied(field)
+            case 2: column.isNested = try reader.bool(field)
+            case 3: column.count = try reader.count(field)
+            case 4: column.kinds = try reader.varint(field)
+            case 5: column.wholeDigits = try reader.count(field)
+            case 6: column.scale = try reader.count(field)
+            default: try reader.skip(field)
+            }
+        }
+        return column
     }
 
     private static func group(_ reader: WireReader) throws(DecodeError) -> Group {

@@ -13,6 +13,7 @@ extension VersionReader {
             case .evaluate(let query, let format, let limit):
                 result = try evaluate(query, as: format, limit: limit, over: step.range)
             case .divide(let count): result = try divide(step.range, into: count)
+            case .listColumns(let limit): result = try listColumns(of: step.range, keyLimit: limit)
             }
         } catch {
             throw .storage(error)
@@ -36,6 +37,18 @@ extension VersionReader {
         var result = evaluation.result
         result.next = result.next ?? budget.next
         return result
+    }
+
+    private func listColumns(of range: KeyRange, keyLimit: Int) throws(StorageError) -> QueryResult?
+    {
+        var listing = ColumnListing(keyLimit: keyLimit)
+        var budget = Budget(versionCount: limits.versionsPerQueryStep)
+        let ending = try scan(range, reverse: false, within: &budget) { key, entry in
+            listing.add(key: key, value: entry.value) ? .more : .stop
+        }
+        var result = listing.result
+        result.next = result.next ?? budget.next
+        return ending == .unwanted ? nil : result
     }
 
     private func divide(_ range: KeyRange, into count: Int) throws(StorageError) -> QueryResult? {

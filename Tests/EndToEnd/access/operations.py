@@ -124,6 +124,7 @@ OPERATIONS = {
         Case("kv:r", "/v1/query", {**RANGE, "aggregates": [{"op": "count"}]}),
         Case("admin", "/v1/query", {"start": "a/", "aggregates": [{"op": "count"}]}),
     ],
+    "GET /v1/columns": [Case("kv:r", "/v1/columns?prefix=a/"), Case("admin", "/v1/columns")],
     "GET /v1/ranges": [Case("kv:r", "/v1/ranges?prefix=a/"), Case("admin", "/v1/ranges")],
     "POST /v1/sizes": [
         Case("kv:r", "/v1/sizes", {"space": "kv", "ranges": [RANGE]}),

@@ -24,6 +24,10 @@ same((page.rows, page.next_cursor), ([{"_key": "orders/2"}], None))
 fails(422, "type_mismatch", query, "int64")
 lines = kv.stream_query(prefix="orders/", columns="n:decimal(3,1)", where=["n.gt.1", "n.lt.2"])
 same(bytes(lines), b'{"n":1.5}\n')
+listed = kv.list_columns(prefix="orders/").columns
+same([(each.name, each.type) for each in listed], [("c", "text"), ("n", "decimal(38,1)")])
+nested = models.QueryColumn(name="x", path="c.x", type="text")
+same(kv.run_query(models.TableQuery(prefix="orders/", columns=[nested])).missing_columns, ["x"])
 parts = kv.divide_range(prefix="orders/", count=2).ranges
 same((parts[0].start, parts[0].end, parts[1].end), ("orders/", parts[1].start, "orders0"))
 for digits in ("9007199254740993", "12345678901234567890.1"):

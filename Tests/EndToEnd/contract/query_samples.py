@@ -3,7 +3,7 @@
 from operation_fields import BOUNDS, RAW
 from repairs import repaired
 
-QUERY_PATHS = ("/v1/query", "/v1/ranges")
+QUERY_PATHS = ("/v1/query", "/v1/columns", "/v1/ranges")
 PARTS = {"columns", "select", "where", "group_by", "aggregates", "limit", "cursor", "at"}
 SAMPLES = {
     "GET": [
@@ -17,7 +17,7 @@ SAMPLES = {
 
 def is_sample(case, fields):
     parts = {name: fields[name] for name in fields.keys() & PARTS}
-    return case.path == "/v1/ranges" or parts in SAMPLES.get(case.method.upper(), [])
+    return case.path != "/v1/query" or parts in SAMPLES.get(case.method.upper(), [])
 
 
 def repaired_query(case):
