@@ -178,7 +178,7 @@ import Testing
         "transfer-leader", "drain", "recover", "status", "healthcheck", "doctor", "config", "bench",
         "count", "kv", "kv get", "kv put", "kv delete", "kv scan", "kv count", "kv touch",
         "kv increment", "kv export", "kv import", "kv undo", "kv txn", "import", "export",
-        "kv query",
+        "kv query", "kv columns",
         "txn list", "region list", "region split", "region move", "moves", "settings", "undrain",
         "du", "top", "kv history", "region merge",
     ])

@@ -18,8 +18,8 @@ struct KvCommand: ParsableCommand {
         subcommands: [
             GetCommand<VersionedOptions>.self, PutCommand<VersionedOptions>.self,
             DeleteCommand<VersionedOptions>.self, ScanCommand<VersionedOptions>.self,
-            CountCommand<VersionedOptions>.self, QueryCommand.self, HistoryCommand.self,
-            TouchCommand<VersionedOptions>.self,
+            CountCommand<VersionedOptions>.self, QueryCommand.self, ColumnsCommand.self,
+            HistoryCommand.self, TouchCommand<VersionedOptions>.self,
             IncrementCommand<VersionedOptions>.self, ExportCommand<VersionedOptions>.self,
             ImportCommand<VersionedOptions>.self, UndoCommand.self, KvTxnCommand.self,
             WatchCommand.self, LockCommand.self,

@@ -15,7 +15,8 @@ struct QueryCommand: AsyncParsableCommand {
         discussion: """
             Each key is a row, and the members of its JSON object are the columns, beside
             _key and _version. The types are int64, decimal(p,s), decimal, float64, text,
-            bool, date, timestamp, bytes and json. NULL is printed as \\N.
+            bool, date, timestamp, timestamp_ntz, bytes and json. NULL is printed as \\N.
+            A name such as address.city is a path. kv columns lists names and types.
 
               martlet kv query users/ -c name:text,age:int64 --where age.ge.18
               martlet kv query users/ -c city:text --select _key --where city.is_null
@@ -88,6 +89,7 @@ struct QueryCommand: AsyncParsableCommand {
         let target = server.target("query")
         var rest = limit
         var cursor: Bytes?
+        var missing: [Bytes]?
         repeat {
             var json = JSONWriter()
             json.beginObject()
@@ -115,7 +117,28 @@ struct QueryCommand: AsyncParsableCommand {
             }
             rest = rest.map { $0 - page.rows.count }
             cursor = page.nextCursor
+            if let names = page.missingColumns {
+                missing = missing?.filter(Set(names).contains) ?? names
+            }
         } while cursor != nil && rest ?? 1 > 0
+        guard let missing, !missing.isEmpty else { return }
+        let names = missing.map { "\"\(Table.printable($0))\"" }.joined(separator: " or ")
+        report(
+            Diagnosis(
+                .warning, "column_missing", "no value that was read has \(names)",
+                advice: server.command(listingWords, because: "lists the members")), format: .text)
+    }
+
+    private var listingWords: String {
+        let bounds = [
+            ("prefix", range.prefix ?? range.prefixOption), ("start", range.start),
+            ("end", range.end),
+        ]
+        var words = form.base64 ? "kv columns --base64" : "kv columns"
+        for case (let name, let text?) in bounds where !text.isEmpty {
+            words += " --\(name)=\(shellQuoted(text))"
+        }
+        return words
     }
 
     private func writeBounds(to json: inout JSONWriter) throws(CommandFailure) {
@@ -145,6 +168,7 @@ extension QueryText {
             json.beginObject()
             json.member("name", column.name)
             json.member("type", column.type)
+            if let path = column.path { json.member("path", path) }
             json.endObject()
         }
         if let selection { json.list("select", selection) { $0.string($1) } }
