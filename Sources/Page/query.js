@@ -116,10 +116,11 @@ export class Query {
     const { types, isGrouped, groups } = this;
     const columns = [...types].flatMap(([name, type]) => {
       if (name === "_key" && type === "text") return [];
-      if (this.#isUsed(name)) return [{ name, type }];
+      const path = name.includes(".") && !this.#members.has(name) ? name : undefined;
+      if (this.#isUsed(name)) return [{ name, path, type }];
       // A column that is only displayed accepts every value, and returns it as it is stored.
       const isTyped = name === "_key" || new Map(this.declared).has(name);
-      return isGrouped ? [] : [{ name, type: isTyped ? type : "json" }];
+      return isGrouped ? [] : [{ name, path, type: isTyped ? type : "json" }];
     });
     const prefix = toText(this.prefix);
     const common = {

@@ -21,7 +21,9 @@ const SAMPLE_VALUES = 100;
 const QUERIES_MAX = 20;
 const CELL_CHARACTERS_MAX = 200;
 const NUMERIC = /^(int64|decimal|float64)/;
-const TYPES = ["text", "int64", "decimal(38,2)", "bool", "date", "timestamp", "json"];
+const TYPES = [
+  "text", "int64", "decimal(38,2)", "float64", "bool", "date", "timestamp", "timestamp_ntz", "json",
+];
 /** @type {Record<string, string>} */
 const COMPARISONS = {
   eq: "=", ne: "≠", lt: "<", le: "≤", gt: ">", ge: "≥", prefix: "begins with",
@@ -61,7 +63,7 @@ function valueCell(json, type) {
   const kind = kindOf(json);
   if (kind === "number" || kind === "bool") return html("code", { class: "literal" }, json);
   // Among other kinds a string keeps its quotes, so that "12" differs from 12.
-  const text = kind === "text" && /^(text|date|timestamp)$/.test(type) ? JSON.parse(json) : json;
+  const text = kind === "text" && /^(text|date|timestamp)/.test(type) ? JSON.parse(json) : json;
   const cut = text.length > CELL_CHARACTERS_MAX ? `${text.slice(0, CELL_CHARACTERS_MAX)}…` : text;
   return html("code", { title: cut }, cut.replace(/\r?\n/g, "↵"));
 }
