@@ -46,7 +46,7 @@ PARTITIONS_DEFAULT: Final = 8
 IDLE_SECONDS_MAX: Final = 30
 
 # Spark hides the values of options whose names contain "secret".
-_COMMON_OPTIONS: Final = ("url", "table", "timeout", "tls_ca", "authorization_secret")
+_COMMON_OPTIONS: Final = ("url", "table", "separator", "timeout", "tls_ca", "authorization_secret")
 _READ_OPTIONS: Final = ("at", "schema", "columns", "where", "invalid", "partitions")
 _WRITE_OPTIONS: Final = ("key",)
 _STREAM_OPTIONS: Final = ("since", "schema", "columns", "invalid", "partitions")
@@ -72,6 +72,7 @@ def data_frame(
         "tls_ca": client.tls_ca,
         "authorization_secret": client.authorization,
         "table": planned.name,
+        "separator": planned.separator,
         "at": query.version,
         "schema": json.dumps({name: column.type for name, column in planned.known.items()}),
         "columns": json.dumps([column.name for column in query.columns]),
@@ -112,7 +113,8 @@ class MartletSource(DataSource):
         client = _client(self.options, _WRITE_OPTIONS)
         key = _names(self.options.get("key", "[]"))
         columns = to_arrow_schema(schema, timezone="UTC")
-        return Writer(RowWriter(client, self.options["table"], columns, key))
+        separator = self.options.get("separator", "/")
+        return Writer(RowWriter(client, self.options["table"], columns, key, separator))
 
 
 @dataclasses.dataclass
@@ -211,7 +213,7 @@ def _plan(client: Client, version: int, options: Mapping[str, str]) -> Plan:
     types, invalid = json.loads(options.get("schema", "{}")), options.get("invalid", "error")
     columns = _names(options["columns"]) if "columns" in options else None
     where = options.get("where", "[]")
-    planned = plan(client, version, options["table"], types, invalid)
+    planned = plan(client, version, options["table"], options.get("separator", "/"), types, invalid)
     return planned.narrowed(columns, json.loads(where) if where[:1] == "[" else where)
 
 

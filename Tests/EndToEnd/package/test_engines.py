@@ -12,7 +12,6 @@ from martlet._analytics import node_source
 from tables import SCHEMA, VALUES, as_sql, comparable, random_condition, store, store_random_rows
 
 ROUNDS = [60, pytest.param(600, marks=pytest.mark.long)]
-ORDERED = tuple(name for name in VALUES if name != "ratio")
 
 
 @pytest.fixture
@@ -122,7 +121,7 @@ def test_random_conditions_of_a_table(db, duck, rounds):
     shot = martlet.snapshot(db)
     for seed in range(rounds):
         chance = random.Random(seed)
-        where = [random_condition(chance, ORDERED) for _ in range(chance.randint(1, 2))]
+        where = [random_condition(chance) for _ in range(chance.randint(1, 2))]
         found = shot.table("s/t", SCHEMA, columns=["id"], where=where).to_table()
         sql = f"select id from copy where {' and '.join(map(as_sql, where))}"
         assert comparable(found) == comparable(duck.sql(sql).to_arrow_table()), sql
@@ -138,6 +137,7 @@ def as_expression(condition):
     return column.is_null() if op == "is_null" else column.is_not_null()
 
 
+@pytest.mark.filterwarnings("ignore:No key begins")
 def test_polars_pushes_columns_and_conditions(db, queries):
     frame = martlet.snapshot(db).table("s/t", SCHEMA).polars()
     assert frame.filter(pl.col("n") < -1, name="a").select("id").collect().shape == (0, 1)
@@ -171,6 +171,21 @@ def test_random_queries_of_polars(db, queries, rounds):
         found, expected = (query(frame, random.Random(seed)).to_arrow() for frame in (table, copy))
         assert comparable(found) == comparable(expected), seed
     assert any(query.where for query in queries)
+
+
+def test_polars_pushes_lists_prefixes_and_bounds(db, queries):
+    store_random_rows(db, 50)
+    table = martlet.snapshot(db).table("s/t", SCHEMA, columns=["_key", "n"]).polars()
+    copy, key, first = table.collect(), pl.col("_key"), f"s/t/{1:019}"
+    for predicate, conditions in [
+        (key.is_in([first, "x"]), [["_key", "in", [first, "x"]]]),
+        (key.str.starts_with(first[:-1]), [["_key", "prefix", first[:-1]]]),
+        (pl.col("n").is_between(0, 7), [["n", "ge", "0"], ["n", "le", "7"]]),
+        (pl.col("n").is_in([1, None], nulls_equal=True), []),
+        (~key.is_in([first, "x"]), []),
+    ]:
+        assert table.filter(predicate).collect().equals(copy.filter(predicate))
+        assert pushed(queries[-1])[1] == conditions
 
 
 def test_an_error_on_a_later_page_fails_the_query(db, queries):

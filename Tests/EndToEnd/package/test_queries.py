@@ -29,7 +29,7 @@ from tables import (
 
 ARROW = "application/vnd.apache.arrow.stream"
 COLUMNS = [{"name": name, "type": kind} for name, kind in SCHEMA.items()]
-ORDERED = [name for name in VALUES if name != "ratio"]
+ORDERED = list(VALUES)
 N = [{"name": "n", "type": "int64"}]
 
 
@@ -88,7 +88,7 @@ def test_random_aggregates_over_regions_equal_those_of_duckdb(new_cluster):
             sql = f"select {', '.join(selected)} from copy where "
             sql += " and ".join(["true", *map(as_sql, where)]) + " group by all order by all"
             expected = duck.sql(sql).to_arrow_table().rename_columns(found.schema.names)
-            assert found.to_pylist() == expected.cast(found.schema).to_pylist(), sql
+            assert repr(found.to_pylist()) == repr(expected.cast(found.schema).to_pylist()), sql
 
 
 def test_rows_in_json_can_be_stored_again(node, db):
@@ -210,6 +210,7 @@ def test_queries_and_ranges_need_the_right_to_read_their_keys(start):
     assert status("GET", "/v1/ranges?prefix=r/") == 401
     assert status("PUT", "/v1/tokens/anonymous", {"rights": rights}, admin) == 201
     for prefix, expected in ("r/", 200), ("r", 403), ("w/", 403), ("", 403):
+        assert status("GET", f"/v1/columns?prefix={prefix}") == expected
         assert status("GET", f"/v1/ranges?prefix={prefix}") == expected
         assert status("GET", f"/v1/query?prefix={prefix}&select=_key") == expected
         assert status("HEAD", f"/v1/query?prefix={prefix}&aggregates=count") == expected

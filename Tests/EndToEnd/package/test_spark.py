@@ -1,6 +1,8 @@
 """A short run with Spark in one process."""
 
 import json
+from datetime import datetime
+from decimal import Decimal
 
 import martlet
 import martlet.spark
@@ -31,6 +33,23 @@ def test_all_types_are_read_in_parallel_and_written_back(db, spark):
         assert frame.rdd.getNumPartitions() == 2
         frame.write.format("martlet").options(url=db.url, table="s/w").mode("append").save()
     assert comparable(martlet.snapshot(db).table("s/w").to_table()) == comparable(expected)
+
+
+def test_written_values_equal_the_json_of_spark_and_need_no_schema(db, spark):
+    frame = spark.sql(
+        """select 1 id, 0.1f small, 1e300d large, float('nan') nan, 1.50 amount, x'ff' blob,
+        timestamp'2026-01-02 03:04:05' zoned, timestamp_ntz'2026-01-02 03:04:05.12' local,
+        date'2026-01-02' day, string(null) absent, array(0.3f, null) list,
+        map('a', map(1, true), 'b', null) pairs, parse_json('{"a":[1.5,null]}') variant,
+        named_struct('name', 'é', 'absent', int(null), 'pairs', array(map('x', 1.1f))) user"""
+    )
+    options = {"url": db.url, "table": "w", "separator": ":"}
+    frame.write.format("martlet").options(**options, key="id").mode("append").save()
+    (own,) = frame.selectExpr("to_json(struct(*))").first()
+    written = db.get(f"w:{1:019}").text
+    assert json.loads(written, parse_float=Decimal) == json.loads(own, parse_float=Decimal)
+    again = spark.read.format("martlet").options(**options).load().select("`user.name`", "local")
+    assert again.collect() == [("é", datetime(2026, 1, 2, 3, 4, 5, 120000))]
 
 
 def test_a_loaded_frame_keeps_its_version_and_forgets_its_filters(db, spark):

@@ -21,6 +21,8 @@ from martlet._analytics.row_writer import RowWriter
 from martlet._analytics.values import arrays_of
 from tables import SCHEMA, comparable, describe, store, store_random_rows
 
+pytestmark = pytest.mark.filterwarnings("ignore:No (key begins|value below)")
+
 EXACT = {
     "int64": {"1.0": 1, "1e3": 1000, "-0": 0, "120e-1": 12, str(-(2**63)): -(2**63), "null": None},
     "decimal(20,2)": {"123456789012345678.91": Decimal("123456789012345678.91"), "1.500": 1.5},
@@ -35,6 +37,11 @@ EXACT = {
             1969, 12, 31, 23, 59, 59, 500000, timezone.utc
         )
     },
+    "timestamp_ntz": {
+        '"2026-03-29 02:30:00.5"': datetime(2026, 3, 29, 2, 30, 0, 500000),
+        '"1969-12-31T23:59"': datetime(1969, 12, 31, 23, 59),
+        '"0001-01-01"': datetime.min,
+    },
     "bytes": {'"/wA="': b"\xff\0"},
     "json": {'{"a": [1.10, 1e999, "é", null]}': '{"a":[1.10,1e999,"é",null]}', '"a"': '"a"'},
 }
@@ -47,6 +54,7 @@ WRONG = {
     "bool": ["1", '"true"'],
     "date": ['"2023-02-29"', '"20230101"', '"2023-01-01T00:00:00Z"', '"infinity"', "[]"],
     "timestamp": ['"2023-01-01T00:00:00"', '"2023-01-01T00:00:00.0000001Z"', "0"],
+    "timestamp_ntz": ['"2023-01-01T00:00:00Z"', '"2023-01-01 00:00+01"', '"2023-01-01 00"', '""'],
     "bytes": ['"/wA"', '"_wA="', '"/wB="', '"é"'],
     "json": ['["\\ud800"]'],
 }
@@ -101,8 +109,6 @@ def test_damaged_json_is_null_or_agrees_with_another_parser(db):
 def test_a_sql_table_has_the_types_of_its_description_at_the_snapshot(db):
     expected = store_random_rows(db, 100)
     store(db, [("s/t.index/1", "s/t/1"), ("s/t0", "other"), ("s/t", "other")])
-    with pytest.raises(martlet.KeyNotFound, match="schema="):
-        read(db, None)
     describe(db, "t", SCHEMA, ["id"])
     before = martlet.snapshot(db)
     assert read(db, {"id": "decimal(9,1)"}).schema.field("id").type == pa.decimal128(9, 1)
@@ -161,7 +167,7 @@ def test_conditions_on_the_key_select_what_a_comparison_does(db):
         {"where": "n.lt"},
         {"where": "n.prefix.1"},
         {"where": "name.in.ab"},
-        {"where": "ratio.gt.1"},
+        {"where": "ratio.gt.nan"},
         {"where": ("n", "lt", 5)},
         {"where": [("n", "eq", None)]},
         {"where": [("n", "eq", True)]},
@@ -221,8 +227,9 @@ def test_a_token_for_the_rows_is_enough_to_read_a_table(start):
         assert node.send("PUT", f"/v1/tokens/{name}", terms).status == 201
     with martlet.snapshot(node.url) as shot:
         assert shot.table("s/t", {"v": "int64"}).to_table().to_pylist() == [{"v": 1}]
-        with pytest.raises(martlet.AccessDenied, match=".tables"):
-            shot.table("s/t")
+        assert shot.table("s/t").schema.names == ["v"]
+        with pytest.raises(martlet.AccessDenied):
+            shot.table("s/u")
 
 
 def test_changes_end_at_the_version_of_their_batch(db):
@@ -248,7 +255,7 @@ def test_written_rows_have_the_keys_of_sql(db):
     assert (entry.key_text, entry.text) == (
         key,
         '{"n":-1,"name":"a/~ é.","flag":true,"day":"2026-01-02",'
-        '"moment":"2026-01-02T03:04:05Z","nested":[{"a":1.5}]}',
+        '"moment":"2026-01-02T03:04:05.000","nested":[{"a":1.5}]}',
     )
 
 

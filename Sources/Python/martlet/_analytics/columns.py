@@ -35,7 +35,7 @@ _TIMESTAMP: Final = re.compile(
     r"(\d{4}-\d\d-\d\d)[Tt](\d\d:\d\d:\d\d)(?:\.(\d{1,6})0*)?([Zz]|[+-]\d\d:[0-5]\d)", re.ASCII
 )
 _DECIMAL: Final = re.compile(r"decimal\((\d{1,2}), ?(\d{1,2})\)", re.ASCII)
-_NOT_FINITE: Final = ("NaN", "Infinity", "-Infinity")
+NOT_FINITE: Final = ("NaN", "Infinity", "-Infinity")
 
 
 class Number(str):
@@ -117,13 +117,13 @@ def _int64(value: object) -> int:
 def _float64(value: object) -> float:
     if type(value) is Number and math.isfinite(number := float(value)):
         return number
-    if type(value) is str and value in _NOT_FINITE:
+    if type(value) is str and value in NOT_FINITE:
         return float(value)
     raise ValueError
 
 
 def _digits(value: object) -> str:
-    if type(value) is Number or value in _NOT_FINITE:
+    if type(value) is Number or value in NOT_FINITE:
         return str(value)
     raise ValueError
 
@@ -159,6 +159,11 @@ def _timestamp(value: object) -> int:
     return (moment.astimezone(timezone.utc) - EPOCH) // MICROSECOND + int(fraction.ljust(6, "0"))
 
 
+def _local_timestamp(value: object) -> int:
+    text = _text(value).replace(" ", "T")
+    return _timestamp(text + {10: "T00:00:00Z", 16: ":00Z"}.get(len(text), "Z"))
+
+
 def _bytes(value: object) -> bytes:
     data = base64.b64decode(_text(value), validate=True)
     if base64.b64encode(data).decode() != value:
@@ -174,6 +179,7 @@ _CONVERSIONS: Final[dict[str, Callable[[object], Any]]] = {
     "bool": _bool,
     "date": lambda value: _days(_text(value)),
     "timestamp": _timestamp,
+    "timestamp_ntz": _local_timestamp,
     "bytes": _bytes,
     "json": lambda value: _text(write_json(value)),
 }
@@ -183,6 +189,8 @@ _CONVERSIONS: Final[dict[str, Callable[[object], Any]]] = {
 class Column:
     name: str
     type: str
+    #: Whether the dots in the name may lead into nested values.
+    is_path: bool = False
 
     def __post_init__(self) -> None:
         if self.type not in _CONVERSIONS and self.digits is None:
@@ -190,6 +198,12 @@ class Column:
                 f"The column {self.name!r} has the unknown type {self.type!r}. Use one of "
                 f"{', '.join(_CONVERSIONS)}, or decimal(p,s) with s <= p <= {PRECISION_MAX}."
             )
+
+    @property
+    def fields(self) -> dict[str, str]:
+        """The column in a request."""
+        path = {"path": self.name} if self.is_path else {}
+        return {"name": self.name, "type": self.type, **path}
 
     @property
     def digits(self) -> tuple[int, int] | None:

@@ -5,17 +5,19 @@ from __future__ import annotations
 import decimal
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Final
 
-from .columns import MISMATCHES, Column, Number, parse_json, to_json, write_json
+from .columns import MISMATCHES, NOT_FINITE, Column, Number, parse_json, to_json, write_json
 
 #: `"quantity.lt.25"`, or a list of such texts and of tuples such as `("channel", "eq", name)`.
 Where = str | Iterable[str | Sequence[object]]
 
 _COMPARISONS: Final = ("eq", "ne", "lt", "le", "gt", "ge", "prefix")
 _NULL_TESTS: Final = ("is_null", "not_null")
-#: Engines disagree about the order of NaN, and the other two are read as text of no useful order.
-UNORDERED_TYPES: Final = ("float64", "decimal", "json")
+_OPS: Final = (*_COMPARISONS, "in", *_NULL_TESTS)
+#: They are read as text of no useful order.
+UNORDERED_TYPES: Final = ("decimal", "json")
 
 
 @dataclass(frozen=True)
@@ -27,9 +29,8 @@ class Condition:
     @staticmethod
     def of(column: Column, op: str, *arguments: object) -> Condition:
         """Checks a condition. `in` takes one list, and the tests for NULL take nothing."""
-        if op not in (*_COMPARISONS, "in", *_NULL_TESTS):
-            names = ", ".join((*_COMPARISONS, "in", *_NULL_TESTS))
-            raise ValueError(f"{op!r} is no comparison. Use one of {names}.")
+        if op not in _OPS:
+            raise ValueError(f"{op!r} is no comparison. Use one of {', '.join(_OPS)}.")
         if len(arguments) != (0 if op in _NULL_TESTS else 1):
             raise ValueError(f"{op} needs {'no' if op in _NULL_TESTS else 'one'} constant.")
         if arguments and column.type in UNORDERED_TYPES:
@@ -64,7 +65,7 @@ def find(columns: Mapping[str, Column], name: object) -> Column:
 def parse(where: Where, columns: Mapping[str, Column]) -> tuple[Condition, ...]:
     conditions = []
     for item in [where] if isinstance(where, str) else where:
-        parts = item.split(".", 2) if isinstance(item, str) else item
+        parts = _split(item, columns) if isinstance(item, str) else item
         if len(parts) < 2:
             raise ValueError(
                 f'{item!r} is no condition. Write "column.eq.5", or [("column", "eq", 5)].'
@@ -73,9 +74,21 @@ def parse(where: Where, columns: Mapping[str, Column]) -> tuple[Condition, ...]:
     return tuple(conditions)
 
 
+def _split(text: str, columns: Mapping[str, Column]) -> list[str]:
+    """Both a column and a constant may have dots, and `bytes.in` may be a column."""
+    words = text.split(".")
+    ends = [end for end in range(1, len(words)) if words[end] in _OPS]
+    end = min(ends, key=lambda each: ".".join(words[:each]) not in columns, default=1)
+    return [".".join(words[:end]), *text.split(".", end + 1)[end:]]
+
+
 def _as_text(column: Column, constant: object) -> str:
     if isinstance(constant, str):
         return constant
+    if column.type == "float64" and isinstance(constant, float):
+        return str(to_json(float(constant)))
+    if column.type == "timestamp_ntz" and isinstance(constant, datetime):
+        return constant.isoformat()
     is_number = isinstance(constant, (int, decimal.Decimal))
     is_wrong = column.type == "text" or is_number != _is_literal(column)
     if constant is None or isinstance(constant, float) or is_wrong:
@@ -89,14 +102,14 @@ def _as_text(column: Column, constant: object) -> str:
 
 def _is_literal(column: Column) -> bool:
     """Whether JSON writes the values of the column without quotes."""
-    return column.type in ("int64", "bool") or column.digits is not None
+    return column.type in ("int64", "float64", "bool") or column.digits is not None
 
 
 def _value(column: Column, text: str) -> Any:
     try:
-        value = parse_json(text) if _is_literal(column) else text
+        value = parse_json(text) if _is_literal(column) and text not in NOT_FINITE else text
         # A bound need not fit into the column: amount < 0.005 has a meaning for whole cents too.
-        if type(value) is Number and column.type != "bool":
+        if type(value) is Number and column.type not in ("bool", "float64"):
             return decimal.Decimal(value, decimal.Context(traps=[decimal.InvalidOperation]))
         return column.conversion()(value)
     except MISMATCHES:

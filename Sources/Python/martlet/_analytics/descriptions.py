@@ -20,21 +20,24 @@ class Description:
     #: None if the table has no description.
     document: Json | None
     #: True as long as the description is the same, or still missing.
-    unchanged: Compare
+    unchanged: tuple[Compare, ...]
 
 
-def prefix_of(table: str) -> str:
+def prefix_of(table: str, separator: str) -> str:
     if not table.rstrip("/"):
         raise ValueError('The name of a table is the prefix of its keys, such as "shop/orders".')
-    return table.removesuffix("/") + "/"
+    return table.removesuffix(separator) + separator
 
 
-def describe(client: Client, table: str, at: int | None = None) -> Description:
-    schema, _, name = prefix_of(table)[:-1].rpartition("/")
+def describe(client: Client, prefix: str, at: int | None = None) -> Description:
+    if not prefix.endswith("/"):
+        return Description(None, ())
+    table = prefix[:-1]
+    schema, _, name = table.rpartition("/")
     key = f"{schema}/.tables/{name}"
     entry = client.get(key, at=at)
     if entry is None:
-        return Description(None, Compare(key, exists=False))
+        return Description(None, (Compare(key, exists=False),))
     try:
         document = json.loads(entry.value)
     except ValueError:
@@ -48,4 +51,4 @@ def describe(client: Client, table: str, at: int | None = None) -> Description:
         raise Unavailable(
             f"The table {table!r} is being dropped or truncated. Try again with a new snapshot."
         )
-    return Description(document, Compare(key, version=entry.version))
+    return Description(document, (Compare(key, version=entry.version),))

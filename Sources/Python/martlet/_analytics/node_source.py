@@ -73,7 +73,7 @@ def _body(query: Query) -> Json:
     return {
         **query.keys.fields,
         "at": str(query.version),
-        "columns": [{"name": column.name, "type": column.type} for column in used],
+        "columns": [column.fields for column in used],
         "select": [column.name for column in query.columns],
         "where": [_condition(condition) for condition in query.where],
         "invalid": "null" if query.is_invalid_null else "error",

@@ -12,12 +12,14 @@ from .._values import KeyRange
 from .columns import Column
 from .conditions import Where, find, parse
 from .descriptions import describe, prefix_of
-from .query import KEY, VERSION, Query
+from .members import LISTED_KEYS, list_types, warn_of_missing
+from .query import KEY, PATH_PARTS_MAX, VERSION, Query
 
 
 @dataclass(frozen=True)
 class Plan:
     name: str
+    separator: str
     #: All columns that can be selected or compared.
     known: Mapping[str, Column]
     query: Query
@@ -32,29 +34,39 @@ class Plan:
         return dataclasses.replace(self, query=query)
 
 
-def plan(client: Client, version: int, name: str, schema: Mapping[str, str], invalid: str) -> Plan:
+def plan(
+    client: Client, version: int, name: str, separator: str, schema: Mapping[str, str], invalid: str
+) -> Plan:
     if invalid not in ("error", "null"):
         raise ValueError(f'invalid must be "error" or "null", not {invalid!r}.')
+    prefix = prefix_of(name, separator)
     try:
-        description = describe(client, name, version).document
+        description = describe(client, prefix, version).document
     except AccessDenied as error:
         # A token may cover only the rows.
-        if error.code != "permission_denied" or not schema:
+        if error.code != "permission_denied":
             raise
         description = None
-    if description is None and not schema:
-        raise KeyNotFound(
-            f"{name!r} is no SQL table at this version. Check the name, or give the types of its "
-            'members, as in schema={"id": "int64"}.'
-        )
     described = description["columns"] if description else []
     types = {**{column["name"]: column["type"] for column in described}, **schema}
+    if description is None and not schema:
+        types = list_types(client, version, prefix, LISTED_KEYS, depth=3)
+        if not types:
+            raise KeyNotFound(
+                f"No key below {prefix!r} has a JSON object with members. Check the name and its "
+                'separator, or give the types, as in schema={"id": "int64"}.'
+            )
     if any(column["name"] in (KEY, VERSION) for column in described):
         raise ValueError(f"The names {KEY} and {VERSION} are reserved. Rename the SQL column.")
     all_types = {**types, KEY: types.get(KEY, "text"), VERSION: types.get(VERSION, "int64")}
     if all_types[KEY] not in ("text", "bytes") or all_types[VERSION] != "int64":
         raise ValueError(f"{KEY} must be text or bytes, and {VERSION} must be int64.")
-    known = {member: Column(member, kind) for member, kind in all_types.items()}
+    fixed = {KEY, VERSION, *(column["name"] for column in described)}
+    known = {
+        member: Column(member, kind, 0 < member.count(".") < PATH_PARTS_MAX and member not in fixed)
+        for member, kind in all_types.items()
+    }
+    warn_of_missing(client, version, prefix, [known[each] for each in schema if each not in fixed])
     columns = tuple(known[member] for member in types)
-    keys = KeyRange.of(prefix_of(name))
-    return Plan(name, known, Query(keys, version, columns, is_invalid_null=invalid == "null"))
+    query = Query(KeyRange.of(prefix), version, columns, is_invalid_null=invalid == "null")
+    return Plan(name, separator, known, query)

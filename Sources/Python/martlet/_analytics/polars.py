@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 import polars as pl
+import pyarrow as pa
 from polars.io.plugins import register_io_source
 
 from .columns import Column
@@ -20,7 +21,7 @@ _LITERALS: Final = {"int64": "Int64", "text": "String"}
 
 
 def lazy_frame(source: Source, plan: Plan, snapshot: object) -> pl.LazyFrame:
-    schema = pl.DataFrame(plan.query.schema.empty_table()).schema
+    schema = _frame(plan.query.schema.empty_table()).schema
 
     def read(
         columns: list[str] | None,
@@ -37,12 +38,21 @@ def lazy_frame(source: Source, plan: Plan, snapshot: object) -> pl.LazyFrame:
         if predicate is not None and limit is None:
             query = query.hinted(conditions_of(predicate, plan.known))
         for batch in source.batches(query):
-            frame = pl.DataFrame(batch.slice(0, limit))
-            yield (frame if predicate is None else frame.filter(predicate)).select(wanted)
+            frame = _frame(batch.slice(0, limit))
+            rows = frame if predicate is None else frame.filter(predicate)
+            # `select` would take a name such as "*" for a pattern.
+            yield pl.DataFrame({name: rows[name] for name in wanted}, height=rows.height)
             if limit is not None and (limit := limit - batch.num_rows) <= 0:
                 return
 
     return register_io_source(read, schema=schema)
+
+
+def _frame(rows: pa.Table | pa.RecordBatch) -> pl.DataFrame:
+    frame = pl.DataFrame(rows)
+    # Polars has renamed a column whose name is empty.
+    frame.columns = rows.schema.names
+    return frame
 
 
 def conditions_of(predicate: pl.Expr, columns: Mapping[str, Column]) -> Iterator[Condition]:
@@ -69,3 +79,31 @@ def conditions_of(predicate: pl.Expr, columns: Mapping[str, Column]) -> Iterator
                 constant = scalar.get(_LITERALS.get(columns[name].type))
                 if constant is not None:
                     yield Condition.of(columns[name], _OPS[op], constant)
+            case {
+                "Function": {"input": [{"Column": str(name)}, *arguments], "function": function}
+            } if name in columns and columns[name].type in _LITERALS:
+                yield from _of_function(function, columns[name], arguments)
+
+
+def _of_function(function: object, column: Column, arguments: list[Any]) -> Iterator[Condition]:
+    scalars = []
+    for argument in arguments:
+        match argument:
+            case {"Literal": {"Scalar": dict(scalar)}}:
+                scalars.append(scalar)
+            case _:
+                return
+    match function, scalars:
+        case {"StringExpr": "StartsWith"}, [{"String": str(text)}] if column.type == "text":
+            yield Condition.of(column, "prefix", text)
+        case {"Boolean": {"IsBetween": _}}, [low, high]:
+            for op, bound in ("ge", low), ("le", high):
+                if (constant := bound.get(_LITERALS[column.type])) is not None:
+                    yield Condition.of(column, op, constant)
+        case {"Boolean": {"IsIn": _}}, [{"List": list(stream)}]:
+            try:
+                values = pl.read_ipc_stream(bytes(stream)).to_series()
+            except (pl.exceptions.PolarsError, OSError, TypeError, ValueError):
+                return
+            if str(values.dtype) == _LITERALS[column.type] and not values.has_nulls():
+                yield Condition.of(column, "in", values.to_list())

@@ -22,6 +22,8 @@ VERSION: Final = "_version"
 CONDITIONS_MAX: Final = 64
 CONSTANTS_MAX: Final = 10_000
 CONSTANT_BYTES_MAX: Final = 1 << 20
+#: A name with more parts can only be a top-level member.
+PATH_PARTS_MAX: Final = 16
 #: The most queries into which a list of keys is divided.
 PARTS_MAX: Final = 100
 
@@ -33,6 +35,7 @@ _ARROW_TYPES: Final = {
     "bool": pa.bool_(),
     "date": pa.date32(),
     "timestamp": pa.timestamp("us", "UTC"),
+    "timestamp_ntz": pa.timestamp("us"),
     "bytes": pa.binary(),
     "json": pa.string(),
 }

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from datetime import timedelta
 from typing import Any, Final
 
@@ -16,22 +16,31 @@ from .._operations import Put
 from .._values import Json
 from .columns import EPOCH, MICROSECOND, MISMATCHES, Column, parse_json, to_json, write_json
 from .descriptions import describe, prefix_of
+from .spark_json import encoder
 
 #: A transaction of up to 1,000 keys and 1 MiB is one log entry. A batch stays below both.
 BATCH_ROWS_MAX: Final = 900
 BATCH_BYTES_MAX: Final = 512 << 10
 
-_KEY_TYPES: Final = ("int64", "text", "bool", "date", "timestamp")
+_KEY_TYPES: Final = ("int64", "text", "bool", "date", "timestamp", "timestamp_ntz")
 _ESCAPED: Final = re.compile(r"[^A-Za-z0-9\-._@:\x80-\U0010ffff]")
 
 
 class RowWriter:
     """It is made and checked once, and then sent to all processes that write."""
 
-    def __init__(self, client: Client, table: str, schema: pa.Schema, key: Sequence[str]) -> None:
+    def __init__(
+        self,
+        client: Client,
+        table: str,
+        schema: pa.Schema,
+        key: Sequence[str],
+        separator: str = "/",
+    ) -> None:
         self._client = client
-        self._prefix = prefix_of(table)
-        description = describe(client, table)
+        self._prefix = prefix_of(table, separator)
+        self._schema = schema
+        description = describe(client, self._prefix)
         self._unchanged = description.unchanged
         self._is_sql = description.document is not None
         self._columns = [Column(field.name, _type_of(field)) for field in schema]
@@ -63,7 +72,7 @@ class RowWriter:
         self._required = self._key + [name for name, each in described.items() if each["not_null"]]
 
     def write(self, batches: Iterable[pa.RecordBatch]) -> None:
-        conversions = {column: column.conversion() for column in self._columns}
+        conversions = {each: (self._encoder(each), each.conversion()) for each in self._columns}
         puts: list[Put] = []
         size = 0
         for batch in batches:
@@ -77,10 +86,15 @@ class RowWriter:
         if puts:
             self._commit(puts)
 
+    def _encoder(self, column: Column) -> Callable[[Any], object]:
+        # SQL stores every time with a zone.
+        is_sql_time = self._is_sql and column.type == "timestamp"
+        return to_json if is_sql_time else encoder(self._schema.field(column.name).type)
+
     def _encode(self, row: Json, conversions: dict[Column, Any]) -> tuple[bytes, bytes]:
         members, segments = {}, {}
-        for column, convert in conversions.items():
-            value = to_json(row[column.name])
+        for column, (encode, convert) in conversions.items():
+            value = encode(row[column.name])
             if value is None:
                 if column.name in self._required:
                     raise self._mismatch(row, f"NULL in {column.name!r}")
@@ -104,7 +118,7 @@ class RowWriter:
     def _commit(self, puts: list[Put]) -> None:
         # History without the condition: (1) a job begins; (2) SQL adds an index and fills it;
         # (3) the job writes further rows, which the index lacks.
-        if not self._client.txn([self._unchanged], puts):
+        if not self._client.txn(self._unchanged, puts):
             raise Conflict(
                 f"The table {self._prefix[:-1]!r} was created, changed or dropped during the "
                 "write. Earlier batches are written. Run the write again."
@@ -119,7 +133,7 @@ def segment(kind: str, value: Any) -> str:
         return "true" if value else "false"
     if kind == "date":
         return (EPOCH.date() + timedelta(value)).isoformat()
-    if kind == "timestamp":
+    if kind in ("timestamp", "timestamp_ntz"):
         moment = EPOCH.replace(tzinfo=None) + MICROSECOND * int(value)
         return moment.isoformat(timespec="microseconds") + "Z"
     return _ESCAPED.sub(lambda match: f"~{ord(match[0]):02X}", value)
@@ -134,6 +148,7 @@ def _type_of(field: pa.Field) -> str:
         "text": lambda kind: kind in (pa.string(), pa.large_string(), pa.null()),
         "bool": pa.types.is_boolean,
         "date": pa.types.is_date,
+        "timestamp_ntz": lambda kind: pa.types.is_timestamp(kind) and kind.tz is None,
         "timestamp": pa.types.is_timestamp,
         "bytes": lambda kind: kind in (pa.binary(), pa.large_binary()),
         "json": pa.types.is_nested,

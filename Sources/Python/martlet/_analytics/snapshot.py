@@ -13,6 +13,8 @@ from .._errors import MartletError, SnapshotExpired
 from .._values import decode
 from . import JOB_TIMEOUT_SECONDS
 from .conditions import Where
+from .descriptions import prefix_of
+from .members import LISTED_KEYS, list_types
 
 if TYPE_CHECKING:
     from .table import Table
@@ -52,6 +54,12 @@ class Snapshot:
         """The addresses of the nodes, with commas."""
         return self.client.url
 
+    def schema(
+        self, name: str, *, separator: str = "/", limit: int = LISTED_KEYS
+    ) -> dict[str, str]:
+        """Returns the members of a table's first `limit` values, with types that fit them all."""
+        return list_types(self.client, self.version, prefix_of(name, separator), limit, depth=2)
+
     def table(
         self,
         name: str,
@@ -60,10 +68,12 @@ class Snapshot:
         columns: Sequence[str] | None = None,
         where: Where = (),
         invalid: Literal["error", "null"] = "error",
+        separator: str = "/",
     ) -> Table[Snapshot]:
-        """Returns the JSON objects below the prefix `name/` as a table.
+        """Returns the JSON objects whose keys begin with `name` and `separator` as a table.
 
-        `schema` maps the names of members to types. A SQL table needs it only to change a type.
+        `schema` maps members or paths to types. By default, a SQL table has its own columns, and
+        any other those of `Snapshot.schema`.
         `columns` selects columns, also `_key` and `_version`, and `where` selects rows.
         """
         try:
@@ -77,7 +87,7 @@ class Snapshot:
         from .node_source import NodeSource
         from .plans import plan
 
-        planned = plan(self.client, self.version, name, schema or {}, invalid)
+        planned = plan(self.client, self.version, name, separator, schema or {}, invalid)
         return Table(self, NodeSource(self.client), planned.narrowed(columns, where))
 
     def close(self) -> None:

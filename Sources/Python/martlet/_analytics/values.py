@@ -35,6 +35,20 @@ def _row(entry: Entry, query: Query) -> Json:
     raise mismatch(entry.key, "has a value that is no JSON object")
 
 
+def _follow(parts: list[str], row: Json) -> object:
+    """A name may have dots too. Among equal paths, the one with the longest last name counts."""
+    # The value after each number of parts.
+    found: dict[int, object] = {0: row}
+    for start in range(len(parts)):
+        parent = found.get(start)
+        if isinstance(parent, list):
+            parent = {str(index): item for index, item in enumerate(parent)}
+        for end in range(start + 1, len(parts) + 1):
+            if isinstance(parent, dict) and (name := ".".join(parts[start:end])) in parent:
+                found.setdefault(end, parent[name])
+    return found.get(len(parts))
+
+
 def _values(column: Column, entries: Sequence[Entry], rows: list[Json], query: Query) -> list[Any]:
     stored: list[object]
     if column.name == VERSION:
@@ -43,6 +57,8 @@ def _values(column: Column, entries: Sequence[Entry], rows: list[Json], query: Q
         stored = [base64.b64encode(entry.key).decode() for entry in entries]
     elif column.name == KEY:
         stored = [entry.key.decode(errors="surrogateescape") for entry in entries]
+    elif column.is_path:
+        stored = [_follow(column.name.split("."), row) for row in rows]
     else:
         stored = [row.get(column.name) for row in rows]
     convert = column.conversion()

@@ -1,0 +1,68 @@
+"""Asks the nodes which members the values of a table have."""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Sequence
+from typing import Final
+
+from .._client import Client
+from .._request import Request
+from .._transport import encode_body
+from .._values import KeyRange
+from . import JOB_TIMEOUT_SECONDS
+from .columns import Column
+
+#: The keys from which the types of a table are chosen.
+LISTED_KEYS: Final = 1_000_000
+#: The rows of the pages that look for declared members. The first row usually has them all.
+_SEARCHED_ROWS: Final = (1, 100, *[1_000] * 10)
+
+
+def list_types(client: Client, version: int, prefix: str, limit: int, depth: int) -> dict[str, str]:
+    """`depth` is the number of calls from the user's code to this one."""
+    asked = {**KeyRange.of(prefix).fields, "at": version, "limit": limit}
+    found = client.with_timeout(max(client.timeout, JOB_TIMEOUT_SECONDS))._get("/v1/columns", asked)
+    if found["more"]:
+        warnings.warn(
+            f"The columns of {prefix!r} are those of its first {limit} keys. If later keys have "
+            "others, give a schema, such as that of Snapshot.schema with a higher limit.",
+            stacklevel=depth + 1,
+        )
+    if found["truncated"]:
+        warnings.warn(
+            f"Some members below {prefix!r} are no columns: they are too many, too deep, or have "
+            "an unusable name. Give a schema with those that you need.",
+            stacklevel=depth + 1,
+        )
+    return {column["name"]: column["type"] for column in found["columns"]}
+
+
+def warn_of_missing(client: Client, version: int, prefix: str, columns: Sequence[Column]) -> None:
+    """It runs before the engine reads, because a warning in a Spark executor would not be seen."""
+    body = {**KeyRange.of(prefix).fields, "at": str(version), "invalid": "null"}
+    scanned, cursor = 0, None
+    for limit in _SEARCHED_ROWS:
+        if not columns:
+            return
+        # As a bool, no value makes the page large.
+        declared = [{**column.fields, "type": "bool"} for column in columns]
+        asked = {**body, "columns": declared, "limit": limit}
+        page = client._send(Request("POST", "/v1/query", encode_body(asked)))
+        if page["scanned"]:
+            scanned += page["scanned"]
+            columns = [each for each in columns if each.name in page.get("missing_columns", ())]
+        if not (cursor := page.get("next_cursor")):
+            break
+        body["cursor"] = cursor
+    if scanned and columns:
+        keys = f"None of the first {scanned} values" if cursor else "No value"
+        names = " or ".join(repr(column.name) for column in columns)
+        _warn(f"{keys} below {prefix!r} has {names}. Snapshot.schema lists the members.")
+    elif not scanned and not cursor:
+        _warn(f"No key begins with {prefix!r}. Check the name of the table and its separator.")
+
+
+def _warn(text: str) -> None:
+    # The caller of `Snapshot.table`.
+    warnings.warn(text, stacklevel=5)
