@@ -70,11 +70,11 @@ struct Condition: Hashable, Sendable {
             number = ExactNumber(constant, scale: type.scale ?? 0)
         case .bool where constant.elementsEqual("true".utf8): number = ExactNumber(whole: 1)
         case .bool where constant.elementsEqual("false".utf8): number = ExactNumber(whole: 0)
-        case .date: number = CivilDays.days(of: constant).map { ExactNumber(whole: $0) }
+        case .date: number = TimeCell.days(of: constant).map { ExactNumber(whole: $0) }
         case .timestamp:
-            number = CivilDays.microseconds(of: constant).map { ExactNumber(whole: $0) }
+            number = TimeCell.microseconds(of: constant).map { ExactNumber(whole: $0) }
         case .localTimestamp:
-            number = CivilDays.microseconds(ofLocal: constant).map { ExactNumber(whole: $0) }
+            number = TimeCell.microseconds(ofLocal: constant).map { ExactNumber(whole: $0) }
         case .float64:
             let isNumber = JSONScanner(constant)?.number(at: 0) == constant.count
             let value = isNumber ? Double(number: constant) : Double(notFinite: constant)

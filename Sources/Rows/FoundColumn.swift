@@ -70,9 +70,9 @@ package struct FoundColumn: Hashable, Sendable {
     }
 
     private static func kind(ofString text: UnsafeRawBufferPointer) -> Kind {
-        if CivilDays.days(of: text) != nil { return .date }
-        if CivilDays.microseconds(of: text) != nil { return .timestamp }
-        if CivilDays.microseconds(ofLocal: text) != nil { return .localTimestamp }
+        if TimeCell.days(of: text) != nil { return .date }
+        if TimeCell.microseconds(of: text) != nil { return .timestamp }
+        if TimeCell.microseconds(ofLocal: text) != nil { return .localTimestamp }
         return Double(notFinite: text) == nil ? .text : .notFinite
     }
 

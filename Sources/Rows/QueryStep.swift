@@ -60,7 +60,7 @@ package enum QueryFailure: Error, Hashable, Sendable {
         case .mismatch(_, let place?, let shown) where query.columns.indices.contains(place):
             let column = query.columns[place]
             let isLocal = shown.dropFirst().dropLast().withUnsafeBytes {
-                column.type == .timestamp && CivilDays.microseconds(ofLocal: $0) != nil
+                column.type == .timestamp && TimeCell.microseconds(ofLocal: $0) != nil
             }
             let advice =
                 isLocal

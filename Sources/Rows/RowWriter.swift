@@ -89,10 +89,10 @@ struct RowWriter {
         case (.null, _): json += "null".utf8
         case (.number(let number), .bool): json += (number == 0 ? "false" : "true").utf8
         case (.number(let days), .date):
-            quoted { CivilDays.append(days: Int(clamping: days), to: &$0) }
+            quoted { CivilDate(days: Int(clamping: days)).append(to: &$0) }
         case (.number(let time), .timestamp), (.number(let time), .localTimestamp):
             quoted {
-                CivilDays.append(microseconds: Int(clamping: time), to: &$0)
+                CivilTime(microseconds: Int(clamping: time)).append(to: &$0)
                 if type == .timestamp { $0.append(UInt8(ascii: "Z")) }
             }
         case (.number(let number), _): ExactNumber.append(number, scale: type.scale ?? 0, to: &json)

@@ -19,7 +19,7 @@ import Testing
 
     /// Every day of 1,500 years, counted off one by one.
     @Test func everyDayFrom1970() {
-        var expected = WallTime.CivilDate(year: 1970, month: 1, day: 1)
+        var expected = CivilDate(year: 1970, month: 1, day: 1)
         for day in 0..<UInt64(1500 * 365) {
             let time = WallTime(milliseconds: day * Self.millisecondsPerDay)
             guard time.date == expected,

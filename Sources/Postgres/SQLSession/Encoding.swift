@@ -77,14 +77,14 @@ package enum Encoding: String, CaseIterable, Sendable {
         case (.integer(let value), .date), (.integer(let value), .timestamp):
             let isDate = self == .date
             let days =
-                isDate ? value : Calendar.floorDivide(value, by: Calendar.microsecondsPerDay).0
+                isDate ? value : Int64(CivilTime(microseconds: Int(value)).days)
             // Earlier times begin with `-` and later ones with `@`, on either side of the digits.
-            guard Calendar.fourDigitYears.contains(days) else {
+            guard SQLTime.fourDigitYears.contains(days) else {
                 return (value < 0 ? [] : [ascii("@")]) + Self.digits(value)
             }
             return isDate
-                ? Calendar.text(days: value)
-                : Calendar.text(microseconds: value, alwaysWithFraction: true)
+                ? SQLTime.text(days: value)
+                : SQLTime.text(microseconds: value, alwaysWithFraction: true)
         case (.integer(let value), _): return Self.digits(value)
         case (.bytes(let text), .decimal): return ExactNumber(text[...])?.canonical ?? text
         case (.bytes(let text), .float32), (.bytes(let text), .float64):
@@ -136,13 +136,13 @@ package enum Encoding: String, CaseIterable, Sendable {
         if value == .max { return Bytes("infinity".utf8) }
         if value == .min { return Bytes("-infinity".utf8) }
         return self == .date
-            ? Calendar.text(days: value)
-            : Calendar.text(microseconds: value, alwaysWithFraction: false)
+            ? SQLTime.text(days: value)
+            : SQLTime.text(microseconds: value, alwaysWithFraction: false)
     }
 
     private func time(_ text: Bytes) -> Int64? {
         if text.elementsEqual("infinity".utf8) { return .max }
         if text.elementsEqual("-infinity".utf8) { return .min }
-        return self == .date ? Calendar.days(text[...]) : Calendar.microseconds(text)
+        return self == .date ? SQLTime.days(text[...]) : SQLTime.microseconds(text)
     }
 }
