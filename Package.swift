@@ -215,7 +215,7 @@ let package = Package(
             swiftSettings: mutable + unoptimised, linkerSettings: [.unsafeFlags(selfContained)]),
         // The part of the PostgreSQL extension that needs neither PostgreSQL nor sockets; pure.
         .target(
-            name: "SQLSession", dependencies: ["Base"], path: "Sources/Postgres/SQLSession",
+            name: "SQLSession", dependencies: ["Base", "Rows"], path: "Sources/Postgres/SQLSession",
             swiftSettings: strict + unoptimised),
 
         // The suite that every storage engine passes.

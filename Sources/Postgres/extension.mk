@@ -15,7 +15,7 @@ EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(wildcard $(GLUE)/martlet--*.sql)
 EXTENSION_HEADERS := $(wildcard $(GLUE)/include/*)
 EXTENSION_OBJECTS := \
     $(patsubst $(GLUE)/%.c,$(EXTENSION_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c)) \
-    $(patsubst %,$(EXTENSION_BUILD)/%.o,Base SQLSession MartletPostgres)
+    $(patsubst %,$(EXTENSION_BUILD)/%.o,Base Rows SQLSession MartletPostgres)
 POSTGRES_CFLAGS := -D_GNU_SOURCE -isystem /usr/include/postgresql/$(POSTGRES_VERSION)/server
 EXTENSION_OPTIMISATION := -O
 # The language settings are those of Package.swift.
@@ -34,8 +34,13 @@ setup-postgres:
 $(EXTENSION_BUILD)/Base.o: $(wildcard Sources/Base/*.swift)
 	@mkdir -p $(@D) && echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
+# The extension needs only the scanner and its numbers.
+$(EXTENSION_BUILD)/Rows.o: $(EXTENSION_BUILD)/Base.o \
+    $(patsubst %,Sources/Rows/%.swift,JSONScanner JSONStrings ExactNumber ColumnType Limits+Queries)
+	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
+
 $(EXTENSION_BUILD)/SQLSession.o: $(wildcard Sources/Postgres/SQLSession/*.swift) \
-    $(EXTENSION_BUILD)/Base.o
+    $(EXTENSION_BUILD)/Rows.o
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 $(EXTENSION_BUILD)/MartletPostgres.o: $(wildcard Sources/Postgres/MartletPostgres/*.swift) \

@@ -1,7 +1,7 @@
 /// Converts between JSON numbers and integers in units of a decimal's last digit, without rounding.
-internal import Base
+package import Base
 
-struct ExactNumber: Hashable, Sendable {
+package struct ExactNumber: Hashable, Sendable {
     /// The greatest integer that is not above the number. Beyond 38 digits it is ±10^38.
     private(set) var floor: Int128
     private(set) var isExact = true
@@ -11,6 +11,8 @@ struct ExactNumber: Hashable, Sendable {
         (0..<exponent).reduce(1) { power, _ in power * 10 }
     }
 
+    /// The most zeros that `canonical` writes instead of an exponent.
+    private static let paddingMax = 40
     /// Digits that always fit into 64 bits.
     private static let digitsOfWord = 18
     /// No value has so many digits that a larger exponent would give another result.
@@ -77,6 +79,36 @@ struct ExactNumber: Hashable, Sendable {
             wanted -= 1
         }
         floor = !isNegative ? magnitude : isExact ? -magnitude : -magnitude - 1
+    }
+
+    /// nil unless the text is a number without a fraction, and fits.
+    package static func integer(_ text: UnsafeRawBufferPointer) -> Int64? {
+        guard JSONScanner(text)?.number(at: 0) == text.count else { return nil }
+        let number = ExactNumber(text, scale: 0)
+        return number.isExact ? Int64(exactly: number.floor) : nil
+    }
+
+    /// The form that is the same for all ways to write a number; nil for another text. Frozen: the
+    /// keys of SQL tables have it.
+    package static func canonical(_ text: UnsafeRawBufferPointer) -> Bytes? {
+        guard JSONScanner(text)?.number(at: 0) == text.count else { return nil }
+        let (zero, point) = (UInt8(ascii: "0"), UInt8(ascii: "."))
+        let (end, written) = exponent(of: text)
+        let all = text[..<end].filter { $0 >= zero }
+        guard let last = all.lastIndex(where: { $0 != zero }) else { return [zero] }
+        var digits = Bytes(all[...last].drop { $0 == zero })
+        let fractionCount = text.firstIndex(of: point).map { end - $0 - 1 } ?? 0
+        let exponent = written - fractionCount + all.count - 1 - last
+        let whole = digits.count + exponent
+        if exponent > paddingMax || whole < -paddingMax {
+            digits += "e\(exponent)".utf8
+        } else if exponent >= 0 {
+            digits += repeatElement(zero, count: exponent)
+        } else {
+            digits.insert(contentsOf: repeatElement(zero, count: max(1 - whole, 0)), at: 0)
+            digits.insert(point, at: max(whole, 1))
+        }
+        return text[0] == UInt8(ascii: "-") ? [text[0]] + digits : digits
     }
 
     /// Whether a number has at most so many digits.

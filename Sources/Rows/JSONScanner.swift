@@ -3,9 +3,9 @@
 /// It converts and allocates nothing, and keeps all digits of numbers, which simdjson would round.
 /// Each function takes the offset at which an element begins, and returns the offset after it, or
 /// nil if it is malformed. No byte outside the text is read.
-internal import Base
+package import Base
 
-struct JSONScanner {
+package struct JSONScanner {
     /// A name or a value in the text. That of a string includes its quotes.
     struct Token {
         var start: Int
@@ -18,6 +18,7 @@ struct JSONScanner {
 
     private let base: UnsafeRawPointer
     private let count: Int
+    private var checksNested = true
 
     /// nil for an empty text.
     init?(_ text: UnsafeRawBufferPointer) {
@@ -38,9 +39,11 @@ struct JSONScanner {
         return skipSpace(at: end) == count
     }
 
-    /// The same for the elements of an array without white space around it.
+    /// The same for the elements of an array.
     func forEachElement(_ visit: (Token) -> Void) -> Bool {
-        self[0] == UInt8(ascii: "[") && array(at: 0, depth: 1, visit) == count
+        let start = skipSpace(at: 0)
+        return self[start] == UInt8(ascii: "[")
+            && array(at: start, depth: 1, visit).map(skipSpace) == count
     }
 
     /// The byte at an offset; after the end 0, which is valid nowhere.
@@ -99,6 +102,7 @@ struct JSONScanner {
 
     @inline(never)
     private func nested(at start: Int, depth: Int) -> Int? {
+        guard checksNested else { return closingBracket(from: start) }
         guard depth <= Limits.rowDepth else { return nil }
         if self[start] == UInt8(ascii: "{") { return object(at: start, depth: depth) { _, _ in } }
         return array(at: start, depth: depth) { _ in }
@@ -126,6 +130,51 @@ struct JSONScanner {
             return nil
         }
         return start &+ word.utf8CodeUnitCount
+    }
+
+    // MARK: One level at a time
+
+    /// The places of the elements of an array, or of the names and values of an object. Nested
+    /// values may have any depth, and are checked only when they are read in their turn.
+    package static func parts(of text: UnsafeRawBufferPointer, asObject: Bool) -> [Range<Int>]? {
+        guard var scanner = JSONScanner(text) else { return nil }
+        scanner.checksNested = false
+        var parts: [Range<Int>] = []
+        parts.reserveCapacity(16)
+        guard asObject else {
+            return scanner.forEachElement { parts.append($0.range) } ? parts : nil
+        }
+        let isObject = scanner.forEachMember { name, value in
+            parts.append(name.range)
+            parts.append(value.range)
+        }
+        return isObject ? parts : nil
+    }
+
+    /// The content of a text that is one string.
+    package static func content(ofString text: UnsafeRawBufferPointer) -> Bytes? {
+        guard text.first == UInt8(ascii: "\""), let token = JSONScanner(text)?.string(at: 0),
+            token.end == text.count
+        else { return nil }
+        let content = UnsafeRawBufferPointer(rebasing: text[1..<token.end - 1])
+        return token.hasEscapes ? JSONStrings.unescaped(content) : Bytes(content)
+    }
+
+    private func closingBracket(from start: Int) -> Int? {
+        var (offset, depth) = (start, 0)
+        repeat {
+            switch self[offset] {
+            case 0: return nil
+            case UInt8(ascii: "\""):
+                guard let end = string(at: offset)?.end else { return nil }
+                offset = end - 1
+            case UInt8(ascii: "{"), UInt8(ascii: "["): depth += 1
+            case UInt8(ascii: "}"), UInt8(ascii: "]"): depth -= 1
+            default: break
+            }
+            offset += 1
+        } while depth > 0
+        return offset
     }
 
     // MARK: Numbers

@@ -19,9 +19,9 @@ struct Manifest {
         ["Coordination"],
         ["Commands", "Placement"],
         ["Replication"],
-        ["Raw", "Transactions", "Raft"],
+        ["Raw", "Transactions", "Raft", "SQLSession"],
         ["Storage", "Telemetry", "Rows", "Settings", "Terminal"],
-        ["Failpoints", "SQLSession"],
+        ["Failpoints"],
         ["Base"],
         [
             "CRocksDB", "CNghttp2", "COpenSSL", "CZlib", "CSimdjson", "CMalloc", "CHugePages",

@@ -15,7 +15,7 @@ extension Cluster {
             "/v1/scan", [prefix, ("limit", Bytes("\(Limits.sqlSampledRows)".utf8))])
         let replies = try exchange([size, first])
         let range = JSON(replies[0].body).object?["ranges"]?.array?.first?.object
-        let bytes = range?["bytes"].flatMap { ExactNumber($0.text)?.integer } ?? 0
+        let bytes = range?["bytes"].flatMap { $0.integer } ?? 0
         let entries = try Self.body(of: replies[1])["entries"]?.array ?? []
         var sampled = 0
         for entry in entries {

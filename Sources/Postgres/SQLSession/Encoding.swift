@@ -55,14 +55,14 @@ package enum Encoding: String, CaseIterable, Sendable {
             if member.text.count <= 18, let plain = UInt64(decimal: member.text) {
                 return .integer(Int64(plain))
             }
-            return ExactNumber(member.text)?.integer.map(Cell.integer)
+            return member.integer.map(Cell.integer)
         case .boolean: return member.bool.map { .integer($0 ? 1 : 0) }
         case .date, .timestamp: return member.string.flatMap(time).map(Cell.integer)
         case .decimal, .float32, .float64:
             if let text = member.string {
                 return Self.nonFinite.contains(text) ? .bytes(text) : nil
             }
-            return ExactNumber(member.text) == nil ? nil : .bytes(Bytes(member.text))
+            return member.canonicalNumber == nil ? nil : .bytes(Bytes(member.text))
         // Invalid base64 is a mismatch like any other.
         case .bytes: return member.string.flatMap { try? Base64.decode($0) }.map(Cell.bytes)
         case .json: return Self.text(Bytes(member.text))
@@ -86,12 +86,12 @@ package enum Encoding: String, CaseIterable, Sendable {
                 ? SQLTime.text(days: value)
                 : SQLTime.text(microseconds: value, alwaysWithFraction: true)
         case (.integer(let value), _): return Self.digits(value)
-        case (.bytes(let text), .decimal): return ExactNumber(text[...])?.canonical ?? text
+        case (.bytes(let text), .decimal): return JSON(text).canonicalNumber ?? text
         case (.bytes(let text), .float32), (.bytes(let text), .float64):
             let written = String(decoding: text, as: UTF8.self)
             let shortest =
                 self == .float32 ? Float(written)?.description : Double(written)?.description
-            return shortest.flatMap { ExactNumber(Bytes($0.utf8)[...])?.canonical } ?? text
+            return shortest.flatMap { JSON(literal: $0).canonicalNumber } ?? text
         case (.bytes(let text), .padded):
             let end = text.lastIndex { $0 != ascii(" ") }.map { $0 + 1 } ?? 0
             return Self.escape(Bytes(text[..<end]))

@@ -277,7 +277,7 @@ extension SQLTransaction {
     /// The number of stored keys in a range.
     func count(_ range: KeyRange, of table: Table?, in view: ReadView) throws(SQLError) -> Int64 {
         let result = try read(.count(range), of: table, in: view)
-        guard let count = result["count"].flatMap({ ExactNumber($0.text)?.integer }) else {
+        guard let count = result["count"].flatMap({ $0.integer }) else {
             throw .unexpectedResponse("no count")
         }
         return count

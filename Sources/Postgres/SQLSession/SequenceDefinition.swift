@@ -29,7 +29,7 @@ package struct SequenceDefinition: Sendable {
     init(schema: Bytes, stored: StoredRow) throws(SQLError) {
         let object = JSON(stored.value).object
         func number(_ name: StaticString) -> Int64? {
-            object?[name].flatMap { ExactNumber($0.text)?.integer }
+            object?[name].flatMap { $0.integer }
         }
         guard let name = object?["name"]?.string, let table = object?["table"]?.string,
             let width = number("width"), let start = number("start"), let min = number("min"),

@@ -103,7 +103,7 @@ package struct TableDescription: Sendable {
 
     init?(_ text: Bytes) {
         guard let object = JSON(text).object,
-            object["format"].flatMap({ ExactNumber($0.text)?.integer }) == Int64(Self.format),
+            object["format"].flatMap({ $0.integer }) == Int64(Self.format),
             let name = object["name"]?.string, let generation = object["generation"]?.string,
             let key = object["key"]?.strings, let indexes = object["indexes"]?.array,
             let foreignKeys = object["foreign_keys"]?.strings,
