@@ -33,10 +33,9 @@ extension Command {
         switch self {
         case .raw(let command): command.level
         case .transaction(let transaction): transaction.level
-        case .commitStep(let step): step.level
-        case .feed: .services
-        case .rangeDeletion: .regions
-        case .restore: .services
+        case .commitStep(.prewrite(let part)): part.work.level
+        case .commitStep, .rangeDeletion: .regions
+        case .feed, .restore: .services
         }
     }
 
@@ -111,7 +110,7 @@ extension RawCommand {
     fileprivate var level: ProgramLevel {
         switch self {
         case .get, .put, .delete, .compareAndSwap, .scan, .count, .deleteRange: .first
-        case .touch, .increment: .counters
+        case .touch, .increment: .regions
         }
     }
 }
@@ -120,21 +119,14 @@ extension Transaction {
     /// A program of a lower level would skip the fields that it does not know, and commit without
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
-        if restoringUndo != nil { return .services }
+        if restoringUndo != nil || identity?.subject != nil { return .services }
         if let query { return query.isBeyondFirstRelease ? .health : .services }
-        if identity?.subject != nil { return .comparisons }
         for comparison in comparisons {
             switch comparison.expectation {
-            case .otherValue, .number: return .comparisons
+            case .otherValue, .number: return .services
             case .present, .absent, .value, .anyVersion, .noVersion: break
             }
         }
-        return readSet == nil && identity == nil ? .versions : .commits
-    }
-}
-
-extension CommitStep {
-    fileprivate var level: ProgramLevel {
-        if case .prewrite(let part) = self { max(part.work.level, .commits) } else { .commits }
+        return .regions
     }
 }

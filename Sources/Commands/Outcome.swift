@@ -26,11 +26,8 @@ extension Outcome {
     package var level: ProgramLevel {
         switch self {
         case .raw(let outcome): outcome.level
-        case .transaction, .ruled, .expiryUnrecorded: .versions
-        case .commitStep: .commits
-        case .feed: .services
-        case .rangeDeletion: .regions
-        case .restore: .services
+        case .transaction, .ruled, .expiryUnrecorded, .commitStep, .rangeDeletion: .regions
+        case .feed, .restore: .services
         case .refused(let refusal): refusal.level
         }
     }
@@ -112,7 +109,7 @@ extension RawOutcome {
         case .found, .missing, .written, .deleted, .conditionFailed, .swapped, .notSwapped, .page,
             .counted, .measured, .rangeDeleted:
             .first
-        case .touched, .incremented, .notIncremented: .counters
+        case .touched, .incremented, .notIncremented: .regions
         }
     }
 

@@ -86,9 +86,7 @@ package enum Refusal: Error, Hashable, Sendable {
             .deadlineExceeded, .rangeTooLarge, .answerTooLarge, .outcomeUnknown, .storageFailed,
             .locked:
             .first
-        case .notUnderstood: .counters
-        case .versionExpired, .staleRoute: .versions
-        case .rangeClosed: .regions
+        case .notUnderstood, .versionExpired, .staleRoute, .rangeClosed: .regions
         case .restoring: .services
         }
     }

@@ -74,7 +74,7 @@ package struct PeerTable: Sendable {
         }
         guard !isRemoved else { return .refused(.removed(hello.store)) }
         guard hello.level >= levelMin else {
-            let isPlaced = levelMin >= .placement
+            let isPlaced = levelMin >= .services
             return .refused(isPlaced ? .lacksPlacement(hello.store) : .outdated(hello.store))
         }
         if let fault { return .refused(fault) }

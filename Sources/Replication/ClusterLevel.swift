@@ -19,24 +19,14 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
 
     /// The first released program. Its greetings have no level.
     package static let first = ProgramLevel(0)
-    /// Added the raw commands `touch` and `increment`.
-    package static let counters = ProgramLevel(1)
-    /// Added transactions over the versioned space, and requests that name their region.
-    package static let versions = ProgramLevel(2)
-    /// Added optimistic transactions, recorded outcomes and two-phase commit.
-    package static let commits = ProgramLevel(3)
-    /// Added splits, and the requests across regions with their async commit.
+    /// Added counters, versioned keys with their transactions, and splits.
     package static let regions = ProgramLevel(4)
-    /// Added comparisons other than equality, and transaction ids with the time of their request.
-    package static let comparisons = ProgramLevel(5)
-    /// Added regions on a subset of the stores, and the messages of `Placement`.
-    package static let placement = ProgramLevel(6)
-    /// Added the change feed, tokens, restores and queries.
+    /// Added placement, the change feed, tokens, restores, queries, and comparisons of numbers.
     package static let services = ProgramLevel(7)
     /// Added the survey of health, the lineages of stores, and `QueryStep.isBeyondFirstRelease`.
     package static let health = ProgramLevel(8)
 
-    /// The level of this program: the highest of those above.
+    /// The level of this program. A release has one level, however much it adds.
     package static let current = health
 
     package static func < (a: ProgramLevel, b: ProgramLevel) -> Bool { a.number < b.number }

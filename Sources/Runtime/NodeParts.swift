@@ -148,7 +148,7 @@ struct NodeParts {
                 incarnation: generator.next(), former: identity.former),
             created: identity.created,
             levelMin: {
-                if directory.allowsPlacement || cluster.state != nil { return .placement }
+                if directory.allowsPlacement || cluster.state != nil { return .services }
                 return directory.allowsRegions ? .regions : .first
             },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,

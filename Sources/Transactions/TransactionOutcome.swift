@@ -162,7 +162,7 @@ package struct TransactionOutcome: Hashable, Sendable {
     /// Why nothing was carried out, beside comparisons that do not hold and conflicts.
     package enum Failure: Hashable, Sendable {
         /// The number that an increment found, and whose sum exceeds 64 bits; nil if the value is
-        /// no number. Programs below level 5 do not report the key.
+        /// no number. Programs below level 7 do not report the key.
         case notIncremented(Int64?, key: Key? = nil)
         /// A question about the outcome came before the request.
         case cancelled

@@ -23,7 +23,7 @@ import Testing
         let store = StoreID(2)
         let refused = Outcome.refused(.notUnderstood(.outdated(store)))
         #expect(refused.readable(at: .first) == .refused(.noLeader))
-        #expect(refused.readable(at: .counters) == refused)
+        #expect(refused.readable(at: .regions) == refused)
         #expect(Self.full.readable(at: .first) == Self.full)
         for outcome in [Outcome.raw(.incremented(7, expiresAt: nil)), refused] {
             #expect(outcome.readable(at: .first).level == .first)

@@ -93,7 +93,7 @@ import Testing
             ])
         var welcome = PeerWelcome(incarnation: 1, wall: WallTime(milliseconds: 2), level: .first)
         #expect(welcome.encoded == [8, 1, 17, 1, 0, 0, 0, 0, 0, 0, 0, 24, 2])
-        welcome.level = .counters
+        welcome.level = ProgramLevel(1)
         #expect(welcome.encoded == [8, 1, 17, 1, 0, 0, 0, 0, 0, 0, 0, 24, 2, 32, 1])
         let get = RegionRequest(
             number: 5, deadline: Samples.now + .nanoseconds(3),

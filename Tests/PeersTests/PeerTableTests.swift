@@ -22,11 +22,11 @@ import Testing
 
     @Test func anEarlierProgramIsRefusedOncePlacementBegins() throws {
         var table = PeerTable(own: Self.own)
-        table.levelMin = .placement
-        let earlier = Self.hello { $0.level = .comparisons }
+        table.levelMin = .services
+        let earlier = Self.hello { $0.level = .regions }
         let verdict = table.open(Self.name(1), on: 1, earlier, at: .origin)
         #expect(verdict == .refused(.lacksPlacement(earlier.store)))
-        let current = Self.hello(.snapshot) { ($0.level, $0.snapshotBytes) = (.placement, 9) }
+        let current = Self.hello(.snapshot) { ($0.level, $0.snapshotBytes) = (.services, 9) }
         #expect(try PeerHello(decoding: current.encoded) == current)
         #expect(table.open(Self.name(2), on: 1, current, at: .origin) == .welcome(ending: []))
         #expect(table.streams(of: current.store) == [Self.name(2)])
@@ -54,7 +54,7 @@ import Testing
     @Test func aSplitClusterRefusesProgramsWithoutRegions() {
         var table = PeerTable(own: Self.own)
         table.levelMin = .regions
-        let (old, new) = (Self.hello { $0.level = .commits }, Self.hello { $0.level = .regions })
+        let (old, new) = (Self.hello { $0.level = .first }, Self.hello { $0.level = .regions })
         #expect(table.open(Self.name(1), on: 1, old, at: .origin) == .refused(.outdated(old.store)))
         #expect(table.open(Self.name(2), on: 2, new, at: .origin) == .welcome(ending: []))
     }

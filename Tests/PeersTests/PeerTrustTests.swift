@@ -8,7 +8,7 @@ struct PeerTrustTests {
         #expect(PeerTrust.anyStore.faultAmongTokens(hasSecret: true, level: .current) == nil)
         #expect(PeerTrust.anyStore.faultAmongTokens(hasSecret: false, level: .current) != nil)
         #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .current) == nil)
-        #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .placement) != nil)
+        #expect(PeerTrust.certified.faultAmongTokens(hasSecret: false, level: .regions) != nil)
     }
 
     @Test func everyCase() {

@@ -34,7 +34,7 @@ import Testing
         let difference = envelope(later).encoded().count - envelope(.first).encoded().count
         #expect(difference == 6, "a header of two bytes, and two fields of two")
         #expect(envelope(.first).level == .first)
-        #expect(envelope(later).level == .versions)
+        #expect(envelope(later).level == .regions)
     }
 
     @Test func theStepsOfADeletionAndTheirOutcomesComeBack() throws {

@@ -86,7 +86,7 @@ enum Samples {
             .raw(.rangeDeleted(count: 0, dryRun: false)),
         ] + refusals.map { .refused($0) } + counters
 
-    /// The outcomes of program level 1.
+    /// The outcomes of counters.
     static let counters: [Outcome] = [
         .raw(.touched(tags[0], expiresAt: nil)),
         .raw(.touched(tags[1], expiresAt: WallTime(milliseconds: 77))),

@@ -9,7 +9,7 @@ import Testing
         voters: [1, 2].map { ReplicaID($0) }, learners: [ReplicaID(3)])
 
     private func obstacle(_ levels: ClusterLevel) -> ClusterLevel.Obstacle? {
-        levels.obstacle(to: .counters, among: members, from: own)
+        levels.obstacle(to: .regions, among: members, from: own)
     }
 
     @Test func everyMemberHasToAnnounceTheLevel() {
@@ -17,15 +17,15 @@ import Testing
         #expect(obstacle(levels) == .unreachable(StoreID(2)))
         levels[StoreID(2)] = .first
         #expect(obstacle(levels) == .outdated(StoreID(2)))
-        levels[StoreID(2)] = .counters
+        levels[StoreID(2)] = .regions
         #expect(obstacle(levels) == .unreachable(StoreID(3)))
-        levels[StoreID(3)] = ProgramLevel(ProgramLevel.counters.number + 1)
+        levels[StoreID(3)] = ProgramLevel(ProgramLevel.regions.number + 1)
         #expect(obstacle(levels) == nil)
     }
 
     @Test func aLevelEndsWithItsConnection() {
         var levels = ClusterLevel()
-        for store in [StoreID(2), StoreID(3)] { levels[store] = .counters }
+        for store in [StoreID(2), StoreID(3)] { levels[store] = .regions }
         #expect(obstacle(levels) == nil)
         levels[StoreID(2)] = nil
         #expect(obstacle(levels) == .unreachable(StoreID(2)))

@@ -31,7 +31,7 @@ extension Request {
         return name
     }
 
-    /// The text between the quotes of a String (RFC 8941 §3.3.3). Programs below level 5 keep the
+    /// The text between the quotes of a String (RFC 8941 §3.3.3). Programs below level 7 keep the
     /// escapes in the name, and so does this one. They also keep parameters, so a repetition that
     /// ignored them would miss its record: parameters are refused.
     private static func content(ofString field: Bytes) throws(Problem) -> Bytes {
@@ -107,7 +107,7 @@ extension CommandRequest {
         _ now: WallTime, in cluster: String, among levels: ClusterLevel
     ) -> Problem? {
         guard case .versioned = answer.lane, let identity = transaction?.identity,
-            !levels.hasStore(below: .comparisons)
+            !levels.hasStore(below: .services)
         else { return nil }
         answer.receivedAt = now
         let own = cluster.utf8.reduce(1 as UInt32) { $0 &* 31 &+ UInt32($1) } | 1
@@ -126,7 +126,7 @@ extension CommandRequest {
 ///
 ///     anchor | name | [time of receipt | fingerprint | [cluster]] | checksum
 ///
-/// The checksum keeps a mistyped id from writing a record. Programs below level 5 neither write nor
+/// The checksum keeps a mistyped id from writing a record. Programs below level 7 neither write nor
 /// accept the part in brackets, and those below level 8 the cluster.
 extension TransactionIdentity {
     var id: Bytes {

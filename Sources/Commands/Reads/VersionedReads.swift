@@ -176,7 +176,7 @@ extension Transaction {
         guard var identity else { return [] }
         var places = [identity]
         if let alias { places.append(alias) }
-        // Programs below level 5 record a request of empty ranges at the least possible key.
+        // Programs below level 7 record a request of empty ranges at the least possible key.
         if !isQuestion, footprint == Footprint(), identity.anchor != .least {
             identity.anchor = .least
             places.append(identity)

@@ -67,9 +67,8 @@ package struct PeerEnvelope: Sendable {
             request.rule != nil && request.commands.first?.kind == .transaction
                 ? .services : request.commands.reduce(request.route.level) { max($0, $1.level) }
         case .raft(let message): message.message.body.level
-        case .placement: .placement
         case .mark: .health
-        case .access, .proof: .services
+        case .placement, .access, .proof: .services
         case .survey(let message): message.level
         case .reply, .expire, .clock, .farewell: .first
         }

@@ -59,7 +59,7 @@ extension PeerHub {
         table.levelMin = settings.levelMin()
         publishLevelMin()
         for (name, stream) in inbound {
-            guard let hello = stream.hello, hello.level < .placement else { continue }
+            guard let hello = stream.hello, hello.level < .services else { continue }
             refuse(name, .lacksPlacement(hello.store))
         }
     }

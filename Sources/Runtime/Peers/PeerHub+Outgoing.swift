@@ -39,8 +39,8 @@ extension PeerHub {
     /// Tells the ports which programs get no envelopes. One without placement would store entries
     /// whose memberships it misreads, and one without tokens would serve them to every client.
     func publishLevelMin() {
-        let level: ProgramLevel = table.levelMin >= .placement ? .placement : .first
-        totals.levelMin = tokens?.guardsPeers == true ? max(level, .services) : level
+        let isDemanded = table.levelMin >= .services || tokens?.guardsPeers == true
+        totals.levelMin = isDemanded ? .services : .first
     }
 
     /// Handles an envelope that cannot be sent. Raft repeats its messages. A request was not

@@ -8,7 +8,7 @@ internal import Storage
 extension World {
     func beginSplits() {
         if let id = shape.splits.outdatedNode {
-            nodes[id].level = ProgramLevel(ProgramLevel.regions.number - 1)
+            nodes[id].level = .first
         }
         if !shape.splits.keys.isEmpty { events.schedule(.regionsChange, after: splits.drawPause()) }
     }
@@ -68,6 +68,8 @@ extension World {
         for node in nodes { arrives(node.place(0), .shard, .levels(levels)) }
         // Of the simulated requests, only watches and restores depend on what a gateway knows.
         guard !watchers.clients.isEmpty || !backups.clients.isEmpty else { return }
+        // The outdated node only keeps the cluster from splitting, and serves all commands.
+        for node in nodes where levels[node.store] == .first { levels[node.store] = .regions }
         for node in nodes {
             for core in node.cores { arrives(node.place(core.index), .gateway, .levels(levels)) }
         }

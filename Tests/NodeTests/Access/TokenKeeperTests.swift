@@ -97,7 +97,7 @@ import Testing
         var host = Host(nil)
         host.ask(1, .put("a", .keys(.read, "")))
         host.ask(2, .revoke("a"))
-        host.members[StoreID(2)] = .placement
+        host.members[StoreID(2)] = .regions
         host.ask(3, first)
         host.members[StoreID(2)] = .some(nil)
         host.ask(4, first)

@@ -146,7 +146,7 @@ struct SystemCallsTests {
     @Test func aChangeOfTokensWithoutAFitLeaderIsRefused() {
         host.keeper = nil
         #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.notLeader))])
-        host.keeper = (StoreID(2), .placement)
+        host.keeper = (StoreID(2), .regions)
         #expect(host.revoke() == [.answerGateway(core: 1, 3, .refused(.storeOutdated, StoreID(2)))])
     }
 

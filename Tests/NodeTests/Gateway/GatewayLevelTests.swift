@@ -97,7 +97,7 @@ import Transactions
             let prewrite = Prewrite(id: id, primary: id, work: work, canWait: true)
             return Command.commitStep(.prewrite(prewrite)).level
         }
-        #expect(levels == [.commits, .comparisons])
+        #expect(levels == [.regions, .services])
     }
 
     /// The client may ask any node, and an earlier program refuses an id with a time.

@@ -140,7 +140,7 @@ private final class Watching {
         try watch.put("a")
         #expect(watch.sources == [1, 0])
         var levels = ClusterLevel()
-        levels[StoreID(3)] = .placement
+        levels[StoreID(3)] = .regions
         watch.gateway.cluster[1].inbox.append(.levels(levels))
         try watch.put("a")
         try watch.read()

@@ -23,7 +23,7 @@ extension Shard {
             }
         case .asked(let ticket, let request, let wait):
             // A leader that runs an earlier program would never answer.
-            if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .placement {
+            if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .services {
                 return state.tellHost(.answer(number: ticket, .outdated(leader: leader)))
             }
             execute(call: placement.calls.begin(request, ticket: ticket, wait: wait, at: now))

@@ -64,9 +64,9 @@ import Testing
         levels[other] = .current
         routing.learn(levels)
         #expect(routing.outdatedProgram(at: remote)?.level == nil)
-        levels[other] = .versions
+        levels[other] = .regions
         routing.learn(levels)
-        #expect(routing.outdatedProgram(at: remote)?.level == .versions)
+        #expect(routing.outdatedProgram(at: remote)?.level == .regions)
         #expect(routing.outdatedProgram(at: local(0))?.level == nil)
     }
 }

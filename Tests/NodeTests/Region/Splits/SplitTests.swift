@@ -163,7 +163,7 @@ import Testing
         for store in cluster.stores { #expect(store.starts == ["", "c", "f", "h", "m"]) }
     }
 
-    @Test(arguments: [nil, ProgramLevel.commits])
+    @Test(arguments: [nil, ProgramLevel.first])
     func theFirstSplitNeedsEveryStore(_ level: ProgramLevel?) throws {
         let cluster = try RegionCluster(2)
         var levels = ClusterLevel()
