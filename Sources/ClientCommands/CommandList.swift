@@ -13,7 +13,7 @@ package enum CommandList {
     package static let cluster: [any ParsableCommand.Type] = [
         DuCommand.self, TopCommand.self, StoresCommand.self, RegionCommand.self,
         TransferLeaderCommand.self, DrainCommand.self, UndrainCommand.self, MovesCommand.self,
-        SettingsCommand.self, TokenCommand.self,
+        SettingsCommand.self, TokenSubcommands.self,
     ]
 
     package static let node: [any ParsableCommand.Type] = [

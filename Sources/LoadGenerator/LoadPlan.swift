@@ -8,7 +8,7 @@ package struct LoadPlan: Sendable {
     package var path: [UInt8] = []
     package var options = ClientOptions(version: .http1)
     package var target = LoadTarget.martlet
-    package var workload = Workload.get
+    package var workload = LoadMix.get
     /// nil uses the default of the workload.
     package var distribution: Distribution?
     package var connections = 64
@@ -48,7 +48,7 @@ package struct LoadProgress: Sendable {
     package var intervalLength: Duration
 }
 
-package struct LoadReport: Sendable {
+package struct LoadOutcome: Sendable {
     package var record: LoadRecord
     package var measured: Duration
     /// Processor time of this process per second of the measurement. A value near 1 means that the
@@ -69,13 +69,13 @@ package struct LoadRecord: Sendable {
     package static let microsecondsMax: UInt64 = 60_000_000
 
     package init() {
-        latencies = OperationKind.allCases.map { _ in
+        latencies = LoadOperation.allCases.map { _ in
             Histogram(highestTrackableValue: Self.microsecondsMax)
         }
     }
 
     // Hot path: once per response.
-    package mutating func add(_ kind: OperationKind, microseconds: UInt64) {
+    package mutating func add(_ kind: LoadOperation, microseconds: UInt64) {
         latencies[kind.rawValue].record(min(microseconds, Self.microsecondsMax))
     }
 
@@ -108,7 +108,7 @@ package struct LoadRecord: Sendable {
         statuses.values.reduce(0, +) + failures.values.reduce(0, +)
     }
 
-    package func latency(_ kind: OperationKind) -> Histogram<UInt32> { latencies[kind.rawValue] }
+    package func latency(_ kind: LoadOperation) -> Histogram<UInt32> { latencies[kind.rawValue] }
 
     /// The latencies of all kinds together.
     package var allLatencies: Histogram<UInt32> {

@@ -14,7 +14,7 @@ private import NIOPosix
 package enum LoadError: Error, Hashable, Sendable {
     case unreachable(ClientError)
     /// The target does not support an operation of the workload.
-    case unsupported(LoadTarget, OperationKind)
+    case unsupported(LoadTarget, LoadOperation)
     /// Too many requests failed while the keys were loaded; contains the last reason.
     case loadFailed(reason: String)
     /// None of the keys requested during the warm-up exists.
@@ -23,7 +23,7 @@ package enum LoadError: Error, Hashable, Sendable {
 
 package final class LoadRun {
     struct Slot {
-        var kind = OperationKind.read
+        var kind = LoadOperation.read
         /// The start of the latency: the scheduled time, or in a closed loop the time of sending.
         var due = Instant.origin
         var sent = Instant.origin
@@ -38,7 +38,7 @@ package final class LoadRun {
     let plan: LoadPlan
     let loop: any EventLoop
     private let progress: @Sendable (LoadProgress) -> Void
-    private let finished: EventLoopPromise<LoadReport>
+    private let finished: EventLoopPromise<LoadOutcome>
     private let shape: RequestShape
     private var keys: KeyChooser
     private var random: SeededGenerator
@@ -69,10 +69,10 @@ package final class LoadRun {
 
     package static func run(
         _ plan: LoadPlan, progress: @escaping @Sendable (LoadProgress) -> Void
-    ) async throws(LoadError) -> LoadReport {
+    ) async throws(LoadError) -> LoadOutcome {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let loop = group.next()
-        let outcome: Result<LoadReport, LoadError>
+        let outcome: Result<LoadOutcome, LoadError>
         do {
             outcome = .success(
                 try await loop.flatSubmit { LoadRun.start(plan, loop, progress) }.get())
@@ -95,7 +95,7 @@ package final class LoadRun {
     private static func start(
         _ plan: LoadPlan, _ loop: any EventLoop,
         _ progress: @escaping @Sendable (LoadProgress) -> Void
-    ) -> EventLoopFuture<LoadReport> {
+    ) -> EventLoopFuture<LoadOutcome> {
         let run = LoadRun(plan, loop, progress)
         for (kind, _) in plan.workload.mix where !run.shape.supports(kind) {
             run.finished.fail(LoadError.unsupported(plan.target, kind))
@@ -232,7 +232,7 @@ package final class LoadRun {
         stop()
         let seconds = Double(measured.wholeNanoseconds) / 1e9
         finished.succeed(
-            LoadReport(record: total, measured: measured, generatorLoad: used / seconds))
+            LoadOutcome(record: total, measured: measured, generatorLoad: used / seconds))
     }
 
     private func fail(_ error: LoadError) {

@@ -40,7 +40,7 @@ package struct RequestShape: Sendable {
     }
 
     /// Whether the target supports the operation.
-    package func supports(_ kind: OperationKind) -> Bool {
+    package func supports(_ kind: LoadOperation) -> Bool {
         switch target {
         case .martlet: true
         case .etcd: kind != .batch

@@ -12,7 +12,7 @@ package struct PeerTable: Sendable {
         package init(_ number: UInt64) { self.number = number }
     }
 
-    package enum Verdict: Hashable, Sendable {
+    package enum Decision: Hashable, Sendable {
         /// The stream is accepted. Streams of an earlier connection of the same store end.
         case welcome(ending: [StreamID])
         case refused(PeerFault)
@@ -54,7 +54,7 @@ package struct PeerTable: Sendable {
     package mutating func open(
         _ stream: StreamID, on connection: UInt32, _ hello: PeerHello, isRemoved: Bool = false,
         at now: Instant
-    ) -> Verdict {
+    ) -> Decision {
         guard hello.version == PeerHello.version else {
             return .refused(.version(own: PeerHello.version, theirs: hello.version))
         }

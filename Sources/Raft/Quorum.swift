@@ -37,7 +37,7 @@ package struct VoterSet: Hashable, Sendable {
         return best
     }
 
-    package func tally(_ vote: (ReplicaID) -> Bool?) -> Tally {
+    package func tally(_ vote: (ReplicaID) -> Bool?) -> VoteResult {
         if isEmpty { return .won }
         var granted = 0
         var refused = 0
@@ -54,7 +54,7 @@ package struct VoterSet: Hashable, Sendable {
 }
 
 /// The result of an election according to the votes so far.
-package enum Tally: Hashable, Sendable {
+package enum VoteResult: Hashable, Sendable {
     case won, lost, open
 }
 
@@ -66,7 +66,7 @@ extension Membership {
         return min(incoming, leaving)
     }
 
-    package func tally(_ vote: (ReplicaID) -> Bool?) -> Tally {
+    package func tally(_ vote: (ReplicaID) -> Bool?) -> VoteResult {
         switch (voters.tally(vote), outgoing.tally(vote)) {
         case (.won, .won): .won
         case (.lost, _), (_, .lost): .lost

@@ -25,7 +25,7 @@ extension RaftGroup {
         electionDeadline = now + drawCampaignTime()
         role = .preCandidate
         changeLeader(to: nil, into: &effects)
-        campaign = Campaign(isTransfer: false)
+        campaign = Election(isTransfer: false)
         campaign?.record(id, isGranted: true)
         let candidacy = candidacy(isTransfer: false)
         for voter in otherVoters { send(.preVote(candidacy), to: voter, into: &effects) }
@@ -56,7 +56,7 @@ extension RaftGroup {
         changeLeader(to: nil, into: &effects)
         drawElectionTimeout()
         electionDeadline = now + (isTransfer ? randomizedTimeout : drawCampaignTime())
-        campaign = Campaign(isTransfer: isTransfer)
+        campaign = Election(isTransfer: isTransfer)
         campaign?.ownVote = writes.nextToken
         let candidacy = candidacy(isTransfer: isTransfer)
         for voter in otherVoters { sendVoteRequest(candidacy, to: voter, into: &effects) }
@@ -163,7 +163,7 @@ extension RaftGroup {
         campaign = nil
         electionDeadline = nil
         failedCampaigns = 0
-        leadership = Leadership(
+        leadership = LeaderState(
             firstIndex: last + 1, followers: [],
             heartbeatDeadline: now + settings.heartbeatInterval, activeSince: now,
             uncommittedBytes: trail.byteCount(after: commit, through: last))

@@ -98,7 +98,7 @@ extension RaftGroup {
             guard current.target != target else { return }
             effects.append(.transferFailed(to: current.target, .transferring(to: target)))
         }
-        leadership!.transfer = Leadership.Transfer(
+        leadership!.transfer = LeaderState.Transfer(
             target: target, deadline: now + settings.electionTimeout)
         startTargetElection(into: &effects)
     }

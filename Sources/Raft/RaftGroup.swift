@@ -42,8 +42,8 @@ package struct RaftGroup: Sendable {
     /// Whether the store has so many groups that it cannot afford heartbeats for all of them.
     package var isCrowded = false
 
-    var campaign: Campaign?
-    var leadership: Leadership?
+    var campaign: Election?
+    var leadership: LeaderState?
     var reads: FollowerReads
     /// The last report to the host, so that it receives changes only.
     var reported: RoleReport

@@ -73,7 +73,7 @@ struct CSVColumns {
         if let name = header.names.first(where: { !$0.isEmpty && !seen.insert($0).inserted }) {
             throw CSVMistake(
                 line: header.line,
-                fact: "two columns have the name \"\(Table.printable(name))\"; rename one")
+                fact: "two columns have the name \"\(TextTable.printable(name))\"; rename one")
         }
     }
 
@@ -99,7 +99,7 @@ struct CSVColumns {
         }
         let key = try bytes(key)
         guard !key.isEmpty else {
-            let name = Table.printable(names[self.key.column])
+            let name = TextTable.printable(names[self.key.column])
             throw refused("its \"\(name)\" is empty; fill it in or remove the row")
         }
         let value = if let value { try bytes(value) } else { withObject ? object(cells) : Bytes() }

@@ -171,7 +171,9 @@ package struct CSVReader {
             keyColumn.map { "no header has the column \(shown([$0]))" }
             ?? "the input is neither JSON nor a table with the columns \"key\" and \"value\""
         let nearest = keyColumn.flatMap { NearestName.find($0, among: names) } ?? names.first
-        let isUsable = nearest.map { $0.count <= shownMax.characters && Table.printable($0) == $0 }
+        let isUsable = nearest.map {
+            $0.count <= shownMax.characters && TextTable.printable($0) == $0
+        }
         return CSVMistake(
             line: header?.line ?? 1,
             fact: fact + (names.isEmpty ? "" : "; this line has \(shown(names))"),

@@ -39,18 +39,18 @@ struct CampaignCommand: ParsableCommand {
         if minutes != nil { print("the first seed is \(first)") }
         var campaign = Campaign(
             kinds, seeds: minutes.map { .from(first, for: .seconds(60 * Int($0))) } ?? .fixed)
-        var running: [pid_t: (turn: Campaign.Turn, child: ChildProcess)] = [:]
+        var running: [pid_t: (turn: Campaign.Turn, child: SimProcess)] = [:]
         let start = ContinuousClock.now
-        try ChildProcess.limitProcessorTime(seconds: Self.processorSecondsMax)
+        try SimProcess.limitProcessorTime(seconds: Self.processorSecondsMax)
         while true {
             flushStandardOutput()
             while running.count < jobs.count, let turn = campaign.next(after: .now - start) {
-                let child = try ChildProcess(turn.arguments.split(separator: " ").map(String.init))
+                let child = try SimProcess(turn.arguments.split(separator: " ").map(String.init))
                 running[child.pid] = (turn, child)
             }
             guard !running.isEmpty else { break }
             let before = ProcessorTime.ofChildren
-            let (pid, status) = try ChildProcess.waitForAny()
+            let (pid, status) = try SimProcess.waitForAny()
             guard let (turn, child) = running.removeValue(forKey: pid) else { continue }
             campaign.finish(turn, after: ProcessorTime.ofChildren - before, isGood: status == 0)
             guard status != 0 else { continue }

@@ -33,7 +33,7 @@ struct Mutants: ParsableCommand {
     func run() throws {
         let bugs = KnownBug.all.filter { names.isEmpty || names.contains("\($0)") }
         let start = ContinuousClock.now
-        print(Verdict.header)
+        print(BugSearch.header)
         flushStandardOutput()
         let endings = try searchAll(bugs)
         let random = endings.count { $0 == .foundBySeed }
@@ -50,14 +50,14 @@ struct Mutants: ParsableCommand {
     /// A search that fails counts as a bug that has survived.
     private func searchAll(_ bugs: [KnownBug]) throws -> [Search.Ending] {
         var waiting = bugs[...]
-        var running: [pid_t: (bug: KnownBug, child: ChildProcess)] = [:]
+        var running: [pid_t: (bug: KnownBug, child: SimProcess)] = [:]
         var endings: [Search.Ending] = []
         while endings.count < bugs.count {
             while running.count < jobs.count, let bug = waiting.popFirst() {
-                let child = try ChildProcess(["search", "\(bug)"] + search.arguments)
+                let child = try SimProcess(["search", "\(bug)"] + search.arguments)
                 running[child.pid] = (bug, child)
             }
-            let (pid, status) = try ChildProcess.waitForAny()
+            let (pid, status) = try SimProcess.waitForAny()
             guard let (bug, child) = running.removeValue(forKey: pid) else { continue }
             print(child.output, terminator: "")
             let ending = status.flatMap { Search.Ending(rawValue: $0) }
@@ -115,7 +115,7 @@ struct Search: ParsableCommand {
     @OptionGroup var options: SearchOptions
 
     func run() throws {
-        var verdict = Verdict(of: try KnownBug.named(name))
+        var verdict = BugSearch(of: try KnownBug.named(name))
         let most = verdict.bug.hasSlowWorlds ? Self.slowSeeds : .max
         try trySeeds(through: min(most, options.seedsBeforeScenarios), &verdict)
         try tryScenarios(&verdict)
@@ -127,11 +127,11 @@ struct Search: ParsableCommand {
         throw ExitCode(ending.rawValue)
     }
 
-    private func trySeeds(through last: UInt64, _ verdict: inout Verdict) throws {
+    private func trySeeds(through last: UInt64, _ verdict: inout BugSearch) throws {
         while verdict.seedsTried < last, verdict.seedsToKill.count < options.kills {
             let missing = options.kills - verdict.seedsToKill.count
             let first = verdict.seedsTried + 1
-            let output = try ChildProcess.run([
+            let output = try SimProcess.run([
                 "trial", name, "--seed", "\(first)", "--seeds", "\(last - first + 1)",
                 "--kills", "\(missing)",
             ])
@@ -142,10 +142,10 @@ struct Search: ParsableCommand {
         }
     }
 
-    private func tryScenarios(_ verdict: inout Verdict) throws {
+    private func tryScenarios(_ verdict: inout BugSearch) throws {
         for scenario in verdict.bug.scenarioNames where !verdict.isKilled {
             let file = "\(options.scenarios)/\(scenario).txt"
-            let output = try ChildProcess.run(["scenario", "--bug", name, file])
+            let output = try SimProcess.run(["scenario", "--bug", name, file])
             let found = output.split(separator: "\n").filter { $0.hasPrefix("FOUND ") }
                 .compactMap { CheckerName(rawValue: String($0.dropFirst(6))) }
             verdict.add(script: scenario, Set(found))

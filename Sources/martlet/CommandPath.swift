@@ -53,7 +53,7 @@ struct CommandPath {
         throw CommandFailure(
             Diagnosis(
                 .error, "unknown_command",
-                "unknown command \(Table.printable(fact))"
+                "unknown command \(TextTable.printable(fact))"
                     + (name.map { ". Did you mean \($0)?" } ?? ""),
                 advice: corrected
                     ?? (meant.map { ["martlet"] + $0 } ?? [text, "--help"]).joined(separator: " ")),
@@ -70,7 +70,7 @@ struct CommandPath {
         return CommandFailure(
             Diagnosis(
                 .error, "unknown_command",
-                "unknown command \(Table.printable(word)). Did you mean export? It saves the raw "
+                "unknown command \(TextTable.printable(word)). Did you mean export? It saves the raw "
                     + "keys, and kv export the versioned ones",
                 advice: exports.joined(separator: " && ")), .usage)
     }

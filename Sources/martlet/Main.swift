@@ -166,7 +166,7 @@ enum Program {
         }
         return zip(arguments, arguments.dropFirst()).first {
             $0 == option && $1.contains(/^-[0-9]/)
-        }.map { "\($0) is \"\(Table.printable($1))\", and is never negative" }
+        }.map { "\($0) is \"\(TextTable.printable($1))\", and is never negative" }
     }
 }
 

@@ -82,7 +82,8 @@ struct CompletionCommand: ParsableCommand {
         guard let known = CompletionShell(rawValue: shell) else {
             throw CommandFailure(
                 Diagnosis(
-                    .error, "unknown_shell", "there is no completion for \(Table.printable(shell))",
+                    .error, "unknown_shell",
+                    "there is no completion for \(TextTable.printable(shell))",
                     advice: "martlet completion bash"), .usage)
         }
         printLine(Martlet.completionScript(for: known))

@@ -90,12 +90,12 @@ struct KeyChooserTests {
 }
 
 struct WorkloadTests {
-    @Test(arguments: Workload.allCases)
-    func mixesSumUpAndAreDrawnAsTheySay(_ workload: Workload) {
+    @Test(arguments: LoadMix.allCases)
+    func mixesSumUpAndAreDrawnAsTheySay(_ workload: LoadMix) {
         let mix = workload.mix
         #expect(mix.reduce(0) { $0 + $1.percent } == 100)
         var random = SeededGenerator(seed: 11)
-        var seen: [OperationKind: Int] = [:]
+        var seen: [LoadOperation: Int] = [:]
         for _ in 0..<20_000 { seen[workload.kind(&random), default: 0] += 1 }
         #expect(Set(seen.keys) == Set(mix.map(\.kind)))
         for (kind, percent) in mix {

@@ -70,7 +70,7 @@ private final class CountingServer: Sendable {
 }
 
 struct LoadRunTests {
-    private func plan(_ server: CountingServer, _ workload: Workload = .get) -> LoadPlan {
+    private func plan(_ server: CountingServer, _ workload: LoadMix = .get) -> LoadPlan {
         var plan = LoadPlan(origin: server.origin)
         plan.workload = workload
         plan.connections = 4
@@ -81,7 +81,7 @@ struct LoadRunTests {
     }
 
     /// Repeats a run with twice the duration while a busy machine has answered too few requests.
-    private func run(_ plan: LoadPlan, completing count: Int) async throws -> LoadReport {
+    private func run(_ plan: LoadPlan, completing count: Int) async throws -> LoadOutcome {
         var plan = plan
         var report = try await LoadRun.run(plan) { _ in }
         for _ in 0..<7 where report.record.completed < count {

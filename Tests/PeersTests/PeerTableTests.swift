@@ -151,7 +151,7 @@ import Testing
     // time after the copy has ended.
     @Test func aProcessTakesNoPlaceThatIsTaken() {
         var table = PeerTable(own: Self.own)
-        func comes(_ stream: UInt64, _ incarnation: UInt64) -> PeerTable.Verdict {
+        func comes(_ stream: UInt64, _ incarnation: UInt64) -> PeerTable.Decision {
             table.open(
                 Self.name(stream), on: UInt32(stream), Self.hello(incarnation: incarnation),
                 at: .origin)

@@ -61,7 +61,7 @@ import Testing
         var outgoing: [UInt64] = []
         var yes: [UInt64] = []
         var no: [UInt64] = []
-        var tally: Tally
+        var tally: VoteResult
     }
 
     @Test(arguments: [

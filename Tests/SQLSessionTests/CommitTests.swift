@@ -63,7 +63,7 @@ struct CommitTests {
     func aLockedRowIsWrittenAgainOnlyBesideOtherWrites(isShared: Bool) throws {
         let nodes = ScriptedTransport([.succeeded()])
         let transaction = try nodes.begin()
-        let reader = try RowWriter(Users.table(), in: transaction, command: 0)
+        let reader = try TableWriter(Users.table(), in: transaction, command: 0)
         try reader.hold(Users.row(3), isShared: isShared, subtransaction: 0)
         try transaction.commit()
         #expect(nodes.requests.isEmpty)
@@ -84,7 +84,7 @@ struct CommitTests {
             .succeeded(#"{"found":false}"#), .reply(200, #"{"entries":[]}"#), .succeeded(at: 11),
         ])
         let (transaction, table) = (try nodes.begin(isolation), try Users.table())
-        for values: [Cell] in [[.integer(5)], []] {
+        for values: [SQLCell] in [[.integer(5)], []] {
             let scan = try RowScan(
                 table, path: 0, in: transaction, view: transaction.view(), before: 0)
             scan.select(values)

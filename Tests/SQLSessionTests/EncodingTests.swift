@@ -6,7 +6,7 @@ import Testing
 struct EncodingTests {
     struct Sample: Sendable {
         let encoding: Encoding
-        let cell: Cell
+        let cell: SQLCell
         let member: String
         let segment: String
 
@@ -69,7 +69,7 @@ struct EncodingTests {
         for encoding in Encoding.allCases {
             #expect(encoding.member(.null) == nil)
             #expect(encoding.segment(.null) == bytes("~"))
-            let expected: Cell = encoding == .json ? .bytes(bytes("null")) : .null
+            let expected: SQLCell = encoding == .json ? .bytes(bytes("null")) : .null
             #expect(encoding.cell(JSON(bytes("null"))) == expected)
         }
     }
@@ -86,7 +86,7 @@ struct EncodingTests {
             let shift = Int.random(in: (encoding == .date ? 33 : 0)...62, using: &random)
             values.insert(Int64(truncatingIfNeeded: random.next()) >> shift)
         }
-        let cells = values.sorted().map(Cell.integer)
+        let cells = values.sorted().map(SQLCell.integer)
         let segments = (cells + [.null]).map { encoding.segment($0) }
         let wrong = zip(segments, segments.dropFirst()).first { low, high in
             !low.lexicographicallyPrecedes(high) || high.starts(with: low)
@@ -100,10 +100,10 @@ struct EncodingTests {
     func differentTextsHaveDifferentSegments(_ encoding: Encoding) {
         var random = SeededGenerator(seed: 2)
         let alphabet = ["~", "2", "F", "7E", "/", "\\", "\"", " ", "\u{1}", "é", "😀"]
-        var owners: [Bytes: Cell] = [encoding.segment(.null): .null]
+        var owners: [Bytes: SQLCell] = [encoding.segment(.null): .null]
         for round in 0..<3_000 {
             let parts = (0..<round % 5).compactMap { _ in alphabet.randomElement(using: &random) }
-            let cell = Cell.bytes(bytes(parts.joined()))
+            let cell = SQLCell.bytes(bytes(parts.joined()))
             let segment = encoding.segment(cell)
             let owner = owners.updateValue(cell, forKey: segment) ?? cell
             #expect(owner == cell)
@@ -119,11 +119,11 @@ struct EncodingTests {
             let isLeap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
             let lengths: [Int64] = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
             for (month, length) in zip(1...12, lengths) {
-                func cell(_ day: String) -> Cell? {
+                func cell(_ day: String) -> SQLCell? {
                     Encoding.date.cell(JSON(bytes("\"\(year)-\(month / 10)\(month % 10)-\(day)\"")))
                 }
                 let found = [cell("01"), cell("\(length)"), cell("\(length + 1)")]
-                let expected: [Cell?] = [.integer(first), .integer(first + length - 1), nil]
+                let expected: [SQLCell?] = [.integer(first), .integer(first + length - 1), nil]
                 #expect(found == expected, "\(year)-\(month)")
                 first += length
             }

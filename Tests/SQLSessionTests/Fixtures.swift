@@ -164,10 +164,10 @@ final class ScriptedTransport: Transport {
 extension SQLTransaction {
     /// Inserts, updates or deletes a row, without asking the cluster about duplicates.
     @discardableResult
-    func write(_ cells: [Cell]?, over old: StoredRow? = nil, in table: Table? = nil) throws
-        -> RowWriter
+    func write(_ cells: [SQLCell]?, over old: StoredRow? = nil, in table: Table? = nil) throws
+        -> TableWriter
     {
-        let writer = try RowWriter(table ?? Users.table(), in: self, command: 0)
+        let writer = try TableWriter(table ?? Users.table(), in: self, command: 0)
         _ = try writer.prepare(cells, replacing: old)
         try writer.apply(subtransaction: 0)
         return writer

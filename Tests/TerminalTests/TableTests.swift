@@ -3,8 +3,8 @@ import Terminal
 import Testing
 
 @Suite struct TableTests {
-    private var table: Table {
-        var table = Table("key", "value")
+    private var table: TextTable {
+        var table = TextTable("key", "value")
         table.add("a", "1")
         table.add("long key", "tab\there \u{1B}[31m \\ \"q\"")
         return table
@@ -22,7 +22,7 @@ import Testing
 
     // Each value begins in the column that a terminal has it in, whatever the key is written with.
     @Test func wideKeysDoNotShiftColumns() {
-        var table = Table("key", "value")
+        var table = TextTable("key", "value")
         for key in ["abcdef", "日本", "🎉é", "e\u{301}❤\u{FE0F}", "한글a", "🇨🇭"] { table.add(key, "v") }
         #expect(
             table.text(aligned: true) == """
@@ -63,6 +63,6 @@ import Testing
             ),
         ] as [([UInt8], String)])
     func bytes(_ bytes: [UInt8], shown: String) {
-        #expect(Table.printable(bytes) == shown)
+        #expect(TextTable.printable(bytes) == shown)
     }
 }

@@ -28,6 +28,14 @@ import Testing
         #expect(top.subtracting(allowed).sorted() == [])
     }
 
+    @Test func aTypeNameHasOneMeaning() {
+        let declaration = /(?:\w+ )*(?:struct|enum|class|protocol) (\w+)/
+        let names = SourceTree.swift.filter(\.isSource).flatMap(\.code)
+            .filter { $0.first?.isLetter == true && !$0.contains("import") }
+            .compactMap { $0.prefixMatch(of: declaration)?.1 }
+        #expect(Dictionary(grouping: names) { $0 }.filter { $1.count > 1 }.keys.sorted() == [])
+    }
+
     @Test func arrowsPointDown() throws {
         let manifest = Manifest(try SourceTree.text("Package.swift"))
         #expect(manifest.targets.count > 10, "the manifest is not read as it is written")

@@ -86,7 +86,7 @@ struct BackupCommand: AsyncParsableCommand {
 }
 
 private struct Download {
-    let server: Connection
+    let server: NodeClient
     /// The parameters for what is not written yet.
     var query: [String]
     /// The file that this one has to follow.
@@ -132,7 +132,7 @@ private struct Download {
             let fact = "\(server.origin) has sent an invalid backup: \(damage.detail)"
             throw CommandFailure(
                 Diagnosis(
-                    .error, damage.code.rawValue, Table.printable(fact),
+                    .error, damage.code.rawValue, TextTable.printable(fact),
                     advice: "ask a node without a proxy in between"), .unreachable)
         }
     }

@@ -39,7 +39,7 @@ final class BackupFile {
     var name: String { Self.name(path) }
 
     private static func name(_ path: String) -> String {
-        path == "-" ? "standard input" : Table.printable(path)
+        path == "-" ? "standard input" : TextTable.printable(path)
     }
 
     /// The next bytes; nil at the end.
@@ -123,7 +123,8 @@ final class BackupFile {
 
     private func refusal(_ code: ProblemCode, _ fact: String, advice: String) -> CommandFailure {
         CommandFailure(
-            Diagnosis(.error, code.rawValue, "\(name): \(Table.printable(fact))", advice: advice),
+            Diagnosis(
+                .error, code.rawValue, "\(name): \(TextTable.printable(fact))", advice: advice),
             .dataWrong)
     }
 

@@ -8,7 +8,7 @@ internal import Settings
 internal import Terminal
 
 struct Failover {
-    private let server: Connection
+    private let server: NodeClient
     /// When the failures since the last progress began.
     private var failingSince: ContinuousClock.Instant?
     private var failureCount = 0
@@ -16,7 +16,7 @@ struct Failover {
 
     private static let pause = Duration.milliseconds(500)
 
-    init(_ server: Connection) { self.server = server }
+    init(_ server: NodeClient) { self.server = server }
 
     mutating func noteProgress() { (hasProgress, failingSince, failureCount) = (true, nil, 0) }
 

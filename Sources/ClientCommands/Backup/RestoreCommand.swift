@@ -132,12 +132,14 @@ struct RestoreCommand: AsyncParsableCommand {
             + "\(answer.number("expired") ?? 0) expired\(tokens ?? "")\(end)"
     }
 
-    private func listRestores(at server: Connection) async throws(CommandFailure) {
+    private func listRestores(at server: NodeClient) async throws(CommandFailure) {
         let body = try await server.call("GET", server.target("restores"), json: json).body
         guard !json else { return emit(body) }
-        var table = Table("id", "state", "start", "end", "backup", "keys", "updated")
+        var table = TextTable("id", "state", "start", "end", "backup", "keys", "updated")
         for restore in try AnswerObject(body, of: server.origin).objects("restores") {
-            func bound(_ name: String) -> String { restore.bytes(name).map(Table.printable) ?? "-" }
+            func bound(_ name: String) -> String {
+                restore.bytes(name).map(TextTable.printable) ?? "-"
+            }
             table.addPrintable(
                 bound("restore_id"), bound("state"), bound("start"), bound("end"),
                 bound("backup_version"), "\(restore.number("keys") ?? 0)", bound("updated_at"))
@@ -153,7 +155,7 @@ private struct Transfer {
     let header: BackupHeader?
     let query: [String]
     let opensRange: Bool
-    let server: Connection
+    let server: NodeClient
     let json: Bool
     /// The first key that is restored, unless the backup begins behind it.
     var start = Bytes()
@@ -268,7 +270,7 @@ private struct Transfer {
     }
 }
 
-extension Connection {
+extension NodeClient {
     /// Warns of ranges that are closed. A node that cannot list them has other faults to report,
     /// or runs a program without restores.
     func reportUnfinishedRestores() async {

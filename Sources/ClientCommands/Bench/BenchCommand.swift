@@ -33,7 +33,7 @@ struct BenchCommand: AsyncParsableCommand {
     var urlOption: String?
 
     @Option(help: "What the requests do: get, put, mixed, scan, batch, or ycsb-a to ycsb-f.")
-    var workload = Workload.get
+    var workload = LoadMix.get
 
     @Option(help: "The version of HTTP: 1 or 2.") var http = 1
 
@@ -107,7 +107,7 @@ struct BenchCommand: AsyncParsableCommand {
     func run() async throws {
         let plan = try makePlan()
         writeLine(headline(plan), to: STDERR_FILENO)
-        let report: LoadReport
+        let report: LoadOutcome
         do throws(LoadError) {
             report = try await LoadRun.run(plan) { progress in
                 writeLine(BenchText.line(progress), to: STDERR_FILENO)
@@ -182,7 +182,7 @@ struct BenchCommand: AsyncParsableCommand {
         guard let span = TimeSpan(text) else {
             throw CommandFailure(
                 Diagnosis(
-                    .error, "invalid_time", "\(option) is \"\(Table.printable(text))\"",
+                    .error, "invalid_time", "\(option) is \"\(TextTable.printable(text))\"",
                     advice: "\(option) 10s"), .usage)
         }
         return span.duration
@@ -222,6 +222,6 @@ struct BenchCommand: AsyncParsableCommand {
     }
 }
 
-extension Workload: ExpressibleByArgument {}
+extension LoadMix: ExpressibleByArgument {}
 extension Distribution: ExpressibleByArgument {}
 extension LoadTarget: ExpressibleByArgument {}

@@ -22,9 +22,9 @@ enum BenchText {
         return text + "  errors \(record.failed)\(reasons(record).map { "  (\($0))" } ?? "")"
     }
 
-    static func table(_ report: LoadReport) -> String {
+    static func table(_ report: LoadOutcome) -> String {
         let seconds = report.measured.inSeconds
-        var table = Table(
+        var table = TextTable(
             "operation", "count", "per second", "mean", "p50", "p90", "p99", "p99.9", "p99.99",
             "max")
         func add(_ name: String, _ latency: Histogram<UInt32>) {
@@ -34,7 +34,7 @@ enum BenchText {
                 time(UInt64(latency.mean)), cells[0], cells[1], cells[2], cells[3], cells[4],
                 time(latency.max))
         }
-        for kind in OperationKind.allCases where report.record.latency(kind).totalCount > 0 {
+        for kind in LoadOperation.allCases where report.record.latency(kind).totalCount > 0 {
             add(kind.name, report.record.latency(kind))
         }
         add("all", report.record.allLatencies)
@@ -46,7 +46,7 @@ enum BenchText {
             + "\(fixed(report.generatorLoad * 100, 0)) % of one core\n"
     }
 
-    static func json(_ plan: LoadPlan, _ report: LoadReport) -> String {
+    static func json(_ plan: LoadPlan, _ report: LoadOutcome) -> String {
         let seconds = report.measured.inSeconds
         var object = JSONObject()
         object.add("url", plan.origin.description)
@@ -77,7 +77,7 @@ enum BenchText {
         object.add(
             "latency_us",
             [latency("all", report.record.allLatencies, seconds)]
-                + OperationKind.allCases.compactMap { kind in
+                + LoadOperation.allCases.compactMap { kind in
                     let one = report.record.latency(kind)
                     return one.totalCount > 0 ? latency(kind.name, one, seconds) : nil
                 })

@@ -10,10 +10,10 @@ internal import HTTP
 internal import Settings
 
 struct RepeatedWrite {
-    private let server: Connection
+    private let server: NodeClient
     private var request: ClientRequest
 
-    init(_ request: ClientRequest, at server: Connection) {
+    init(_ request: ClientRequest, at server: NodeClient) {
         self.server = server
         self.request = request
         let name = (0..<16).map { _ in UInt8.random(in: .min ... .max) }

@@ -6,7 +6,7 @@ internal import Settings
 
 struct ResponseReader {
     private let response: StreamedResponse
-    private let server: Connection
+    private let server: NodeClient
     private var buffer: Bytes = []
     /// The position in `buffer` of the first byte that has not been returned.
     private var start = 0
@@ -19,7 +19,7 @@ struct ResponseReader {
 
     /// Sends a request that changes nothing to the first node that answers. The request's timeout
     /// limits each wait for further bytes.
-    init(_ request: ClientRequest, at server: Connection) async throws(CommandFailure) {
+    init(_ request: ClientRequest, at server: NodeClient) async throws(CommandFailure) {
         var request = request
         request.timeout = request.timeout ?? server.timeout
         self.server = server

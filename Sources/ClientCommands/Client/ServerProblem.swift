@@ -21,13 +21,13 @@ package struct ServerProblem {
     /// have them, and there is no other message. `status` takes the place of the code's own.
     /// - Parameter cause: the fault of the cluster because of which the node is not ready.
     func failure(
-        of server: Connection, key: String = "KEY", changes: Connection.Change = .nothing,
+        of server: NodeClient, key: String = "KEY", changes: NodeClient.Change = .nothing,
         advice: String? = nil, json: Bool, status: ExitStatus? = nil, cause: Diagnosis? = nil
     ) -> CommandFailure {
         let origin = server.origin
         let advice = advice ?? self.advice(server, key, changes) ?? cause?.advice
         guard let code else {
-            let server = response["server"].map { "Server: \(Table.printable($0)), " } ?? ""
+            let server = response["server"].map { "Server: \(TextTable.printable($0)), " } ?? ""
             return CommandFailure(
                 Diagnosis(
                     .error, "not_martlet",
@@ -43,8 +43,9 @@ package struct ServerProblem {
         }
         return CommandFailure(
             Diagnosis(
-                .error, Table.printable(code),
-                Table.printable(detail ?? "no detail given") + (cause.map { "; \($0.fact)" } ?? ""),
+                .error, TextTable.printable(code),
+                TextTable.printable(detail ?? "no detail given")
+                    + (cause.map { "; \($0.fact)" } ?? ""),
                 advice: advice), status)
     }
 
@@ -77,7 +78,7 @@ package struct ServerProblem {
     }
 
     private func advice(
-        _ server: Connection, _ key: String, _ changes: Connection.Change
+        _ server: NodeClient, _ key: String, _ changes: NodeClient.Change
     ) -> String? {
         let origin = server.origin
         return switch ProblemCode(rawValue: code ?? "") {

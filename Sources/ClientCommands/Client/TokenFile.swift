@@ -67,7 +67,8 @@ struct SecretFile {
     private func unreadable(_ reason: String) -> CommandFailure {
         CommandFailure(
             Diagnosis(
-                .error, "token_unreadable", "the token file \(Table.printable(path)): \(reason)",
+                .error, "token_unreadable",
+                "the token file \(TextTable.printable(path)): \(reason)",
                 advice: "--token-file FILE   # with the line that martlet token create prints"),
             .notAllowed)
     }

@@ -85,7 +85,7 @@ struct StoresCommand: AsyncParsableCommand {
             let response = try await server.exchange("GET", target)
             let problem = ServerProblem(response)
             guard response.status != 503 || !wait || .now >= end else {
-                line.show(Table.printable(problem.detail ?? ""))
+                line.show(TextTable.printable(problem.detail ?? ""))
                 try await Task.sleep(for: .milliseconds(250))
                 continue
             }
@@ -102,7 +102,7 @@ struct StoresCommand: AsyncParsableCommand {
     private func show(_ answer: ClusterView.Answer) throws {
         if output.isDocument { return try output.emitDocument(answer.bytes) }
         let view = try ClusterView(answer)
-        var table = Table("store", "address", "role", "reachable")
+        var table = TextTable("store", "address", "role", "reachable")
         if view.isActive { table.header += PlacedStore.columns }
         let isMoving = view.placement?.moves ?? 0 > 0
         for store in view.stores {
@@ -229,7 +229,7 @@ struct TransferLeaderCommand: AsyncParsableCommand {
 
     /// Waits until the former leader knows its successor, because a table without a leader would
     /// look like a failure.
-    private func awaitLeader(_ body: Bytes, _ server: Connection) async throws -> Bytes {
+    private func awaitLeader(_ body: Bytes, _ server: NodeClient) async throws -> Bytes {
         var body = body
         for _ in 0..<Self.pollsMax {
             if try AnswerObject(body, of: server.origin).text("leader_store_id") != nil { break }

@@ -30,7 +30,7 @@ struct ClusterVerdict {
             let member = options.rules.command(
                 "stores", at: "\(view.origin)", because: "asks a member, as below")
             return Diagnosis(
-                .error, "not_member", Table.printable(reason),
+                .error, "not_member", TextTable.printable(reason),
                 advice: view.isFromMember ? member : nil)
         }
         guard !view.stores.isEmpty else {

@@ -54,7 +54,7 @@ package struct ClusterView {
     private let tolerated: Int?
 
     static func list(
-        _ server: Connection, _ output: OutputOptions
+        _ server: NodeClient, _ output: OutputOptions
     ) async throws(CommandFailure) -> Answer {
         let response = try await server.call(
             "GET", Bytes("/v1/stores".utf8), headers: headers, json: output.isJSON)
@@ -92,7 +92,7 @@ package struct ClusterView {
 
     package var leader: Store? { stores.first { $0.role == "leader" } }
 
-    func leader(_ options: ConnectionOptions) throws(CommandFailure) -> Connection {
+    func leader(_ options: ConnectionOptions) throws(CommandFailure) -> NodeClient {
         guard let leader else {
             throw CommandFailure(
                 Diagnosis(
@@ -107,7 +107,7 @@ package struct ClusterView {
 
     func leader(
         ofRegion region: String, _ options: ConnectionOptions, _ output: OutputOptions
-    ) async throws(CommandFailure) -> Connection {
+    ) async throws(CommandFailure) -> NodeClient {
         guard region != "\(GroupID.first)" else { return try leader(options) }
         let target = Bytes("/v1/regions/\(region)".utf8)
         let body = try await connect(to: own, options).call("GET", target, json: output.isJSON).body
@@ -121,10 +121,10 @@ package struct ClusterView {
     /// Sends a change to the leader of a region, and follows a refusal that names another leader.
     /// The map of the cluster learns of a new leader with a delay.
     func post(
-        _ action: String, _ body: String, toRegion region: String, changes: Connection.Change,
+        _ action: String, _ body: String, toRegion region: String, changes: NodeClient.Change,
         _ options: ConnectionOptions, _ output: OutputOptions
-    ) async throws(CommandFailure) -> (body: Bytes, leader: Connection) {
-        func send(to server: Connection) async throws(CommandFailure) -> ClientResponse {
+    ) async throws(CommandFailure) -> (body: Bytes, leader: NodeClient) {
+        func send(to server: NodeClient) async throws(CommandFailure) -> ClientResponse {
             try await server.exchange(
                 "POST", Bytes("/v1/regions/\(region)/\(action)".utf8),
                 headers: [ClientHeader("content-type", "application/json")], body: Bytes(body.utf8),
@@ -144,8 +144,8 @@ package struct ClusterView {
 
     func connect(
         to id: StoreID, _ options: ConnectionOptions
-    ) throws(CommandFailure) -> Connection {
-        var connection = try Connection(try address(of: id, options), options.rules)
+    ) throws(CommandFailure) -> NodeClient {
+        var connection = try NodeClient(try address(of: id, options), options.rules)
         connection.asked = options.url
         return connection
     }

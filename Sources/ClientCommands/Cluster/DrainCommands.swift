@@ -41,7 +41,7 @@ struct DrainCommand: AsyncParsableCommand {
         printLine("store \(store) is drained: it only leads if no other store can")
     }
 
-    private func moveReplicas(_ server: Connection) async throws {
+    private func moveReplicas(_ server: NodeClient) async throws {
         let response = try await server.call(
             "PATCH", Bytes("/v1/stores/\(store)".utf8),
             headers: [ClientHeader("content-type", "application/json")],

@@ -39,7 +39,7 @@ struct MovesCommand: AsyncParsableCommand {
         }
         for blocked in answer.objects("blocked") {
             let regions = counted(blocked.count("regions") ?? 0, "region")
-            let reason = Table.printable(blocked.text("reason") ?? "")
+            let reason = TextTable.printable(blocked.text("reason") ?? "")
             report(
                 Diagnosis(
                     .warning, "moves_blocked", "\(regions) cannot move: \(reason)",
@@ -48,7 +48,7 @@ struct MovesCommand: AsyncParsableCommand {
         }
         let moves = answer.objects("moves")
         if moves.isEmpty, output.isAligned { return printLine("no replica is moving") }
-        var table = Table("region", "from", "to", "step", "size", "reason")
+        var table = TextTable("region", "from", "to", "step", "size", "reason")
         for move in moves {
             let bytes = move.count("bytes") ?? 0
             table.add(
@@ -59,7 +59,7 @@ struct MovesCommand: AsyncParsableCommand {
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 
-    private func awaitQuiet(_ server: Connection) async throws {
+    private func awaitQuiet(_ server: NodeClient) async throws {
         var wait = PlacementWait("the moving of replicas", server, connection, output)
         var quiet = 0
         try await wait.run { _ in

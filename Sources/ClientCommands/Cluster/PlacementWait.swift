@@ -9,7 +9,7 @@ internal import Terminal
 
 struct PlacementWait {
     private let subject: String
-    private let server: Connection
+    private let server: NodeClient
     private let isJSON: Bool
     /// Set if the user has given a timeout, which then applies to the whole wait.
     private let deadline: ContinuousClock.Instant?
@@ -24,7 +24,7 @@ struct PlacementWait {
 
     /// - Parameter subject: the change, as in "the removal of store 4".
     init(
-        _ subject: String, _ server: Connection, _ options: ConnectionOptions,
+        _ subject: String, _ server: NodeClient, _ options: ConnectionOptions,
         _ output: OutputOptions
     ) {
         self.subject = subject
@@ -59,11 +59,11 @@ struct PlacementWait {
                 throw CommandFailure(
                     Diagnosis(
                         .error, "outcome_unknown",
-                        "\(subject) is not complete, and continues: \(Table.printable(progress))",
+                        "\(subject) is not complete, and continues: \(TextTable.printable(progress))",
                         advice: server.command("moves", because: "shows what blocks it")),
                     .outcomeUnknown)
             }
-            line.show(Table.printable(progress))
+            line.show(TextTable.printable(progress))
             try await Task.sleep(for: Self.pause)
         }
     }

@@ -68,7 +68,7 @@ struct ShowRegionCommand: AsyncParsableCommand {
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: origin)
         let progress = leader ?? answer
-        var table = Table("name", "value")
+        var table = TextTable("name", "value")
         table.add("region", answer.text("region_id") ?? "-")
         if answer.flag("system") == true { table.add("keys", "none: the cluster's own records") }
         for name in ["start", "end"] {
@@ -154,17 +154,18 @@ struct ListRegionsCommand: AsyncParsableCommand {
         if output.isAligned { load?.warnOfMissingStores(server) }
     }
 
-    static func table(_ regions: [AnswerObject], _ form: TextForm) -> Table {
-        var table = Table("region", "start", "end", "leader", "voters")
+    static func table(_ regions: [AnswerObject], _ form: TextForm) -> TextTable {
+        var table = TextTable("region", "start", "end", "leader", "voters")
         for region in regions {
             func bound(_ name: String) -> String {
                 region.border(name, shown: form.text) ?? "-"
             }
             let voters = region.objects("replicas").filter { $0.text("role") != "learner" }
             table.addPrintable(
-                Table.printable(region.text("region_id") ?? "-"), bound("start"), bound("end"),
-                Table.printable(region.text("leader_store_id") ?? "-"),
-                Table.printable(voters.compactMap { $0.text("store_id") }.joined(separator: ",")))
+                TextTable.printable(region.text("region_id") ?? "-"), bound("start"), bound("end"),
+                TextTable.printable(region.text("leader_store_id") ?? "-"),
+                TextTable.printable(
+                    voters.compactMap { $0.text("store_id") }.joined(separator: ",")))
         }
         return table
     }
@@ -250,7 +251,7 @@ struct MoveRegionCommand: AsyncParsableCommand {
     }
 
     /// What the region's current move does; nil if it has none, or region 1 has no leader.
-    private func step(_ server: Connection) async throws(CommandFailure) -> String? {
+    private func step(_ server: NodeClient) async throws(CommandFailure) -> String? {
         let response = try await server.exchange("GET", Bytes("/v1/moves".utf8))
         guard response.status == 200 else { return nil }
         let moves = try AnswerObject(response.body, of: server.origin).objects("moves")
@@ -263,6 +264,6 @@ extension AnswerObject {
     func border(_ name: String, shown: (Bytes) -> Bytes) -> String? {
         guard let key = bytes(name) else { return nil }
         let mark = text(name + "_space") == "kv" ? " (kv)" : ""
-        return Table.printable(shown(key)) + mark
+        return TextTable.printable(shown(key)) + mark
     }
 }

@@ -83,7 +83,7 @@ struct SettingsCommand: AsyncParsableCommand {
         }
         if output.isDocument { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)
-        var table = Table("name", "value")
+        var table = TextTable("name", "value")
         if answer["balance"] != nil {
             table.add("replicas", answer.number("replica_count").map(String.init) ?? "all")
         }

@@ -38,7 +38,7 @@ struct StatusCommand: AsyncParsableCommand {
             let screen = StatusScreen(status: answer, origin: server.origin, view: view, load: load)
             return emit(Bytes(screen.text.utf8))
         }
-        var table = Table("name", "value")
+        var table = TextTable("name", "value")
         add(answer.members, under: "", to: &table)
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
@@ -52,15 +52,16 @@ struct StatusCommand: AsyncParsableCommand {
         guard !failing.isEmpty else { return nil }
         let reasons = failing.compactMap { $0.text("detail") }.joined(separator: "; ")
         return Diagnosis(
-            .error, "not_ready", "not ready: \(Table.printable(reasons))", advice: cause?.advice)
+            .error, "not_ready", "not ready: \(TextTable.printable(reasons))", advice: cause?.advice
+        )
     }
 
     /// Adds a row per member. Names of nested members are joined with dots.
-    private func add(_ members: [AnswerMember], under path: String, to table: inout Table) {
+    private func add(_ members: [AnswerMember], under path: String, to table: inout TextTable) {
         for member in members { add(member.value, path + member.name, to: &table) }
     }
 
-    private func add(_ value: AnswerValue, _ name: String, to table: inout Table) {
+    private func add(_ value: AnswerValue, _ name: String, to table: inout TextTable) {
         switch value {
         case .text(let bytes): table.add(name, String(decoding: bytes, as: UTF8.self))
         case .number(let number):
@@ -136,7 +137,7 @@ extension ClusterVerdict {
     }
 }
 
-extension Connection {
+extension NodeClient {
     /// A challenge from `/readyz` says that `/v1/stores` would refuse, and audit that.
     fileprivate func clusterVerdict(
         _ options: ConnectionOptions, after probe: ClientResponse

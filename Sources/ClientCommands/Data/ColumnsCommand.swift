@@ -39,7 +39,7 @@ struct ColumnsCommand: AsyncParsableCommand {
         guard !output.isDocument else { return try output.emitDocument(body) }
         let answer = try AnswerObject(body, of: server.origin)
         let columns = answer.objects("columns")
-        var table = Table("name", "type", "count")
+        var table = TextTable("name", "type", "count")
         for each in columns {
             let count = each.number("count") ?? 0
             table.add(each.text("name") ?? "", each.text("type") ?? "", "\(count)")

@@ -95,7 +95,7 @@ struct IncrementCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
 private func encoded(_ key: Bytes) -> String { String(decoding: Base64.encode(key), as: UTF8.self) }
 
-extension Connection {
+extension NodeClient {
     /// Sends a write with a JSON body.
     fileprivate func change(
         _ route: String, _ request: JSONObject, key: NamedKey, json: Bool

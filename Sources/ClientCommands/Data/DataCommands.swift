@@ -237,7 +237,7 @@ func secondsToLive(_ text: String) throws(CommandFailure) -> Int64 {
         : "and must be whole seconds, from 1s to \(Limits.timeToLiveSecondsMax / 86_400)d"
     throw CommandFailure(
         Diagnosis(
-            .error, "invalid_ttl", "the time to live is \"\(Table.printable(text))\", \(rule)",
+            .error, "invalid_ttl", "the time to live is \"\(TextTable.printable(text))\", \(rule)",
             advice: "--ttl 60s"), .usage)
 }
 
@@ -306,7 +306,7 @@ struct DeleteCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         await server.mentionOtherSpace(key, not: "deleted")
     }
 
-    private func delete(prefix: String, at server: Connection) async throws {
+    private func delete(prefix: String, at server: NodeClient) async throws {
         let bytes = try form.bytes(prefix, "the prefix")
         var request = JSONObject()
         request.add("prefix_base64", String(decoding: Base64.encode(bytes), as: UTF8.self))

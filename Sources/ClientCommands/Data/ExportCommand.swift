@@ -85,7 +85,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     /// Exports what a scan would still return.
     /// - Parameter exported: the number of entries that were printed before.
     private func export(
-        from cursor: String?, after exported: Int = 0, at server: Connection
+        from cursor: String?, after exported: Int = 0, at server: NodeClient
     ) async throws {
         var progress = ProgressLine(isWanted: !StandardStream.isInteractive(STDOUT_FILENO))
         defer { progress.clear() }
@@ -113,7 +113,7 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
     }
 
-    private func check(_ text: String, at server: Connection) throws(CommandFailure) {
+    private func check(_ text: String, at server: NodeClient) throws(CommandFailure) {
         func refused(_ fact: String, _ advice: String) -> CommandFailure {
             CommandFailure(Diagnosis(.error, "cursor_invalid", fact, advice: advice), .usage)
         }
@@ -149,5 +149,5 @@ struct ExportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
 
 extension ScanCursor {
     /// The space whose scan it continues: only versioned scans have a version.
-    var space: KeySpace { version == nil ? .raw : .versioned }
+    var space: KeyRoutes { version == nil ? .raw : .versioned }
 }

@@ -9,7 +9,7 @@ internal import HTTP
 internal import Settings
 internal import Terminal
 
-enum KeySpace {
+enum KeyRoutes {
     case raw, versioned
 
     /// The path prefix. The routes below it are the same in both spaces.
@@ -20,26 +20,26 @@ enum KeySpace {
 
     var name: String { self == .raw ? "raw space" : "versioned space" }
 
-    var other: KeySpace { self == .raw ? .versioned : .raw }
+    var other: KeyRoutes { self == .raw ? .versioned : .raw }
 }
 
 /// The options that only the commands of one space have.
 protocol KeySpaceOptions {
     associatedtype Moment: MomentOptions
     associatedtype Condition: ConditionOptions
-    static var space: KeySpace { get }
+    static var space: KeyRoutes { get }
 }
 
 enum RawOptions: KeySpaceOptions {
     typealias Moment = NewestMoment
     typealias Condition = EtagCondition
-    static let space = KeySpace.raw
+    static let space = KeyRoutes.raw
 }
 
 enum VersionedOptions: KeySpaceOptions {
     typealias Moment = AnyMoment
     typealias Condition = VersionCondition
-    static let space = KeySpace.versioned
+    static let space = KeyRoutes.versioned
 }
 
 // MARK: What a read sees
@@ -47,12 +47,12 @@ enum VersionedOptions: KeySpaceOptions {
 protocol MomentOptions: ParsableArguments {
     var isNewest: Bool { get }
     /// Returns the version to read, or nil for the newest state.
-    func version(at server: Connection) async throws(CommandFailure) -> String?
+    func version(at server: NodeClient) async throws(CommandFailure) -> String?
 }
 
 extension MomentOptions {
     /// The parameter of a read; empty for the newest state.
-    func parameter(at server: Connection) async throws(CommandFailure) -> String {
+    func parameter(at server: NodeClient) async throws(CommandFailure) -> String {
         try await version(at: server).map { "at=\($0)" } ?? ""
     }
 }
@@ -60,7 +60,7 @@ extension MomentOptions {
 /// The raw space has no history.
 struct NewestMoment: MomentOptions {
     var isNewest: Bool { true }
-    func version(at _: Connection) -> String? { nil }
+    func version(at _: NodeClient) -> String? { nil }
 }
 
 struct AnyMoment: MomentOptions {
@@ -73,7 +73,7 @@ struct AnyMoment: MomentOptions {
 
     var isNewest: Bool { at == nil }
 
-    func version(at server: Connection) async throws(CommandFailure) -> String? {
+    func version(at server: NodeClient) async throws(CommandFailure) -> String? {
         try await at?.version(at: server)
     }
 }
@@ -146,7 +146,7 @@ func unquoted(_ tag: String) -> String { tag.filter { $0 != "\"" } }
 private func checkVersion(_ text: String, of option: String) throws {
     if unquoted(text).isDigits, UInt64(unquoted(text)) != nil { return }
     throw ValidationError(
-        "\(option) is \"\(Table.printable(text))\", and must be a version: a number that "
+        "\(option) is \"\(TextTable.printable(text))\", and must be a version: a number that "
             + "martlet kv put prints.")
 }
 
@@ -159,7 +159,7 @@ struct NamedKey {
     var word: String
 }
 
-extension Connection {
+extension NodeClient {
     /// The number of further pages that a search for a key of the other space reads.
     private static let emptyPagesMax = 10
 
@@ -230,7 +230,7 @@ extension Connection {
 
     /// Returns false if the request fails, because the result only improves a message.
     private func isTrueInOtherSpace(
-        _ isTrue: (Connection) async throws(CommandFailure) -> Bool
+        _ isTrue: (NodeClient) async throws(CommandFailure) -> Bool
     ) async -> Bool {
         var other = self
         other.space = space.other

@@ -46,7 +46,7 @@ struct KvTxnCommand: AsyncParsableCommand {
         guard hasSucceeded else { throw CommandFailure(.no) }
     }
 
-    private func body(at server: Connection) throws(CommandFailure) -> Bytes {
+    private func body(at server: NodeClient) throws(CommandFailure) -> Bytes {
         let source = try ImportInput.Source(file, command: server.keyCommand("txn")) {
             "Type the transaction as JSON, and Ctrl-D to end."
         }

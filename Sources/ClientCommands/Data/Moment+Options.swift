@@ -19,7 +19,7 @@ extension Moment {
     }
 
     /// Converts the moment to a version, by the cluster's clock instead of the local one.
-    func version(at server: Connection) async throws(CommandFailure) -> String {
+    func version(at server: NodeClient) async throws(CommandFailure) -> String {
         let parameter: String
         switch self {
         case .version(let version): return "\(version)"

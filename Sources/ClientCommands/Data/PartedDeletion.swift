@@ -8,7 +8,7 @@ internal import Settings
 internal import Terminal
 
 struct PartedDeletion {
-    private let server: Connection
+    private let server: NodeClient
     private var rest: KeyRange
     private var count = 0
     /// The scan is read to its end, which releases its version for the cleanup.
@@ -20,7 +20,7 @@ struct PartedDeletion {
     /// True if a part was too large because of expired keys, which a scan cannot divide.
     private var hasTooManyExpired = false
 
-    init(_ range: KeyRange, at server: Connection) {
+    init(_ range: KeyRange, at server: NodeClient) {
         self.server = server
         rest = range
     }
@@ -92,7 +92,7 @@ struct PartedDeletion {
     }
 }
 
-extension Connection {
+extension NodeClient {
     /// Returns the first page of a range. `query` contains further parameters.
     func page(of range: KeyRange, _ query: String) async throws(CommandFailure) -> AnswerObject {
         var query = query

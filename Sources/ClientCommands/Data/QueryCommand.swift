@@ -122,7 +122,7 @@ struct QueryCommand: AsyncParsableCommand {
             }
         } while cursor != nil && rest ?? 1 > 0
         guard let missing, !missing.isEmpty else { return }
-        let names = missing.map { "\"\(Table.printable($0))\"" }.joined(separator: " or ")
+        let names = missing.map { "\"\(TextTable.printable($0))\"" }.joined(separator: " or ")
         report(
             Diagnosis(
                 .warning, "column_missing", "no value that was read has \(names)",
@@ -154,9 +154,11 @@ struct QueryCommand: AsyncParsableCommand {
 
     private func show(_ page: RowsAnswer) {
         guard !page.rows.isEmpty else { return }
-        var table = Table()
-        table.header = page.names.map(Table.printable)
-        for row in page.rows { table.addPrintable(row.map { $0.map(Table.printable) ?? "\\N" }) }
+        var table = TextTable()
+        table.header = page.names.map(TextTable.printable)
+        for row in page.rows {
+            table.addPrintable(row.map { $0.map(TextTable.printable) ?? "\\N" })
+        }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 }

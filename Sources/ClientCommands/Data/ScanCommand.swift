@@ -89,30 +89,30 @@ struct ScanCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     /// no key of a page begins with one of its common prefixes.
     private func show(_ entries: [AnswerObject], _ folders: [AnswerObject]) {
         guard !entries.isEmpty || !folders.isEmpty else { return }
-        var table = keys ? Table("key") : Table("key", "value")
+        var table = keys ? TextTable("key") : TextTable("key", "value")
         var rest = folders.map { $0.bytes("prefix") ?? [] }[...]
         for entry in entries {
             let bytes = entry.bytes("key") ?? []
             while let folder = rest.first, reverse != folder.lexicographicallyPrecedes(bytes) {
-                table.addPrintable(Table.printable(form.text(rest.removeFirst())))
+                table.addPrintable(TextTable.printable(form.text(rest.removeFirst())))
             }
-            let key = Table.printable(form.text(bytes))
+            let key = TextTable.printable(form.text(bytes))
             if keys {
                 table.addPrintable(key)
             } else {
                 table.addPrintable(key, shown(entry.bytes("value") ?? []))
             }
         }
-        for folder in rest { table.addPrintable(Table.printable(form.text(folder))) }
+        for folder in rest { table.addPrintable(TextTable.printable(form.text(folder))) }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
     }
 
     /// Shortens long values in aligned tables. Other formats contain the whole value.
     private func shown(_ value: Bytes) -> String {
         guard output.isAligned, value.count > shownBytes else {
-            return Table.printable(form.text(value))
+            return TextTable.printable(form.text(value))
         }
-        let start = Table.printable(form.text(Bytes(value.prefix(shownBytes))))
+        let start = TextTable.printable(form.text(Bytes(value.prefix(shownBytes))))
         return "\(start)… (\(value.count) bytes)"
     }
 }

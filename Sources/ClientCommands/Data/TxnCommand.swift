@@ -62,8 +62,8 @@ struct TxnListCommand: AsyncParsableCommand {
     }
 
     /// - Parameter locks: sorted by the start version, which identifies a transaction.
-    private func table(of locks: [AnswerObject]) -> Table {
-        var table = Table(
+    private func table(of locks: [AnswerObject]) -> TextTable {
+        var table = TextTable(
             "start version", "age", "locks", "keys", "ranges", "writes", "primary key")
         var rest = locks[...]
         while let first = rest.first {
@@ -74,9 +74,9 @@ struct TxnListCommand: AsyncParsableCommand {
                 "\(parts.compactMap { $0.number(name) }.reduce(0, +))"
             }
             table.addPrintable(
-                Table.printable(start ?? "-"), "\(first.number("age_seconds") ?? 0)s",
+                TextTable.printable(start ?? "-"), "\(first.number("age_seconds") ?? 0)s",
                 "\(parts.count)", sum("key_count"), sum("range_count"), sum("write_count"),
-                Table.printable(form.text(first.bytes("primary_key") ?? [])))
+                TextTable.printable(form.text(first.bytes("primary_key") ?? [])))
         }
         return table
     }

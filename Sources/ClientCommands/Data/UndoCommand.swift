@@ -84,7 +84,7 @@ struct UndoCommand: AsyncParsableCommand {
         if outcome.isEmpty { try await explainEmptyUndo(to: version, at: server) }
     }
 
-    private func show(_ outcome: UndoOutcome, at server: Connection) {
+    private func show(_ outcome: UndoOutcome, at server: NodeClient) {
         if dryRun { outcome.printChanges(form) }
         printLine(outcome.sentence(isPlan: dryRun))
         if !dryRun, let previous = outcome.previousVersion {
@@ -93,7 +93,7 @@ struct UndoCommand: AsyncParsableCommand {
     }
 
     /// Looks for the keys that the user may have meant: a folder, or keys of the raw space.
-    private func explainEmptyUndo(to version: String, at server: Connection) async throws {
+    private func explainEmptyUndo(to version: String, at server: NodeClient) async throws {
         guard let key else {
             return await server.mentionOtherSpace(
                 [try form.parameter("prefix", prefix)], not: "restored: they have no history",
@@ -118,7 +118,7 @@ struct UndoCommand: AsyncParsableCommand {
 
     /// The same undo to another version, to be pasted.
     private func command(
-        _ version: String, at server: Connection, because reason: String
+        _ version: String, at server: NodeClient, because reason: String
     ) -> String {
         var words = "undo --to \(version)"
         if let prefix { words += " " + form.option("--prefix", prefix) }
@@ -133,7 +133,7 @@ struct UndoCommand: AsyncParsableCommand {
     /// Sends the requests for all parts of an undo.
     /// - Parameter isPrinted: prints each response, also that of a failure, as JSON.
     private func undo(
-        _ first: JSONObject, dryRun: Bool, isPrinted: Bool = false, at server: Connection
+        _ first: JSONObject, dryRun: Bool, isPrinted: Bool = false, at server: NodeClient
     ) async throws(CommandFailure) -> UndoOutcome {
         var first = first
         if dryRun { first.add("dry_run", true) }
@@ -157,7 +157,7 @@ struct UndoCommand: AsyncParsableCommand {
 
     /// Shows the plan and asks for confirmation on a terminal. Scripts need `--yes`.
     private func confirm(
-        _ request: JSONObject, _ version: String, at server: Connection
+        _ request: JSONObject, _ version: String, at server: NodeClient
     ) async throws {
         guard StandardStream.isInteractive(STDIN_FILENO) else {
             throw CommandFailure(
@@ -210,7 +210,7 @@ private struct UndoOutcome {
     func printChanges(_ form: TextForm) {
         for change in changes {
             let verb = change.text("kind") == "delete" ? "delete" : "restore"
-            printLine("\(verb)\t" + Table.printable(form.text(change.bytes("key") ?? [])))
+            printLine("\(verb)\t" + TextTable.printable(form.text(change.bytes("key") ?? [])))
         }
         let more = restored + deleted - changes.count
         if more > 0 { printLine("and \(more) more") }

@@ -122,7 +122,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
         }
     }
 
-    private func source(at server: Connection) throws(CommandFailure) -> ImportInput.Source {
+    private func source(at server: NodeClient) throws(CommandFailure) -> ImportInput.Source {
         let prefix = keyPrefix.map { " --prefix \(shellQuoted($0))" } ?? ""
         let command = server.keyCommand("import" + (json ? " --json" : "") + prefix)
         var source = try ImportInput.Source(file, command: command) {

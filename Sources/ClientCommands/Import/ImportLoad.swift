@@ -12,7 +12,7 @@ struct ImportLoad {
     private(set) var imported = 0
     private(set) var expired = 0
     var importedText: String { counted(imported, "entry", "entries") + " imported" }
-    private let server: Connection
+    private let server: NodeClient
     private var entries: [ImportEntry] = []
     private var entryBytes = 0
     /// The cluster's clock, once an entry has needed it.
@@ -22,7 +22,7 @@ struct ImportLoad {
     private static let batchBytes = 768 << 10
     private static let batchOperations = 1_000
 
-    init(_ server: Connection) { self.server = server }
+    init(_ server: NodeClient) { self.server = server }
 
     /// Returns true if the batch is full and has to be flushed.
     mutating func add(_ entry: ImportEntry) -> Bool {
@@ -93,8 +93,8 @@ struct ImportLoad {
             of: code, status: Int(problem.number("status") ?? 500))
         return CommandFailure(
             Diagnosis(
-                .error, Table.printable(code),
-                "line \(line): " + Table.printable(problem.text("detail") ?? "no detail given"),
+                .error, TextTable.printable(code),
+                "line \(line): " + TextTable.printable(problem.text("detail") ?? "no detail given"),
                 advice: "repeat the command: importing an entry twice does no harm"), status)
     }
 }
@@ -105,7 +105,7 @@ private struct ClusterClock {
     private let askedAt: ContinuousClock.Instant
 
     /// A cluster without versions, such as one with an older program, has only the `Date` header.
-    init(of server: Connection) async throws(CommandFailure) {
+    init(of server: NodeClient) async throws(CommandFailure) {
         let response = try await server.exchange("GET", Bytes("/v1/version".utf8))
         askedAt = .now
         if response.status == 200,

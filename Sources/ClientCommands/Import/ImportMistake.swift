@@ -52,7 +52,7 @@ struct ImportMistake {
                 "it is an entry of Consul, whose values are in base64",
                 converted(".[] | {key: .Key, value_base64: (.Value // \"\")}"))
         }
-        let fact = "it has a member \"\(Table.printable(name))\""
+        let fact = "it has a member \"\(TextTable.printable(name))\""
         let column = shellQuoted(JSONText.members(of: document.text)?.keyName ?? "NAME")
         let records =
             "\(source.command) --key-column \(column) \(source.operand)   # stores records"

@@ -116,7 +116,7 @@ struct ImportRecords {
 extension [JSONText.Member] {
     /// The beginnings of the names, for messages.
     fileprivate var names: [String] {
-        map { Table.printable(Bytes($0.name.prefix(Limits.columnNameBytes))) }
+        map { TextTable.printable(Bytes($0.name.prefix(Limits.columnNameBytes))) }
     }
 
     /// The likeliest member for `--key-column`.

@@ -37,9 +37,9 @@ struct ImportedColumns {
     }
 
     /// The types, and a query if the key space has queries.
-    func lines(prefix: String?, at server: Connection) -> [String] {
+    func lines(prefix: String?, at server: NodeClient) -> [String] {
         func declaration(_ column: FoundColumn) -> String {
-            "\(Table.printable(column.name)):\(column.type.name)"
+            "\(TextTable.printable(column.name)):\(column.type.name)"
         }
         let all = columns
         guard !all.isEmpty else { return [] }
@@ -58,7 +58,7 @@ struct ImportedColumns {
 
     /// The option `-c` has no escapes.
     private static func isDeclarable(_ column: FoundColumn) -> Bool {
-        let name = Table.printable(column.name)
+        let name = TextTable.printable(column.name)
         return !name.isEmpty && !name.contains(/^[-.]|[,()\\]|\.\.|\.$/)
     }
 }

@@ -23,7 +23,7 @@ struct ClusterLoad {
 
     /// For commands that print their result also without the load: a node with an earlier program
     /// has none, and a token may lack the right.
-    static func ifAvailable(at server: Connection) async -> ClusterLoad? {
+    static func ifAvailable(at server: NodeClient) async -> ClusterLoad? {
         do throws(CommandFailure) {
             let response = try await server.call("GET", target(keyCount: 0))
             return try ClusterLoad(response.body, of: server.origin)
@@ -44,7 +44,7 @@ struct ClusterLoad {
         }.joined(separator: ", ")
     }
 
-    func warnOfMissingStores(_ server: Connection) {
+    func warnOfMissingStores(_ server: NodeClient) {
         guard !missingStores.isEmpty else { return }
         let stores =
             (missingStores.count == 1 ? "store " : "stores ")
@@ -52,7 +52,7 @@ struct ClusterLoad {
         report(
             Diagnosis(
                 .warning, "stores_missing",
-                "the load of \(Table.printable(stores)) is not included",
+                "the load of \(TextTable.printable(stores)) is not included",
                 advice: server.command("stores", because: "down, or an earlier program?")),
             format: .text)
     }

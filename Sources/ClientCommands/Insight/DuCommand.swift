@@ -99,7 +99,7 @@ struct DuCommand: AsyncParsableCommand {
     }
 
     private func estimate(
-        _ prefixes: ArraySlice<Bytes>, in space: Space, at server: Connection
+        _ prefixes: ArraySlice<Bytes>, in space: Space, at server: NodeClient
     ) async throws(CommandFailure) -> AnswerObject {
         var json = JSONWriter()
         json.beginObject()
@@ -121,8 +121,8 @@ struct DuCommand: AsyncParsableCommand {
     }
 
     /// As in `du`, the last row of a space has the prefix itself, with the total.
-    private func table(_ all: [Usage], under start: Bytes) -> Table {
-        var table = Table("size", "share", "space", "folder")
+    private func table(_ all: [Usage], under start: Bytes) -> TextTable {
+        var table = TextTable("size", "share", "space", "folder")
         let whole = max(1, all.reduce(0) { $0 &+ $1.total })
         for usage in all {
             func add(_ bytes: UInt64, _ name: String) {
@@ -132,10 +132,10 @@ struct DuCommand: AsyncParsableCommand {
                     usage.space.rawValue, name)
             }
             for folder in usage.folders {
-                add(folder.bytes, Table.printable(form.text(folder.name)))
+                add(folder.bytes, TextTable.printable(form.text(folder.name)))
             }
             guard output.isAligned else {
-                add(usage.total, Table.printable(form.text(start)))
+                add(usage.total, TextTable.printable(form.text(start)))
                 continue
             }
             let rest = usage.folders.reduce(usage.total) { $0 &- $1.bytes }

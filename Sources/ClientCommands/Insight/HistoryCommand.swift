@@ -51,18 +51,19 @@ struct HistoryCommand: AsyncParsableCommand {
             return
         }
         guard !versions.isEmpty else { throw await unknown(named, server) }
-        var table = Table("version", "time", "change", "size", "value")
+        var table = TextTable("version", "time", "change", "size", "value")
         // A locked key would make each read wait, and its history is needed to see why.
         let isLocked = answer.flag("pending_write") == true
         for (index, stored) in versions.enumerated() {
             let next = index == 0 ? nil : versions[index - 1]
             let value = isLocked && next == nil ? nil : try await value(stored, next, named, server)
-            let shown = value.map { Table.printable(form.text($0)) } ?? "-"
+            let shown = value.map { TextTable.printable(form.text($0)) } ?? "-"
             table.addPrintable(
-                ["version", "time", "change"].map { Table.printable(stored.text($0) ?? "-") } + [
-                    output.size(stored.number("value_bytes")),
-                    output.isAligned ? shown.shortened(to: Self.valueColumns) : shown,
-                ])
+                ["version", "time", "change"].map { TextTable.printable(stored.text($0) ?? "-") }
+                    + [
+                        output.size(stored.number("value_bytes")),
+                        output.isAligned ? shown.shortened(to: Self.valueColumns) : shown,
+                    ])
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
         if isLocked {
@@ -81,7 +82,7 @@ struct HistoryCommand: AsyncParsableCommand {
     /// Returns nil for a deletion, a large value, and one that can no longer be read.
     /// - Parameter next: the following version.
     private func value(
-        _ stored: AnswerObject, _ next: AnswerObject?, _ key: NamedKey, _ server: Connection
+        _ stored: AnswerObject, _ next: AnswerObject?, _ key: NamedKey, _ server: NodeClient
     ) async throws(CommandFailure) -> Bytes? {
         guard let version = stored.text("version"), let bytes = stored.number("value_bytes"),
             bytes <= Self.valueBytesMax
@@ -98,7 +99,7 @@ struct HistoryCommand: AsyncParsableCommand {
         return nil
     }
 
-    private func unknown(_ key: NamedKey, _ server: Connection) async -> CommandFailure {
+    private func unknown(_ key: NamedKey, _ server: NodeClient) async -> CommandFailure {
         let isRaw = await server.otherSpaceHas(key)
         let reason =
             isRaw

@@ -24,12 +24,12 @@ struct StatusScreen {
     }
 
     private var facts: [(name: String, value: String)] {
-        func text(_ name: String) -> String { Table.printable(status.text(name) ?? "-") }
+        func text(_ name: String) -> String { TextTable.printable(status.text(name) ?? "-") }
         func size(_ name: String) -> ByteSize? {
             status.object("store")?.count(name).map { ByteSize(bytes: $0) }
         }
         let isReady = status.objects("checks").allSatisfy { $0.flag("ok") == true }
-        let cluster = view.map { " of cluster \(Table.printable($0.clusterName))" } ?? ""
+        let cluster = view.map { " of cluster \(TextTable.printable($0.clusterName))" } ?? ""
         var facts = [
             ("node", "store \(text("store_id"))\(cluster), \(isReady ? "ready" : "not ready")"),
             ("program", "Martlet \(text("version")), revision \(text("revision"))"),
@@ -51,7 +51,7 @@ struct StatusScreen {
     /// The stores that need attention come first.
     private var stores: String {
         guard let view, !view.stores.isEmpty else { return "" }
-        var table = Table("store", "address", "role", "state")
+        var table = TextTable("store", "address", "role", "state")
         let states = view.stores.map { (store: $0, state: Self.state(of: $0)) }
         let ordered = states.filter { $0.state != "up" } + states.filter { $0.state == "up" }
         for (store, state) in ordered.prefix(Self.storesMax) {

@@ -56,7 +56,7 @@ struct TopCommand: AsyncParsableCommand {
 
     /// One table for scripts: kind, region, reads, writes, space and key.
     private func lines(_ load: ClusterLoad) -> String {
-        var table = Table()
+        var table = TextTable()
         for region in load.regions.prefix(count) {
             table.addPrintable(["region"] + cells(region, load) + ["-", "-"])
         }
@@ -67,17 +67,17 @@ struct TopCommand: AsyncParsableCommand {
         return table.text(aligned: false)
     }
 
-    private func screen(_ load: ClusterLoad, _ server: Connection, isLive: Bool) async -> String {
+    private func screen(_ load: ClusterLoad, _ server: NodeClient, isLive: Bool) async -> String {
         guard !load.regions.isEmpty else { return "no reads or writes in the last seconds\n" }
         let width = isLive ? Self.keyColumns : .max
-        var keys = Table("region", "reads/s", "writes/s", "space", "key")
+        var keys = TextTable("region", "reads/s", "writes/s", "space", "key")
         for key in load.keys {
             let mark = key.flag("range") == true ? "range from " : ""
             let name = name(of: key).isEmpty ? "the first key" : name(of: key)
             keys.addPrintable(
                 cells(key, load) + [space(of: key), (mark + name).shortened(to: width)])
         }
-        var regions = Table("region", "reads/s", "writes/s", "leader", "start")
+        var regions = TextTable("region", "reads/s", "writes/s", "leader", "start")
         var isListed = true
         for region in load.regions.prefix(count) {
             let place = isListed ? await place(of: region, server) : nil
@@ -85,7 +85,7 @@ struct TopCommand: AsyncParsableCommand {
             let start = place?.border("start", shown: form.text) ?? "-"
             regions.addPrintable(
                 cells(region, load) + [
-                    Table.printable(place?.text("leader_store_id") ?? "-"),
+                    TextTable.printable(place?.text("leader_store_id") ?? "-"),
                     start.shortened(to: width),
                 ])
         }
@@ -95,7 +95,7 @@ struct TopCommand: AsyncParsableCommand {
     }
 
     /// Returns nil if the node cannot describe the region now. Its rates are shown anyway.
-    private func place(of region: AnswerObject, _ server: Connection) async -> AnswerObject? {
+    private func place(of region: AnswerObject, _ server: NodeClient) async -> AnswerObject? {
         let target = "/v1/regions/" + percentEncoded(region.text("region_id") ?? "")
         do throws(CommandFailure) {
             let response = try await server.call("GET", Bytes(target.utf8))
@@ -106,12 +106,14 @@ struct TopCommand: AsyncParsableCommand {
     }
 
     private func cells(_ counts: AnswerObject, _ load: ClusterLoad) -> [String] {
-        [Table.printable(counts.text("region_id") ?? "-")] + load.rates(of: counts)
+        [TextTable.printable(counts.text("region_id") ?? "-")] + load.rates(of: counts)
     }
 
-    private func space(of key: AnswerObject) -> String { Table.printable(key.text("space") ?? "-") }
+    private func space(of key: AnswerObject) -> String {
+        TextTable.printable(key.text("space") ?? "-")
+    }
 
     private func name(of key: AnswerObject) -> String {
-        Table.printable(form.text(key.bytes("key") ?? []))
+        TextTable.printable(form.text(key.bytes("key") ?? []))
     }
 }

@@ -7,7 +7,7 @@ internal import RocksStorage
 internal import Settings
 internal import Terminal
 
-struct TokenCommand: ParsableCommand {
+struct TokenSubcommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
         abstract: "Manage the tokens that control access to a cluster.",
@@ -41,20 +41,20 @@ struct CreateTokenCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "The name of the token.") var name: String
-    @OptionGroup var terms: TokenTerms
+    @OptionGroup var terms: TokenOptions
     @OptionGroup var secret: SecretOptions
     @OptionGroup var connection: ConnectionOptions
 
     func validate() throws {
-        if name == TokenChange.anonymous, secret.file != nil {
+        if name == TokenSubmission.anonymous, secret.file != nil {
             throw ValidationError("The token anonymous has no secret for --file.")
         }
     }
 
     func run() async throws {
-        var change = TokenChange(name, try terms.body(), at: try connection.connect())
+        var change = TokenSubmission(name, try terms.body(), at: try connection.connect())
         change.isCreation = true
-        guard name == TokenChange.anonymous else { return try await change.send(with: secret) }
+        guard name == TokenSubmission.anonymous else { return try await change.send(with: secret) }
         try await change.send()
     }
 }
@@ -70,15 +70,15 @@ struct UpdateTokenCommand: AsyncParsableCommand {
             """)
 
     @Argument(help: "The name of the token.") var name: String
-    @OptionGroup var terms: TokenTerms
+    @OptionGroup var terms: TokenOptions
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
         let server = try connection.connect()
         let body = try terms.body()
         // The request would create a token that does not exist.
-        _ = try await server.call("GET", TokenChange.target(name))
-        try await TokenChange(name, body, at: server).send()
+        _ = try await server.call("GET", TokenSubmission.target(name))
+        try await TokenSubmission(name, body, at: server).send()
     }
 }
 
@@ -95,7 +95,8 @@ struct RotateTokenCommand: AsyncParsableCommand {
     @OptionGroup var connection: ConnectionOptions
 
     func run() async throws {
-        try await TokenChange(name, JSONObject(), at: try connection.connect()).send(with: secret)
+        try await TokenSubmission(name, JSONObject(), at: try connection.connect()).send(
+            with: secret)
     }
 }
 
@@ -112,8 +113,9 @@ struct RevokeTokenCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
-        let response = try await server.call("DELETE", TokenChange.target(name), changes: .tokens)
-        try TokenChange.mentionPendingStores(response, at: server)
+        let response = try await server.call(
+            "DELETE", TokenSubmission.target(name), changes: .tokens)
+        try TokenSubmission.mentionPendingStores(response, at: server)
     }
 }
 
@@ -144,7 +146,7 @@ struct RecoverTokenCommand: AsyncParsableCommand {
             throw CommandFailure(
                 Diagnosis(
                     .error, "no_tokens",
-                    "\(Table.printable(dataDir)) is no data directory of a cluster with tokens",
+                    "\(TextTable.printable(dataDir)) is no data directory of a cluster with tokens",
                     advice: "martlet config show   # names the data directory"), .dataWrong)
         }
         var options = connection
@@ -159,11 +161,11 @@ struct RecoverTokenCommand: AsyncParsableCommand {
         }
         var body = JSONObject()
         body.add("role", "admin")
-        try await TokenChange(name, body, at: server).send(with: secret)
+        try await TokenSubmission(name, body, at: server).send(with: secret)
     }
 }
 
-extension Connection {
+extension NodeClient {
     fileprivate var mayReceivePeerSecret: Bool {
         ["localhost", "::1"].contains(origin.host) || origin.host.contains(/^127(\.\d+){3}$/)
     }

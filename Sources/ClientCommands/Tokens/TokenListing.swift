@@ -54,7 +54,7 @@ struct ShowTokenCommand: AsyncParsableCommand {
 
     func run() async throws {
         let server = try connection.connect()
-        let target = name.map(TokenChange.target) ?? Bytes("/v1/token".utf8)
+        let target = name.map(TokenSubmission.target) ?? Bytes("/v1/token".utf8)
         let body = try await server.call("GET", target, json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }
         show([try AnswerObject(body, of: server.origin)], output)
@@ -64,11 +64,11 @@ struct ShowTokenCommand: AsyncParsableCommand {
 /// Rights and limits are written as the options of `martlet token create`.
 private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
     guard !tokens.isEmpty else { return }
-    var table = Table("name", "role", "read", "write", "limits", "expires")
+    var table = TextTable("name", "role", "read", "write", "limits", "expires")
     for token in tokens {
         func prefixes(_ kind: String) -> String {
             token.objects("rights").filter { $0.flag(kind) == true }.map { right in
-                "\(right.text("space") ?? ""):\(Table.printable(right.bytes("prefix") ?? []))"
+                "\(right.text("space") ?? ""):\(TextTable.printable(right.bytes("prefix") ?? []))"
             }.joined(separator: " ")
         }
         let limits =
@@ -77,9 +77,10 @@ private func show(_ tokens: [AnswerObject], _ output: OutputOptions) {
             } + (token.flag("audit") == true ? ["audit"] : [])
         func cell(_ text: String?) -> String { text.flatMap { $0.isEmpty ? nil : $0 } ?? "-" }
         table.addPrintable(
-            Table.printable(token.text("name") ?? ""), Table.printable(cell(token.text("role"))),
+            TextTable.printable(token.text("name") ?? ""),
+            TextTable.printable(cell(token.text("role"))),
             cell(prefixes("read")), cell(prefixes("write")), cell(limits.joined(separator: " ")),
-            Table.printable(token.text("expires_at") ?? "never"))
+            TextTable.printable(token.text("expires_at") ?? "never"))
     }
     emit(Bytes(table.text(aligned: output.isAligned).utf8))
 }

@@ -24,7 +24,7 @@ struct ClusterLock: Sendable {
 
     /// Returns the fencing token and the term, or nil if the lock is still taken at the deadline.
     func acquire(
-        at server: Connection, until deadline: Instant
+        at server: NodeClient, until deadline: Instant
     ) async throws(CommandFailure) -> (token: String, term: LockTerm)? {
         var outage = Outage(at: server)
         while true {
@@ -47,7 +47,7 @@ struct ClusterLock: Sendable {
     }
 
     /// Renews the lock until the task is cancelled or the lock is lost.
-    func keep(_ term: LockTerm, at server: Connection) async {
+    func keep(_ term: LockTerm, at server: NodeClient) async {
         var hasFailed = false
         while !term.isLost {
             let pause = max(term.nextRenewal.since(.sinceBoot), Self.retryPause)
@@ -65,7 +65,7 @@ struct ClusterLock: Sendable {
 
     /// Deletes the key if it is still this client's. Returns false if it was not. After a failure
     /// the lock expires by itself.
-    func release(_ term: LockTerm, at server: Connection) async -> Bool {
+    func release(_ term: LockTerm, at server: NodeClient) async -> Bool {
         for attempt in 1...server.nodes.count {
             do throws(CommandFailure) {
                 let answer = try await transaction(
@@ -81,7 +81,7 @@ struct ClusterLock: Sendable {
     }
 
     private func take(
-        at server: Connection
+        at server: NodeClient
     ) async throws(CommandFailure) -> (token: String, term: LockTerm)? {
         var isAbsent = JSONObject()
         isAbsent.add("key_base64", encodedKey)
@@ -103,7 +103,7 @@ struct ClusterLock: Sendable {
     }
 
     /// A renewal needs no `Idempotency-Key`: a late one only extends a lock that is still its own.
-    private func renew(_ term: LockTerm, at server: Connection) async throws(CommandFailure) {
+    private func renew(_ term: LockTerm, at server: NodeClient) async throws(CommandFailure) {
         var touch = operation("touch")
         touch.add("ttl_seconds", Int(seconds))
         let sent = Instant.sinceBoot
@@ -113,7 +113,7 @@ struct ClusterLock: Sendable {
 
     /// The event of an expiry may be seconds late, so the wait also ends when the value expires.
     private func awaitChange(
-        of holder: AnswerObject, since version: String, at server: Connection, until end: Instant
+        of holder: AnswerObject, since version: String, at server: NodeClient, until end: Instant
     ) async {
         let life = lifeLeft(of: holder, at: version) ?? Self.waitMax
         let limit = min(Self.waitMax, end.since(.sinceBoot), life)
@@ -153,7 +153,7 @@ struct ClusterLock: Sendable {
     }
 
     private func request(
-        _ condition: JSONObject?, _ operation: JSONObject, at server: Connection
+        _ condition: JSONObject?, _ operation: JSONObject, at server: NodeClient
     ) -> ClientRequest {
         var body = JSONObject()
         if let condition { body.add("compare", [condition]) }
@@ -165,7 +165,7 @@ struct ClusterLock: Sendable {
     }
 
     private func transaction(
-        _ condition: JSONObject?, _ operation: JSONObject, at server: Connection,
+        _ condition: JSONObject?, _ operation: JSONObject, at server: NodeClient,
         within limit: Duration? = nil
     ) async throws(CommandFailure) -> AnswerObject {
         var request = request(condition, operation, at: server)

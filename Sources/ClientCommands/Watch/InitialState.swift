@@ -15,13 +15,13 @@ struct InitialState {
     private let query: [String]
     private let isOneKey: Bool
     private let hasValues: Bool
-    private let server: Connection
+    private let server: NodeClient
     private var cursor: String?
     private var isComplete = false
     private var outage: Outage
 
     /// - Parameter query: the parameters of the watch.
-    init(_ query: [String], isOneKey: Bool, hasValues: Bool, at server: Connection) {
+    init(_ query: [String], isOneKey: Bool, hasValues: Bool, at server: NodeClient) {
         self.query = query
         self.isOneKey = isOneKey
         self.hasValues = hasValues

@@ -90,7 +90,7 @@ struct LockCommand: AsyncParsableCommand {
         report(
             Diagnosis(
                 .error, "command_not_started",
-                "\(Table.printable(command[0])) cannot be started: \(error.reason)",
+                "\(TextTable.printable(command[0])) cannot be started: \(error.reason)",
                 advice: "-- sh -c COMMAND   # for a line with pipes or variables"), format: .text)
         leave(withStatusOfCommand: error.number == ENOENT ? 127 : 126)
     }

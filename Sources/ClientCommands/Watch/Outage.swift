@@ -5,7 +5,7 @@
 internal import Settings
 
 struct Outage {
-    private let server: Connection
+    private let server: NodeClient
     private var hasSucceeded = false
     /// The attempts that have failed since the last success.
     private var failures = 0
@@ -14,7 +14,7 @@ struct Outage {
     /// The first and the longest pause between two attempts.
     private static let pauses = Duration.milliseconds(50)...Duration.seconds(1)
 
-    init(at server: Connection) { self.server = server }
+    init(at server: NodeClient) { self.server = server }
 
     /// Whether an address is untried after the failure that has just happened.
     var hasAddressLeft: Bool { failures + 1 < server.nodes.count }

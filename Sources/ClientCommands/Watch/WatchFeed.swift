@@ -19,7 +19,7 @@ struct WatchFeed {
     /// The version up to which all commits have been returned.
     private(set) var version: String?
     private let query: [String]
-    private let server: Connection
+    private let server: NodeClient
     private var reader: ResponseReader?
     private var outage: Outage
 
@@ -31,7 +31,7 @@ struct WatchFeed {
     private static let eventHeadBytes = 128
 
     /// - Parameter hasBegun: a snapshot has been delivered, so a failure is no reason to give up.
-    init(_ query: [String], since version: String?, hasBegun: Bool, at server: Connection) {
+    init(_ query: [String], since version: String?, hasBegun: Bool, at server: NodeClient) {
         self.query = query
         self.version = version
         self.server = server

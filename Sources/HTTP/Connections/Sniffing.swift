@@ -113,7 +113,7 @@ extension Connection {
     /// read in a terminal.
     private func refuse(_ detail: String, _ reason: CloseReason) {
         var buffer = ByteBuffer()
-        let response = front.state.refuse(Refusal.malformed(detail), closesConnection: true)
+        let response = front.state.refuse(FrontProblems.malformed(detail), closesConnection: true)
         HTTP1Writer.writeHead(
             response, length: response.body.count, persists: false, isVersion10: false,
             date: front.state.date, into: &buffer)

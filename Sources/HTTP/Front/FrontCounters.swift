@@ -39,7 +39,7 @@ package enum GlitchKind: Int, CaseIterable, Hashable, Sendable {
 }
 
 /// Counters for a closed set of cases, without a dictionary.
-package struct Tally<Kind: CaseIterable & RawRepresentable>: Sendable
+package struct CaseCounts<Kind: CaseIterable & RawRepresentable>: Sendable
 where Kind.RawValue == Int {
     private var counts: [UInt64]
 
@@ -78,7 +78,7 @@ package struct FrontCounters: Sendable {
     package var connectionsRefused: UInt64 = 0
     /// System errors while accepting a connection.
     package var acceptFailures: UInt64 = 0
-    package var connectionsClosed = Tally<CloseReason>()
+    package var connectionsClosed = CaseCounts<CloseReason>()
     package var connectionsTLS: UInt64 = 0
     package var requestsHTTP1: UInt64 = 0
     package var requestsHTTP2: UInt64 = 0
@@ -89,8 +89,8 @@ package struct FrontCounters: Sendable {
     package var bytesReceived: UInt64 = 0
     package var bytesSent: UInt64 = 0
     /// Connections that used up their budget, by the event that used the last token.
-    package var floods = Tally<GlitchKind>()
-    package var timeouts = Tally<TimeoutKind>()
+    package var floods = CaseCounts<GlitchKind>()
+    package var timeouts = CaseCounts<TimeoutKind>()
     /// Responses replaced by 429 because too many bytes were waiting to be sent.
     package var answersShed: UInt64 = 0
 

@@ -28,7 +28,7 @@ extension FrontState {
     /// Replaces a response for which there is not enough memory.
     func shed(_ answer: Response) -> Response {
         counters.answersShed += 1
-        let problem = Refusal.responsesTakeTooMuchMemory()
+        let problem = FrontProblems.responsesTakeTooMuchMemory()
         let requestID = answer.requestID ?? names.next()
         log.write(problem, requestID)
         return Response(

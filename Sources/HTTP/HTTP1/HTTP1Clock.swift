@@ -19,7 +19,7 @@ extension HTTP1Session {
             }
             guard state.has(Limits.headerTimeout, passedSince: begun) else { return }
             state.counters.timeouts[.headers] += 1
-            refuseUnbegun(Refusal.headerTimeout())
+            refuseUnbegun(FrontProblems.headerTimeout())
         } else if receiving != nil, let last = exchanges.last {
             let moved = decoder?.received ?? last.held
             if moved >= progress + Limits.stallBytes {
@@ -32,7 +32,7 @@ extension HTTP1Session {
             state.counters.timeouts[.body] += 1
             refuse(
                 state.requestBytesFit
-                    ? Refusal.bodyTimeout() : Refusal.requestsTakeTooMuchMemory())
+                    ? FrontProblems.bodyTimeout() : FrontProblems.requestsTakeTooMuchMemory())
         } else if exchanges.isEmpty, state.has(Limits.idleTimeout, passedSince: since) {
             state.counters.timeouts[.idle] += 1
             closing = .timeout

@@ -70,7 +70,7 @@ struct HTTP1Head: Sendable {
         offersUpgrade ? settings.flatMap(UpgradeSettings.decode) : nil
     }
 
-    mutating func take(_ field: FieldName, _ value: HTTP1Grammar.Text) {
+    mutating func take(_ field: WireField, _ value: HTTP1Grammar.Text) {
         switch field {
         case .kept(let name): headers.append(name, Bytes(value))
         case .host:
@@ -121,30 +121,30 @@ struct HTTP1Head: Sendable {
     mutating func problem(_ origins: inout OriginPolicy, isNameProven: Bool) -> Problem? {
         if let problem = framingProblem() { return problem }
         if method == .other, target.first != UInt8(ascii: "/"), Target.absolute(target) == nil {
-            return Refusal.noTunnel()
+            return FrontProblems.noTunnel()
         }
-        if target.count > Limits.targetBytes { return Refusal.targetTooLong(target.count) }
+        if target.count > Limits.targetBytes { return FrontProblems.targetTooLong(target.count) }
         if hostCount > 1 || (hostCount == 0 && !isVersion10) {
-            return Refusal.malformed("A request has exactly one Host field.")
+            return FrontProblems.malformed("A request has exactly one Host field.")
         }
         var authority = host
         if let absolute = Target.absolute(target) {
             (authority, target) = absolute
         }
         guard Target.isLegal(target, method: method) else {
-            return Refusal.illegalTarget()
+            return FrontProblems.illegalTarget()
         }
-        if isOriginRepeated { return Refusal.repeatedOrigin() }
+        if isOriginRepeated { return FrontProblems.repeatedOrigin() }
         if let problem = origins.refusal(
             method, target, authority: authority, isNameProven: isNameProven, origin: origin,
             secFetchSite: secFetchSite)
         {
             return problem
         }
-        if expectation == .unknown, !isVersion10 { return Refusal.expectation() }
-        if offersUpgrade, http2Settings == nil { return Refusal.upgradeSettings() }
+        if expectation == .unknown, !isVersion10 { return FrontProblems.expectation() }
+        if offersUpgrade, http2Settings == nil { return FrontProblems.upgradeSettings() }
         if let contentLength, contentLength > Limits.bodyBytes, !isBodyStreamed {
-            return Refusal.bodyTooLarge(contentLength)
+            return FrontProblems.bodyTooLarge(contentLength)
         }
         return nil
     }
@@ -152,15 +152,17 @@ struct HTTP1Head: Sendable {
     private func framingProblem() -> Problem? {
         if isChunked {
             if contentLengthCount > 0 {
-                return Refusal.malformed(
+                return FrontProblems.malformed(
                     "A request has Transfer-Encoding or Content-Length, not both.")
             }
             guard !isVersion10, codingCount == 1, isCodingChunked else {
-                return Refusal.malformed("The only Transfer-Encoding is chunked, in HTTP/1.1.")
+                return FrontProblems.malformed(
+                    "The only Transfer-Encoding is chunked, in HTTP/1.1.")
             }
         }
         if contentLengthCount > 1 || isLengthMalformed {
-            return Refusal.malformed("A request has one Content-Length field, a number of bytes.")
+            return FrontProblems.malformed(
+                "A request has one Content-Length field, a number of bytes.")
         }
         return nil
     }

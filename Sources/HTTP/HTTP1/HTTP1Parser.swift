@@ -212,7 +212,7 @@ struct HTTP1Parser: Sendable {
         }
         try count(line)
         let (name, value) = try HTTP1Grammar.field(line)
-        guard let field = FieldName.recognise(name) else { return }
+        guard let field = WireField.recognise(name) else { return }
         guard case .authorization = field else { return head.take(field, value) }
         head.credential = credentials.read(UnsafeRawBufferPointer(value), after: head.credential)
     }
@@ -246,7 +246,7 @@ struct HTTP1Parser: Sendable {
         }
         try count(line)
         let field = try HTTP1Grammar.field(line)
-        switch FieldName.recognise(field.name) {
+        switch WireField.recognise(field.name) {
         case .contentLength, .transferEncoding:
             throw .malformed("A trailer says how the request is framed.")
         default: break

@@ -120,7 +120,7 @@ package final class HTTP1Session {
         if wanted <= headHeld {
             state.releaseRequestBytes(headHeld - wanted)
         } else if !state.holdRequestBytes(wanted - headHeld) {
-            return refuseUnbegun(Refusal.requestsTakeTooMuchMemory())
+            return refuseUnbegun(FrontProblems.requestsTakeTooMuchMemory())
         }
         headHeld = wanted
     }
@@ -145,7 +145,7 @@ package final class HTTP1Session {
         let headBytes = parser.headBytes
         if headBytes >= Limits.smallHeadBytes {
             guard state.holdRequestBytes(headBytes) else {
-                return refuse(Refusal.requestsTakeTooMuchMemory())
+                return refuse(FrontProblems.requestsTakeTooMuchMemory())
             }
             exchanges[exchanges.count - 1].held = headBytes
         }
@@ -156,7 +156,7 @@ package final class HTTP1Session {
         body = []
         if isZipped {
             guard state.holdRequestBytes(GzipDecoder.stateBytes) else {
-                return refuse(Refusal.requestsTakeTooMuchMemory())
+                return refuse(FrontProblems.requestsTakeTooMuchMemory())
             }
             exchanges[exchanges.count - 1].held += GzipDecoder.stateBytes
             decoder = GzipDecoder()
@@ -177,9 +177,9 @@ package final class HTTP1Session {
             return
         }
         let bodyBytes = (body?.count ?? 0) + count
-        if bodyBytes > Limits.bodyBytes { return refuse(Refusal.bodyTooLarge(bodyBytes)) }
+        if bodyBytes > Limits.bodyBytes { return refuse(FrontProblems.bodyTooLarge(bodyBytes)) }
         guard state.holdRequestBytes(count) else {
-            return refuse(Refusal.requestsTakeTooMuchMemory())
+            return refuse(FrontProblems.requestsTakeTooMuchMemory())
         }
         if let length = receiving?.contentLength {
             body?.reserveCapacity(state.roomAhead(ofBody: length, received: bodyBytes))
@@ -258,7 +258,7 @@ package final class HTTP1Session {
     }
 
     private func fail(_ failure: HTTP1Parser.Failure) {
-        let problem = Refusal.problem(of: failure)
+        let problem = FrontProblems.problem(of: failure)
         if upload != nil { return endUpload(with: .failed(problem)) }
         if receiving == nil { refuseUnbegun(problem) } else { refuse(problem) }
     }

@@ -49,7 +49,7 @@ extension HTTP1Session {
     func checkUpload() {
         guard upload?.isStalled == true else { return }
         state.counters.timeouts[.body] += 1
-        endUpload(with: .failed(Refusal.bodyTimeout()))
+        endUpload(with: .failed(FrontProblems.bodyTimeout()))
     }
 
     private func passPiece() {

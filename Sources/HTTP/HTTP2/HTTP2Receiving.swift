@@ -113,35 +113,37 @@ extension HTTP2Session {
         if isPath {
             headerBytes -= value.count  // the target has its own limit
             if value.count > Limits.targetBytes {
-                note(headerStream, Refusal.targetTooLong(value.count))
+                note(headerStream, FrontProblems.targetTooLong(value.count))
                 return 0
             }
         }
         if headerFields > Limits.headerFields + 4 || headerBytes > Limits.headerBytes {
-            note(headerStream, Refusal.headersTooLarge())
+            note(headerStream, FrontProblems.headersTooLarge())
             return 0
         }
         if name[0] == UInt8(ascii: ":") {
             pseudoField(headerStream, name, value)
             return 0
         }
-        switch FieldName.recognise(name) {
+        switch WireField.recognise(name) {
         case .kept(let kept): slab[headerStream].headers.append(kept, Bytes(value))
         case .authorization: takeCredential(value)
         case .host: slab[headerStream].host = Bytes(value)
         case .origin:
-            if slab[headerStream].origin != nil { note(headerStream, Refusal.repeatedOrigin()) }
+            if slab[headerStream].origin != nil {
+                note(headerStream, FrontProblems.repeatedOrigin())
+            }
             slab[headerStream].origin = Bytes(value)
         case .secFetchSite:
             if slab[headerStream].secFetchSite != nil {
-                note(headerStream, Refusal.repeatedOrigin())
+                note(headerStream, FrontProblems.repeatedOrigin())
             }
             slab[headerStream].secFetchSite = Bytes(value)
         case .contentLength: slab[headerStream].contentLength = Self.number(value)
         case .expect:
             slab[headerStream].expectation.take(value)
             if slab[headerStream].expectation == .unknown {
-                note(headerStream, Refusal.expectation())
+                note(headerStream, FrontProblems.expectation())
             }
         case .priority: slab[headerStream].hasPriority = true
         case .connection, .transferEncoding, .upgrade, .http2Settings, nil: break
@@ -157,7 +159,7 @@ extension HTTP2Session {
         switch (name.count, name[1]) {
         case (7, UInt8(ascii: "m")):
             slab[index].method = Method(value)
-            if equalIgnoringCase(value, "connect".utf8) { note(index, Refusal.noTunnel()) }
+            if equalIgnoringCase(value, "connect".utf8) { note(index, FrontProblems.noTunnel()) }
         case (5, UInt8(ascii: "p")):
             slab[index].target = Bytes(value)
         case (10, UInt8(ascii: "a")):
@@ -229,7 +231,7 @@ extension HTTP2Session {
         if headBytes >= Limits.smallHeadBytes {
             guard state.holdRequestBytes(headBytes) else {
                 slab[index].remoteClosed = last
-                return refuse(index, Refusal.requestsTakeTooMuchMemory())
+                return refuse(index, FrontProblems.requestsTakeTooMuchMemory())
             }
             slab[index].held = headBytes
         }
@@ -238,7 +240,7 @@ extension HTTP2Session {
             return beginUpload(index)
         }
         if slab[index].contentLength > Limits.bodyBytes {
-            return refuse(index, Refusal.bodyTooLarge(slab[index].contentLength))
+            return refuse(index, FrontProblems.bodyTooLarge(slab[index].contentLength))
         }
         if let problem = screen(index) { return refuse(index, problem) }
         if slab[index].expectation == .proceed { sendContinue(slab[index].id) }
@@ -246,7 +248,7 @@ extension HTTP2Session {
 
     private func policyRefusal(_ index: Int) -> Problem? {
         guard Target.isLegal(slab[index].target, method: slab[index].method) else {
-            return Refusal.illegalTarget()
+            return FrontProblems.illegalTarget()
         }
         let host = slab[index].host
         let origin = slab[index].origin
@@ -255,7 +257,7 @@ extension HTTP2Session {
         if slab[index].hasAuthority {
             authority = slab[index].authority ?? approvedAuthority
             if let host, let authority, !equalIgnoringCase(host, authority) {
-                return Refusal.malformed("The host field contradicts :authority.")
+                return FrontProblems.malformed("The host field contradicts :authority.")
             }
             let isApproved = slab[index].authority == nil
             if isApproved, origin == nil, secFetchSite == nil { return nil }
@@ -295,7 +297,7 @@ extension HTTP2Session {
                 slab[index].method, slab[index].target, slab[index].headers)
         {
             guard state.holdRequestBytes(GzipDecoder.stateBytes) else {
-                return Refusal.requestsTakeTooMuchMemory()
+                return FrontProblems.requestsTakeTooMuchMemory()
             }
             slab[index].held += GzipDecoder.stateBytes
             slab[index].decoder = GzipDecoder()
@@ -308,9 +310,9 @@ extension HTTP2Session {
                 held: &slab[index].held)
         }
         let bodyBytes = (slab[index].body?.count ?? 0) + bytes.count
-        guard bodyBytes <= Limits.bodyBytes else { return Refusal.bodyTooLarge(bodyBytes) }
+        guard bodyBytes <= Limits.bodyBytes else { return FrontProblems.bodyTooLarge(bodyBytes) }
         guard state.holdRequestBytes(bytes.count) else {
-            return Refusal.requestsTakeTooMuchMemory()
+            return FrontProblems.requestsTakeTooMuchMemory()
         }
         slab[index].held += bytes.count
         if isFirst { slab[index].body = [] }

@@ -369,7 +369,8 @@ extension HTTP2Session {
             state.counters.timeouts[.body] += 1
             refuse(
                 index,
-                state.requestBytesFit ? Refusal.bodyTimeout() : Refusal.requestsTakeTooMuchMemory())
+                state.requestBytesFit
+                    ? FrontProblems.bodyTimeout() : FrontProblems.requestsTakeTooMuchMemory())
         } else {
             state.counters.timeouts[.write] += 1
             let code = nghttp2_submit_rst_stream(

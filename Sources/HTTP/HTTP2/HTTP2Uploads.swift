@@ -44,7 +44,7 @@ extension HTTP2Session {
     func checkUpload(_ index: Int) {
         guard slab[index].upload?.isStalled == true else { return }
         state.counters.timeouts[.body] += 1
-        endUpload(index, with: .failed(Refusal.bodyTimeout()))
+        endUpload(index, with: .failed(FrontProblems.bodyTimeout()))
     }
 
     /// The core has responded, so the rest of the body is discarded.

@@ -22,7 +22,7 @@ extension HTTP2Session {
     func beginStreaming(_ index: Int) {
         let id = slab[index].id
         guard state.counters.peerStreams < Limits.peerStreamsPerCore else {
-            return refuse(index, Refusal.tooManyPeerStreams())
+            return refuse(index, FrontProblems.tooManyPeerStreams())
         }
         if peerStreams == 0 {
             state.counters.connectionsOfPeers += 1

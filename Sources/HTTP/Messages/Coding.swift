@@ -27,23 +27,23 @@ extension FrontState {
     ) -> Problem? {
         if let problem = failure(at: .httpInflate) { return problem }
         let sent = decoder.received + piece.count
-        guard sent <= Limits.bodyBytes else { return Refusal.bodyTooLarge(sent) }
+        guard sent <= Limits.bodyBytes else { return FrontProblems.bodyTooLarge(sent) }
         var problem: Problem?
         let outcome = decoder.feed(piece) { bytes in
             let size = (body?.count ?? 0) + bytes.count
             if size > Limits.bodyBytes {
-                problem = Refusal.decodedBodyTooLarge()
+                problem = FrontProblems.decodedBodyTooLarge()
             } else if size > max(Limits.gunzipBytesAlways, Limits.gunzipGrowth * sent) {
-                problem = Refusal.bodyGrowsTooMuch()
+                problem = FrontProblems.bodyGrowsTooMuch()
             } else if !holdRequestBytes(bytes.count) {
-                problem = Refusal.requestsTakeTooMuchMemory()
+                problem = FrontProblems.requestsTakeTooMuchMemory()
             } else {
                 held += bytes.count
                 body?.append(contentsOf: bytes)
             }
             return problem == nil
         }
-        if case .failed(let failure) = outcome { return Refusal.notGzip(failure) }
+        if case .failed(let failure) = outcome { return FrontProblems.notGzip(failure) }
         return problem
     }
 
@@ -57,7 +57,7 @@ extension FrontState {
         }
         request.headers.remove(.contentEncoding)
         guard request.body != nil else { return nil }
-        guard let decoder, decoder.isDone else { return Refusal.notGzip(.truncated) }
+        guard let decoder, decoder.isDone else { return FrontProblems.notGzip(.truncated) }
         releaseRequestBytes(GzipDecoder.stateBytes)
         held -= GzipDecoder.stateBytes
         return nil

@@ -6,7 +6,8 @@ internal import API
 internal import Base
 
 final class RequestStream {
-    static let cutOff = Refusal.malformed("The connection ended before the body was complete.")
+    static let cutOff = FrontProblems.malformed(
+        "The connection ended before the body was complete.")
 
     private let state: FrontState
     private var bytes: Bytes = []

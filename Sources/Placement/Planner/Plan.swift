@@ -21,7 +21,7 @@ enum Urgency: Comparable, Sendable {
     case repair, empty, spread, size
 }
 
-enum Verdict: Sendable {
+enum RegionNeed: Sendable {
     case content
     case move(Plan)
     /// The region can move as soon as other moves have ended.

@@ -123,7 +123,7 @@ struct Planner: Sendable {
     private func judge(
         _ region: PlacedRegion, _ map: ClusterMap, _ chart: StoreChart, _ mark: RecentMoves.Mark?,
         _ work: inout Int
-    ) -> Verdict {
+    ) -> RegionNeed {
         var judge = RegionJudge(
             region, in: chart, mark: mark, mayShrink: map.mayShrink(region.entry.id), gate: gate)
         defer { work += judge.work }

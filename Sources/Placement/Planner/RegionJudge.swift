@@ -34,7 +34,7 @@ struct RegionJudge {
         (self.mayShrink, self.gate) = (mayShrink, gate)
     }
 
-    mutating func decide() -> Verdict {
+    mutating func decide() -> RegionNeed {
         let voters = region.voters
         guard 2 * region.presentVoters > voters.count else { return .blocked(.noMajority) }
         if let learner = chart.unfinishedLearner(in: region.entry.record.membership) {
@@ -72,7 +72,7 @@ struct RegionJudge {
 
     // MARK: Losing a voter
 
-    private func resume(on target: StoreID) -> Verdict {
+    private func resume(on target: StoreID) -> RegionNeed {
         let members = region.voters + [chart.index(of: target)].compactMap { $0 }
         let source = region.voters.count < region.wanted ? nil : leastMissed(among: members)
         let reason = source.flatMap(reasonToGo) ?? "it has a new replica that does not vote yet"
@@ -95,7 +95,7 @@ struct RegionJudge {
         return region.voters.reduce(region.voters[0]) { rank($1) >= rank($0) ? $1 : $0 }
     }
 
-    private func drop(_ voter: Int) -> Verdict {
+    private func drop(_ voter: Int) -> RegionNeed {
         guard mayShrink else { return .blocked(.unreportedChild) }
         let present = region.presentVoters - (chart.stores[voter].isPresent ? 1 : 0)
         guard 2 * present > region.voters.count - 1 else { return .blocked(.noMajority) }
@@ -108,7 +108,7 @@ struct RegionJudge {
 
     // MARK: Gaining a voter
 
-    private mutating func replace(_ voter: Int) -> Verdict {
+    private mutating func replace(_ voter: Int) -> RegionNeed {
         guard mayShrink else { return .blocked(.unreportedChild) }
         let urgency = chart.stores[voter].isPresent ? .empty : repairUrgency
         let verdict = place(from: voter, urgency, reasonToGo(voter) ?? "")
@@ -116,7 +116,8 @@ struct RegionJudge {
         return verdict
     }
 
-    private mutating func place(from source: Int?, _ urgency: Urgency, _ reason: String) -> Verdict
+    private mutating func place(from source: Int?, _ urgency: Urgency, _ reason: String)
+        -> RegionNeed
     {
         guard urgency <= gate, !isBusy(sending: source) else { return .waiting(urgency) }
         let staying = region.voters.filter { !hasToGo($0) }
@@ -130,13 +131,13 @@ struct RegionJudge {
         }
     }
 
-    private mutating func spread() -> Verdict {
+    private mutating func spread() -> RegionNeed {
         let (voters, topology) = (region.voters, chart.topology)
         let least = region.entry.id == .first ? 0 : chart.leastCrowding
         guard chart.settings.balances, region.presentVoters == voters.count, mayShrink,
             mark != .placedByHand, topology.crowding(of: voters) > least
         else { return .content }
-        var verdict = Verdict.content
+        var verdict = RegionNeed.content
         let sources = voters.map {
             (topology.crowding(of: $0, among: voters), chart.stores[$0].fill, $0)
         }

@@ -12,7 +12,7 @@ final class Backend {
         let view: ReadView
         let handles = RowHandles()
         var scans: [Int64: Scan] = [:]
-        var writers: [Int64: RowWriter] = [:]
+        var writers: [Int64: TableWriter] = [:]
 
         init(view: ReadView) { self.view = view }
     }
@@ -130,7 +130,7 @@ final class Backend {
         return (statement, try Self.found(statement.scans[reference.number]))
     }
 
-    func writer(_ reference: MartletRef) throws(SQLError) -> (Statement, RowWriter) {
+    func writer(_ reference: MartletRef) throws(SQLError) -> (Statement, TableWriter) {
         let statement = try Self.found(statements[reference.statement])
         return (statement, try Self.found(statement.writers[reference.number]))
     }

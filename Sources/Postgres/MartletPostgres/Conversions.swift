@@ -19,7 +19,7 @@ extension ClusterAccess {
     }
 }
 
-extension Cell {
+extension SQLCell {
     init(_ cell: MartletCell) {
         switch cell.kind {
         case CELL_INTEGER: self = .integer(cell.integer)
@@ -76,7 +76,7 @@ func exported(_ row: StoredRow, of table: Table, columns: [Int]) throws(SQLError
         cells: try exported(cells: try table.decode(row, columns: columns)))
 }
 
-func exported(cells: [Cell]) throws(SQLError) -> UnsafeMutablePointer<MartletCell> {
+func exported(cells: [SQLCell]) throws(SQLError) -> UnsafeMutablePointer<MartletCell> {
     try exported(cells) { cell throws(SQLError) in
         switch cell {
         case .null: MartletCell()

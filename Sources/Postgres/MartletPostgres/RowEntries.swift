@@ -30,11 +30,12 @@ func select(
     _ lower: MartletBound, _ upper: MartletBound
 ) -> Bool {
     func bound(_ bound: MartletBound) -> RowScan.Bound? {
-        bound.is_present ? RowScan.Bound(Cell(bound.value), isInclusive: bound.is_inclusive) : nil
+        bound.is_present
+            ? RowScan.Bound(SQLCell(bound.value), isInclusive: bound.is_inclusive) : nil
     }
     return succeeds { backend throws(SQLError) in
         try backend.scan(reference).1.rows.select(
-            UnsafeBufferPointer(start: values, count: Int(count)).map(Cell.init),
+            UnsafeBufferPointer(start: values, count: Int(count)).map(SQLCell.init),
             lower: bound(lower), upper: bound(upper))
     }
 }
@@ -48,7 +49,7 @@ func addFilter(
         let scan = try backend.scan(reference).1
         let filter = Filter(
             column: Int(column), operation: String(cString: operation),
-            values: UnsafeBufferPointer(start: values, count: Int(count)).map(Cell.init))
+            values: UnsafeBufferPointer(start: values, count: Int(count)).map(SQLCell.init))
         scan.rows.add(filter, needing: needsWholeRows ? nil : scan.columns)
     }
 }
@@ -122,7 +123,7 @@ func openWriter(
         let transaction = try backend.transaction(on: access)
         result.pointee = MartletRef(statement: owner, number: backend.newNumber())
         backend.statement(owner, in: transaction).writers[result.pointee.number] =
-            try RowWriter(table, in: transaction, command: command)
+            try TableWriter(table, in: transaction, command: command)
     }
 }
 
@@ -135,7 +136,7 @@ func prepareChange(
         let (statement, writer) = try backend.writer(reference)
         let count = writer.table.description.columns.count
         let keys = try writer.prepare(
-            cells.map { UnsafeBufferPointer(start: $0, count: count).map(Cell.init) },
+            cells.map { UnsafeBufferPointer(start: $0, count: count).map(SQLCell.init) },
             replacing: handle < 0 ? nil : try statement.handles.row(Int(handle)))
         for (offset, key) in keys.enumerated() { hashes[offset] = lockHash(key) }
         hashCount.pointee = Int32(keys.count)

@@ -13,7 +13,7 @@ final class Sockets: Transport {
     /// Open connections. PostgreSQL leaves only a few descriptors to libraries.
     private static let connectionsMax = 4
 
-    private var connections: [NodeAddress: Connection] = [:]
+    private var connections: [NodeAddress: NodeSocket] = [:]
     private var chunk = Bytes(repeating: 0, count: 64 << 10)
 
     var milliseconds: Int { Self.microseconds(of: CLOCK_MONOTONIC) / 1000 }
@@ -58,7 +58,7 @@ final class Sockets: Transport {
 
     /// Reads while it writes, because a node stops reading when its responses are not taken.
     private func transfer(
-        _ output: Bytes, on link: Connection, expecting count: Int, until deadline: Int
+        _ output: Bytes, on link: NodeSocket, expecting count: Int, until deadline: Int
     ) throws(TransportFailure) -> [Reply] {
         var (sent, parser, replies) = (0, ReplyParser(), [Reply]())
         while replies.count < count {
@@ -78,7 +78,7 @@ final class Sockets: Transport {
 
     private func connection(
         to node: NodeAddress, until deadline: Int
-    ) throws(TransportFailure) -> Connection {
+    ) throws(TransportFailure) -> NodeSocket {
         if let link = connections.removeValue(forKey: node) {
             // An idle connection is only readable after the node has closed it.
             var state = pollfd(fd: link.socket, events: Int16(POLLIN), revents: 0)
@@ -95,7 +95,7 @@ final class Sockets: Transport {
 
     private func reach(
         _ node: NodeAddress, until deadline: Int
-    ) throws(TransportFailure) -> Connection {
+    ) throws(TransportFailure) -> NodeSocket {
         var hints = addrinfo()
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var list: UnsafeMutablePointer<addrinfo>?
@@ -113,11 +113,11 @@ final class Sockets: Transport {
 
     private func open(
         _ address: addrinfo, until deadline: Int
-    ) throws(TransportFailure) -> Connection {
+    ) throws(TransportFailure) -> NodeSocket {
         let flags = Int32(SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue)
         let socket = socket(address.ai_family, address.ai_socktype | flags, 0)
         guard socket >= 0 else { throw .system(wasSent: false) }
-        let link = Connection(socket: socket)
+        let link = NodeSocket(socket: socket)
         var (value, size) = (Int32(1), socklen_t(MemoryLayout<Int32>.size))
         guard setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &value, size) == 0,
             connect(socket, address.ai_addr, address.ai_addrlen) == 0 || errno == EINPROGRESS

@@ -9,9 +9,9 @@ extension Cluster {
             return known.rows
         }
         let prefix = ("prefix", table.rowPrefix.bytes)
-        var size = Call.get("/v1/ranges", [prefix, ("count", [ascii("1")])])
+        var size = HTTPCall.get("/v1/ranges", [prefix, ("count", [ascii("1")])])
         size.isOptional = true
-        let first = Call.get(
+        let first = HTTPCall.get(
             "/v1/scan", [prefix, ("limit", Bytes("\(Limits.sqlSampledRows)".utf8))])
         let replies = try exchange([size, first])
         let range = JSON(replies[0].body).object?["ranges"]?.array?.first?.object

@@ -57,12 +57,12 @@ package final class Cluster {
     }
 
     /// The body of a successful response.
-    func send(_ call: Call) throws(SQLError) -> JSONObject {
+    func send(_ call: HTTPCall) throws(SQLError) -> JSONMembers {
         try Self.body(of: try exchange([call])[0])
     }
 
     /// Returns one reply for each call. Only that of an optional call may ask for a repetition.
-    package func exchange(_ calls: [Call]) throws(SQLError) -> [Reply] {
+    package func exchange(_ calls: [HTTPCall]) throws(SQLError) -> [Reply] {
         let replies = try repeatUntilAnswered(calls)
         // The token may have been rotated. It never changes while a write is uncertain. History:
         // (1) a commit with token A succeeds, and its response is lost; (2) the copy with token B
@@ -90,7 +90,7 @@ package final class Cluster {
         throw error
     }
 
-    private func repeatUntilAnswered(_ calls: [Call]) throws(SQLError) -> [Reply] {
+    private func repeatUntilAnswered(_ calls: [HTTPCall]) throws(SQLError) -> [Reply] {
         let deadline = transport.milliseconds + transport.timeoutMilliseconds
         let isWrite = calls.contains { $0.idempotencyKey != nil }
         let work = calls.reduce(0) { $0 + $1.workMilliseconds }
@@ -149,7 +149,8 @@ package final class Cluster {
     }
 
     /// A node that refuses the credentials or the host name has not looked for a recorded outcome.
-    private static func isTemporary(_ reply: Reply, to call: Call, _ isUncertain: Bool) -> Bool {
+    private static func isTemporary(_ reply: Reply, to call: HTTPCall, _ isUncertain: Bool) -> Bool
+    {
         if isUncertain { return ![200, 409, 410, 413].contains(reply.status) }
         if call.isOptional {
             return reply.status == 429 || (reply.status == 503 && !isOutdated(reply))
@@ -172,7 +173,7 @@ package final class Cluster {
         }
     }
 
-    static func body(of reply: Reply) throws(SQLError) -> JSONObject {
+    static func body(of reply: Reply) throws(SQLError) -> JSONMembers {
         if reply.status == 200, let object = JSON(reply.body).object { return object }
         let detail = member("detail", of: reply)
         var error: SQLError

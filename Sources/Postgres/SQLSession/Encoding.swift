@@ -5,7 +5,7 @@
 package import Base
 
 /// A value that depends on no setting of the session.
-package enum Cell: Equatable, Sendable {
+package enum SQLCell: Equatable, Sendable {
     case null
     /// An integer, a Boolean as 0 or 1, or a date or timestamp as `Calendar` counts it. The
     /// extremes of the last two mean infinity.
@@ -30,7 +30,7 @@ package enum Encoding: String, CaseIterable, Sendable {
     private static let nonFinite = ["NaN", "Infinity", "-Infinity"].map { Bytes($0.utf8) }
 
     /// The member of a row; nil for NULL.
-    package func member(_ cell: Cell) -> JSON? {
+    package func member(_ cell: SQLCell) -> JSON? {
         switch (cell, self) {
         case (.null, _): nil
         case (.integer(let value), .boolean): JSON(literal: value != 0)
@@ -47,7 +47,7 @@ package enum Encoding: String, CaseIterable, Sendable {
     }
 
     /// nil if the member is not exactly a value of this encoding.
-    package func cell(_ member: JSON) -> Cell? {
+    package func cell(_ member: JSON) -> SQLCell? {
         // A JSON column writes SQL's NULL as a missing member, so `null` is JSON's own.
         if self != .json, member.isNull { return .null }
         switch self {
@@ -55,22 +55,22 @@ package enum Encoding: String, CaseIterable, Sendable {
             if member.text.count <= 18, let plain = UInt64(decimal: member.text) {
                 return .integer(Int64(plain))
             }
-            return member.integer.map(Cell.integer)
+            return member.integer.map(SQLCell.integer)
         case .boolean: return member.bool.map { .integer($0 ? 1 : 0) }
-        case .date, .timestamp: return member.string.flatMap(time).map(Cell.integer)
+        case .date, .timestamp: return member.string.flatMap(time).map(SQLCell.integer)
         case .decimal, .float32, .float64:
             if let text = member.string {
                 return Self.nonFinite.contains(text) ? .bytes(text) : nil
             }
             return member.canonicalNumber == nil ? nil : .bytes(Bytes(member.text))
         // Invalid base64 is a mismatch like any other.
-        case .bytes: return member.string.flatMap { try? Base64.decode($0) }.map(Cell.bytes)
+        case .bytes: return member.string.flatMap { try? Base64.decode($0) }.map(SQLCell.bytes)
         case .json: return Self.text(Bytes(member.text))
         case .text, .padded, .label, .other: return member.string.flatMap(Self.text)
         }
     }
 
-    package func segment(_ cell: Cell) -> Bytes {
+    package func segment(_ cell: SQLCell) -> Bytes {
         switch (cell, self) {
         case (.null, _): return [ascii("~")]
         case (.integer(let value), .boolean): return Bytes("\(value != 0)".utf8)
@@ -128,7 +128,7 @@ package enum Encoding: String, CaseIterable, Sendable {
     }
 
     /// PostgreSQL's text is UTF-8 without zero bytes.
-    private static func text(_ bytes: Bytes) -> Cell? {
+    private static func text(_ bytes: Bytes) -> SQLCell? {
         TextScan.isUTF8(bytes) && !bytes.contains(0) ? .bytes(bytes) : nil
     }
 

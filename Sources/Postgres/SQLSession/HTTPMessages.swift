@@ -68,7 +68,7 @@ package struct NodeAddress: Hashable, Sendable {
     }
 }
 
-package struct Call: Hashable, Sendable {
+package struct HTTPCall: Hashable, Sendable {
     /// The path with its query.
     package var target: Bytes
     /// The JSON of a POST; nil for a GET.
@@ -80,7 +80,7 @@ package struct Call: Hashable, Sendable {
     /// How long a healthy node may work on it, beyond the usual.
     var workMilliseconds = 0
 
-    static func get(_ path: String, _ query: [(String, Bytes)] = []) -> Call {
+    static func get(_ path: String, _ query: [(String, Bytes)] = []) -> HTTPCall {
         var target = Bytes(path.utf8)
         for (number, (name, value)) in query.enumerated() {
             target.append(ascii(number == 0 ? "?" : "&"))
@@ -88,15 +88,15 @@ package struct Call: Hashable, Sendable {
             target.append(ascii("="))
             target += PercentCoding.encode(value)
         }
-        return Call(target: target)
+        return HTTPCall(target: target)
     }
 
-    static func post(_ path: String, _ members: (inout JSONWriter) -> Void) -> Call {
+    static func post(_ path: String, _ members: (inout JSONWriter) -> Void) -> HTTPCall {
         var json = JSONWriter(reservingCapacity: 2048)
         json.beginObject()
         members(&json)
         json.endObject()
-        return Call(target: Bytes(path.utf8), body: json.bytes)
+        return HTTPCall(target: Bytes(path.utf8), body: json.bytes)
     }
 
     func append(to output: inout Bytes, for node: NodeAddress, token: Bytes?) {

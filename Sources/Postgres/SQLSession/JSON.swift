@@ -26,7 +26,7 @@ package struct JSON: Sendable {
     var canonicalNumber: Bytes? { text.withUnsafeBytes(ExactNumber.canonical) }
 
     // Hot path: three times for each row of a scan.
-    package var object: JSONObject? {
+    package var object: JSONMembers? {
         guard let parts = parts(asObject: true) else { return nil }
         var members: [Member] = []
         members.reserveCapacity(parts.count / 2)
@@ -38,7 +38,7 @@ package struct JSON: Sendable {
             }
             members.append((name, part(parts[index + 1])))
         }
-        return JSONObject(members: members)
+        return JSONMembers(members: members)
     }
 
     package var array: [JSON]? { parts(asObject: false)?.map(part) }
@@ -52,7 +52,7 @@ package struct JSON: Sendable {
     }
 }
 
-package struct JSONObject: Sendable {
+package struct JSONMembers: Sendable {
     package var members: [JSON.Member] = []
 
     /// The last of duplicate members counts.

@@ -10,9 +10,9 @@ package struct Filter: Sendable {
     let column: Int
     /// Its name in a query.
     let operation: String
-    let values: [Cell]
+    let values: [SQLCell]
 
-    package init(column: Int, operation: String, values: [Cell]) {
+    package init(column: Int, operation: String, values: [SQLCell]) {
         self.column = column
         self.operation = operation
         self.values = values.filter { $0 != .null }
@@ -93,7 +93,7 @@ struct RowQuery {
     /// a stored row lacks the value of a NOT NULL column.
     func groups(
         _ outputs: [Aggregate], of range: KeyRange, in transaction: SQLTransaction, view: ReadView
-    ) throws(SQLError) -> [[Cell]]? {
+    ) throws(SQLError) -> [[SQLCell]]? {
         let used = Set(outputs.compactMap(\.column)).sorted()
         let counts = ([nil] + used.filter { table.description.columns[$0].isNotNull }).map {
             Aggregate(operation: "count", column: $0)
@@ -116,7 +116,7 @@ struct RowQuery {
         call.target += "?timeout_ms=\(call.workMilliseconds)".utf8
         guard let result = try transaction.query(call, of: table, in: view) else { return nil }
         guard let rows = result["rows"]?.array else { throw .unexpectedResponse("no groups") }
-        var groups: [[Cell]] = []
+        var groups: [[SQLCell]] = []
         for row in rows {
             let members = row.object?.members ?? []
             let cells = zip(all, names).compactMap { aggregate, name in
@@ -142,7 +142,7 @@ struct RowQuery {
         }
     }
 
-    private func cell(_ value: JSON, of aggregate: Aggregate) -> Cell? {
+    private func cell(_ value: JSON, of aggregate: Aggregate) -> SQLCell? {
         guard let column = aggregate.column, aggregate.operation != "count" else {
             return Encoding.integer.cell(value)
         }
@@ -154,9 +154,9 @@ struct RowQuery {
     private func call(
         _ range: KeyRange, at version: UInt64, converting: [Int], passing: [Int],
         _ members: (inout JSONWriter) -> Void
-    ) -> Call {
+    ) -> HTTPCall {
         let converted = Set(converting + filters.map(\.column))
-        var call = Call.post("/v1/query") { json in
+        var call = HTTPCall.post("/v1/query") { json in
             json.range(range)
             json.member("at", "\(version)")
             json.objects("columns", converted.union(passing).sorted()) { position, json in

@@ -7,7 +7,7 @@ enum Read: Hashable {
     case count(KeyRange)
 
     /// The read as a request of its own.
-    func call(at version: UInt64) -> Call {
+    func call(at version: UInt64) -> HTTPCall {
         let at = ("at", Bytes("\(version)".utf8))
         func bounds(_ range: KeyRange) -> [(String, Bytes)] {
             // Percent-encoding could triple two long keys, and exceed the limit of a URL.
@@ -45,7 +45,7 @@ enum Read: Hashable {
 
 struct Comparison: Hashable {
     var key: Key
-    var expectation: Expectation
+    var expectation: KeyDemand
 
     func write(to json: inout JSONWriter) {
         json.key(key)
@@ -87,7 +87,7 @@ extension JSONWriter {
 }
 
 extension StoredRow {
-    init(entry: JSONObject?) throws(SQLError) {
+    init(entry: JSONMembers?) throws(SQLError) {
         guard let key = entry?.bytes("key", "key_base64"),
             let value = entry?.bytes("value", "value_base64"), let version = entry?.version
         else { throw .unexpectedResponse("an entry without key, value or version") }
@@ -95,20 +95,20 @@ extension StoredRow {
     }
 
     /// Reads the result of a `get` in a transaction.
-    init?(result: JSONObject) throws(SQLError) {
+    init?(result: JSONMembers) throws(SQLError) {
         if result["found"]?.bool == false { return nil }
         try self.init(entry: result["entry"]?.object)
     }
 }
 
 /// The response of `/v1/txn`.
-struct Verdict {
+struct CommitResponse {
     var version: UInt64
     /// The position of the first comparison that was false.
     var failure: Int?
-    var results: [JSONObject] = []
+    var results: [JSONMembers] = []
 
-    init(_ body: JSONObject, comparisons: Int, reads: Int) throws(SQLError) {
+    init(_ body: JSONMembers, comparisons: Int, reads: Int) throws(SQLError) {
         let invalid = SQLError.unexpectedResponse("an incomplete result of a transaction")
         guard let version = body.version, let succeeded = body["succeeded"]?.bool else {
             throw invalid

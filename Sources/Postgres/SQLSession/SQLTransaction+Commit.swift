@@ -5,7 +5,7 @@
 /// it depends on a whole range, which a comparison cannot express.
 internal import Base
 
-private struct CommitPlan {
+private struct CommitBody {
     var clears: [Key] = []
     var writes: [(key: Key, value: Bytes?)] = []
     var comparisons: [Comparison] = []
@@ -50,7 +50,7 @@ extension SQLTransaction {
     package func commit() throws(SQLError) {
         if buffer.hasWrites {
             try markLargeTables()
-            let plan = CommitPlan(buffer)
+            let plan = CommitBody(buffer)
             guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
                 throw WriteBuffer.tooManyKeys
             }
@@ -96,13 +96,13 @@ extension SQLTransaction {
         try commit()
     }
 
-    private func commitByComparison(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+    private func commitByComparison(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
         let comparisons = plan.comparisons.map(guards.replace)
         let reply = try sendOnce("/v1/txn") { json in
             json.objects("compare", comparisons) { $0.write(to: &$1) }
             plan.writeOperations("then", to: &json)
         }
-        let verdict = try Verdict(
+        let verdict = try CommitResponse(
             try Cluster.body(of: reply), comparisons: plan.comparisons.count, reads: 0)
         guard let failure = verdict.failure else { return }
         guard comparisons[failure] != plan.comparisons[failure] else {
@@ -114,12 +114,12 @@ extension SQLTransaction {
 
     /// A commit has one read version, and an early one would turn writes that the transaction has
     /// seen into conflicts. So everything is first confirmed up to a new version.
-    private func commitAtNewVersion(_ plan: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+    private func commitAtNewVersion(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
         let version = try fix(view())
         try confirm(plan.comparisons)
         for (prefix, start) in plan.watched.sorted(by: { $0.key < $1.key }) {
             // Only a commit checks a range, and it needs a write: that of a key that never exists.
-            var probe = CommitPlan(WriteBuffer())
+            var probe = CommitBody(WriteBuffer())
             let schema = Bytes(prefix.bytes.prefix { $0 != ascii("/") })
             probe.writes = [(Key(schema + "/.probes/".utf8 + cluster.transport.uniqueName()), nil)]
             probe.watched = [prefix: start]
@@ -128,7 +128,7 @@ extension SQLTransaction {
         try commit(plan, at: version, guards)
     }
 
-    private func commitAtSnapshot(_ original: CommitPlan, _ guards: GuardChoice) throws(SQLError) {
+    private func commitAtSnapshot(_ original: CommitBody, _ guards: GuardChoice) throws(SQLError) {
         var plan = original
         // The cluster would take the transaction's own `nextval` for a conflict. A counter that is
         // left behind does no harm, because a new sequence resets it.
@@ -149,7 +149,7 @@ extension SQLTransaction {
     }
 
     private func commit(
-        _ plan: CommitPlan, at version: UInt64, _ guards: GuardChoice
+        _ plan: CommitBody, at version: UInt64, _ guards: GuardChoice
     ) throws(SQLError) {
         let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
             .subtracting(plan.writes.map(\.key))
@@ -186,7 +186,7 @@ extension SQLTransaction {
     private func sendOnce(_ path: String, _ members: (inout JSONWriter) -> Void) throws(SQLError)
         -> Reply
     {
-        var call = Call.post(path, members)
+        var call = HTTPCall.post(path, members)
         guard call.body?.count ?? 0 <= Limits.bodyBytes else {
             throw WriteBuffer.tooLarge("writes more than \(Limits.bodyBytes >> 20) MiB")
         }

@@ -11,7 +11,7 @@ package final class ReadView {
     /// The tables whose descriptions are known to be valid at this version.
     fileprivate var tables: [Key: Table] = [:]
     /// Recent small results. A subquery repeats its scan for each outer row.
-    fileprivate var results: [Call: JSONObject] = [:]
+    fileprivate var results: [HTTPCall: JSONMembers] = [:]
 
     package init() {}
 
@@ -82,7 +82,7 @@ package final class SQLTransaction {
     }
 
     /// Runs a scan or a count on the stored keys.
-    func read(_ read: Read, of table: Table?, in view: ReadView) throws(SQLError) -> JSONObject {
+    func read(_ read: Read, of table: Table?, in view: ReadView) throws(SQLError) -> JSONMembers {
         guard let version = view.version else { return try begin(view, with: read, of: table) }
         guard let result = try fetch(read.call(at: version), of: table, in: view, at: version)
         else { throw .unexpectedResponse("no result") }
@@ -90,14 +90,16 @@ package final class SQLTransaction {
     }
 
     /// Runs a query at the version of the view; nil if the cluster refuses it.
-    func query(_ call: Call, of table: Table, in view: ReadView) throws(SQLError) -> JSONObject? {
+    func query(_ call: HTTPCall, of table: Table, in view: ReadView) throws(SQLError)
+        -> JSONMembers?
+    {
         guard call.body?.count ?? 0 <= Limits.sqlQueryBytes else { return nil }
         return try fetch(call, of: table, in: view, at: try fix(view))
     }
 
     private func fetch(
-        _ call: Call, of table: Table?, in view: ReadView, at version: UInt64
-    ) throws(SQLError) -> JSONObject? {
+        _ call: HTTPCall, of table: Table?, in view: ReadView, at version: UInt64
+    ) throws(SQLError) -> JSONMembers? {
         if let table, view.tables[table.descriptionKey] === table, let known = view.results[call] {
             return known
         }
@@ -135,7 +137,7 @@ package final class SQLTransaction {
     /// One request chooses the version, checks the description and reads.
     private func begin(
         _ view: ReadView, with read: Read, of table: Table?
-    ) throws(SQLError) -> JSONObject {
+    ) throws(SQLError) -> JSONMembers {
         let verdict = try ask([], [read], of: table)
         view.version = verdict.version
         if let table { view.tables[table.descriptionKey] = table }
@@ -143,7 +145,7 @@ package final class SQLTransaction {
     }
 
     private func send(
-        _ calls: [Call], of table: Table?, in view: ReadView, at version: UInt64
+        _ calls: [HTTPCall], of table: Table?, in view: ReadView, at version: UInt64
     ) throws(SQLError) -> [Reply] {
         guard let table, view.tables[table.descriptionKey] !== table, !hasDefined(table) else {
             return try cluster.exchange(calls)
@@ -178,7 +180,7 @@ package final class SQLTransaction {
     /// Evaluates comparisons and reads on the newest state, after the snapshot has been chosen.
     func askNewest(
         _ comparisons: [Comparison], _ reads: [Read], of table: Table?
-    ) throws(SQLError) -> Verdict {
+    ) throws(SQLError) -> CommitResponse {
         if isolation != .readCommitted { try fix(snapshot) }
         return try ask(comparisons, reads, of: table)
     }
@@ -191,16 +193,16 @@ package final class SQLTransaction {
 
     private func ask(
         _ comparisons: [Comparison], _ reads: [Read], of table: Table?
-    ) throws(SQLError) -> Verdict {
+    ) throws(SQLError) -> CommitResponse {
         let checked = table.flatMap { hasDefined($0) ? nil : $0 }
         let all = (checked.map { [$0.comparison] } ?? []) + comparisons
-        let call = Call.post("/v1/txn") { json in
+        let call = HTTPCall.post("/v1/txn") { json in
             json.objects("compare", all) { $0.write(to: &$1) }
             // A transaction needs at least one operation.
             let operations = reads.isEmpty ? all.prefix(1).map { Read.get($0.key) } : reads
             json.objects("then", operations) { $0.write(to: &$1) }
         }
-        var verdict = try Verdict(
+        var verdict = try CommitResponse(
             try cluster.send(call), comparisons: all.count, reads: reads.count)
         if let checked {
             guard verdict.failure != 0 else { throw .stale(checked) }

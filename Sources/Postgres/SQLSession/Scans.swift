@@ -94,10 +94,10 @@ extension Key {
 /// The rows that conditions on the first columns of a path select.
 package final class RowScan {
     package struct Bound: Sendable {
-        var value: Cell
+        var value: SQLCell
         var isInclusive: Bool
 
-        package init(_ value: Cell, isInclusive: Bool) {
+        package init(_ value: SQLCell, isInclusive: Bool) {
             self.value = value
             self.isInclusive = isInclusive
         }
@@ -145,7 +145,7 @@ package final class RowScan {
     }
 
     /// Adds the rows whose first columns have these values, and whose next one is within bounds.
-    package func select(_ values: [Cell], lower: Bound? = nil, upper: Bound? = nil) {
+    package func select(_ values: [SQLCell], lower: Bound? = nil, upper: Bound? = nil) {
         guard !(values + [lower?.value, upper?.value].compactMap { $0 }).contains(.null) else {
             return
         }
@@ -174,7 +174,7 @@ package final class RowScan {
     }
 
     /// Aggregates the selected rows that pass the filters; nil if the caller has to do that.
-    package func groups(_ outputs: [Aggregate]) throws(SQLError) -> [[Cell]]? {
+    package func groups(_ outputs: [Aggregate]) throws(SQLError) -> [[SQLCell]]? {
         guard !isIndex, keys.isEmpty, ranges.count == 1,
             !transaction.buffer.isCleared(path.prefix, before: command),
             transaction.buffer.changes(in: ranges[0], before: command).isEmpty

@@ -230,7 +230,7 @@ extension SchemaChange {
                     continue
                 }
                 // A write of the row could make the entry valid again.
-                let unchanged = row?.version.map(Expectation.version) ?? .absent
+                let unchanged = row?.version.map(KeyDemand.version) ?? .absent
                 try batch.buffer.append(.expect(key, unchanged), at: stamp)
                 try batch.buffer.append(.expect(entry.key, .value(entry.value)), at: stamp)
                 try batch.buffer.append(.write(entry.key, nil), at: stamp)

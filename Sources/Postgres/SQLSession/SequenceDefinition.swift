@@ -48,7 +48,7 @@ package struct SequenceDefinition: Sendable {
     }
 
     var text: Bytes {
-        var object = JSONObject()
+        var object = JSONMembers()
         object.add("name", JSON(string: name))
         object.add("table", JSON(string: table))
         let numbers: [(StaticString, Int64?)] = [

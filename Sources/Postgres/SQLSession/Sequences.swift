@@ -54,7 +54,7 @@ package struct Sequences: Sendable {
         let size = min((blocks[key]?.size).map { $0 * 2 } ?? 1, Limits.sqlSequenceBlock)
         transaction.changedCounters.insert(key)
         // A repetition only skips numbers, so the request needs no Idempotency-Key.
-        let call = Call.post("/v1/txn") { json in
+        let call = HTTPCall.post("/v1/txn") { json in
             json.objects("compare", [key]) { key, json in
                 json.key(key)
                 json.member("exists", true)
@@ -69,7 +69,8 @@ package struct Sequences: Sendable {
         if ["not_a_number", "number_overflow"].contains(Cluster.member("code", of: reply)) {
             throw Self.invalid(key)
         }
-        let results = try Verdict(try Cluster.body(of: reply), comparisons: 1, reads: 2).results
+        let results = try CommitResponse(try Cluster.body(of: reply), comparisons: 1, reads: 2)
+            .results
         guard let last = results.first?["value"]?.string.flatMap(Int64.init(canonical:)),
             last >= .min + size
         else { throw Self.invalid(key) }
@@ -119,7 +120,7 @@ package struct Sequences: Sendable {
         }
         transaction.changedCounters.formUnion([local.counterKey, local.key])
         let own = SQLTransaction(cluster: transaction.cluster, isolation: .readCommitted)
-        let unchanged = stored.rows[1].map { Expectation.value($0.value) } ?? .absent
+        let unchanged = stored.rows[1].map { KeyDemand.value($0.value) } ?? .absent
         try own.buffer.append(.expect(local.key, unchanged), at: stamp)
         try Self.define(stored.definition, as: state, in: own, at: stamp)
         try own.commit()

@@ -75,7 +75,7 @@ package final class Table: Sendable {
     // MARK: Keys
 
     /// The prefix of a path and the segments of its first columns, without a final slash.
-    func key(_ path: Path, leading values: some Sequence<Cell>) -> Key {
+    func key(_ path: Path, leading values: some Sequence<SQLCell>) -> Key {
         var key = path.prefix.bytes
         for (number, (column, value)) in zip(path.columns, values).enumerated() {
             if number > 0 { key.append(ascii("/")) }
@@ -84,12 +84,12 @@ package final class Table: Sendable {
         return Key(key)
     }
 
-    func key(_ path: Path, of cells: [Cell]) -> Key {
+    func key(_ path: Path, of cells: [SQLCell]) -> Key {
         key(path, leading: path.columns.lazy.map { cells[$0] })
     }
 
     /// The key of a row's entry in an index. A unique index has none for a row with a NULL.
-    func entry(in index: Path, of cells: [Cell], rowKey: Key) -> Key? {
+    func entry(in index: Path, of cells: [SQLCell], rowKey: Key) -> Key? {
         guard index.isUnique else {
             let suffix = rowKey.bytes.dropFirst(rowPrefix.bytes.count)
             return Key(key(index, of: cells).bytes + "/".utf8 + suffix)
@@ -113,7 +113,7 @@ package final class Table: Sendable {
     // MARK: Rows
 
     /// The cells of all columns, of which only the given ones and the key are filled.
-    package func decode(_ row: StoredRow, columns wanted: [Int]) throws(SQLError) -> [Cell] {
+    package func decode(_ row: StoredRow, columns wanted: [Int]) throws(SQLError) -> [SQLCell] {
         var members = [JSON?](repeating: nil, count: description.columns.count)
         var expected = 0
         for member in try object(of: row).members {
@@ -124,7 +124,7 @@ package final class Table: Sendable {
             members[position] = member.value
             expected = position + 1
         }
-        var cells = [Cell](repeating: .null, count: members.count)
+        var cells = [SQLCell](repeating: .null, count: members.count)
         for position in wanted + paths[0].columns where cells[position] == .null {
             let column = description.columns[position]
             guard let cell = members[position].map(column.encoding.cell) ?? .null else {
@@ -145,8 +145,8 @@ package final class Table: Sendable {
     }
 
     /// The members of an old row that are not columns are kept.
-    package func encode(_ cells: [Cell], replacing old: StoredRow?) throws(SQLError) -> Bytes {
-        var row = JSONObject()
+    package func encode(_ cells: [SQLCell], replacing old: StoredRow?) throws(SQLError) -> Bytes {
+        var row = JSONMembers()
         for (column, cell) in zip(description.columns, cells) {
             guard let member = column.encoding.member(cell) else { continue }
             row.members.append((column.name[...], member))
@@ -159,14 +159,14 @@ package final class Table: Sendable {
         return Bytes(row.json.text)
     }
 
-    func object(of row: StoredRow) throws(SQLError) -> JSONObject {
+    func object(of row: StoredRow) throws(SQLError) -> JSONMembers {
         guard let object = JSON(row.value).object else {
             throw mismatch(row, "is not a JSON object")
         }
         return object
     }
 
-    func duplicate(in path: Path, _ cells: [Cell]) -> SQLError {
+    func duplicate(in path: Path, _ cells: [SQLCell]) -> SQLError {
         let columns = path.columns.map { (description.columns[$0], cells[$0]) }
         func list(_ texts: [Bytes]) -> String {
             texts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: ", ")

@@ -66,7 +66,7 @@ package struct TableDescription: Sendable {
         }
 
         fileprivate var json: JSON {
-            var object = JSONObject()
+            var object = JSONMembers()
             object.add("name", JSON(string: name))
             object.add("segment", JSON(string: segment))
             object.add("columns", JSON(strings: columns))
@@ -131,7 +131,7 @@ package struct TableDescription: Sendable {
     }
 
     var text: Bytes {
-        var object = JSONObject()
+        var object = JSONMembers()
         object.add("format", JSON(literal: Self.format))
         object.add("name", JSON(string: name))
         object.add("generation", JSON(string: generation))

@@ -16,7 +16,7 @@ package struct Stamp: Sendable {
 }
 
 /// The state that a key must still have in the cluster when the transaction commits.
-package enum Expectation: Hashable, Sendable {
+package enum KeyDemand: Hashable, Sendable {
     case absent
     case version(UInt64)
     case value(Bytes)
@@ -30,7 +30,7 @@ package struct WriteBuffer: Sendable {
         case clear(Key)
         /// Notes that the table with this description is too large for its `clear` entries.
         case purge(Key)
-        case expect(Key, Expectation)
+        case expect(Key, KeyDemand)
         /// Writes the value of a locked row again, unless the transaction changes the row. Without
         /// this write, two servers could both lock the row and both commit.
         case hold(Key, Bytes)

@@ -74,7 +74,7 @@ struct Members {
     }
 }
 
-struct ResponseReader {
+struct SimResponseReader {
     var commands: [Command]
     var lane: Lane
 

@@ -93,7 +93,7 @@ extension World {
         guard let waiting = clients.clients[client].waiting, waiting.exchange == exchange else {
             return
         }
-        let reader = ResponseReader(commands: waiting.commands, lane: waiting.lane)
+        let reader = SimResponseReader(commands: waiting.commands, lane: waiting.lane)
         let answers: [Answer]
         do throws(UnreadableResponse) {
             answers = try reader.answers(response)

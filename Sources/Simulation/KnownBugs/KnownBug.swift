@@ -254,7 +254,7 @@ package struct Trial: Sendable {
     }
 }
 
-package struct Verdict: Sendable {
+package struct BugSearch: Sendable {
     package var bug: KnownBug
     /// For each detection, the number of seeds since the previous one.
     package private(set) var seedsToKill: [UInt64] = []
@@ -314,7 +314,7 @@ package struct Verdict: Sendable {
     package var row: String {
         let row = bug.row.map(String.init) ?? "-"
         let name =
-            Verdict.padded(bug.description, Verdict.columns.name) + Verdict.right(row)
+            BugSearch.padded(bug.description, BugSearch.columns.name) + BugSearch.right(row)
         guard isKilled else {
             return name + "  SURVIVED \(seedsTried) worlds, \(trapped) of them trapped"
         }
@@ -324,15 +324,15 @@ package struct Verdict: Sendable {
         let names = found.sorted { $0.count > $1.count }.map { "\($0.name) \($0.count)" }
             .joined(separator: ", ")
         if let script {
-            return name + Verdict.right("-") + Verdict.right("-") + Verdict.right("0") + "  "
+            return name + BugSearch.right("-") + BugSearch.right("-") + BugSearch.right("0") + "  "
                 + names + " (\(script))"
         }
         let sorted = seedsToKill.sorted()
         // Nearest rank.
         let median = sorted[(sorted.count - 1) / 2]
         let p95 = sorted[(sorted.count * 95 + 99) / 100 - 1]
-        return name + Verdict.right("\(median)") + Verdict.right("\(p95)")
-            + Verdict.right("\(seedsToKill.count)") + "  " + names
+        return name + BugSearch.right("\(median)") + BugSearch.right("\(p95)")
+            + BugSearch.right("\(seedsToKill.count)") + "  " + names
     }
 
     private static func padded(_ text: String, _ width: Int) -> String {

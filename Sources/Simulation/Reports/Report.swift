@@ -30,7 +30,7 @@ package struct Report: Sendable {
     package var leaders: Int
     package var snapshots: Int
     package var changes: [String: Int]
-    package var coverage: Coverage
+    package var coverage: FaultCoverage
     /// The last events of each node, and of the world.
     package var lastLines: [(title: String, lines: [String])]
 
@@ -62,7 +62,7 @@ package struct Report: Sendable {
         leaders = world.groups.leaderCount
         snapshots = world.tally.snapshots
         changes = world.tally.changes
-        coverage = Coverage(of: world)
+        coverage = FaultCoverage(of: world)
         lastLines = []
         guard !violations.isEmpty else { return }
         lastLines = world.nodes.map { node in

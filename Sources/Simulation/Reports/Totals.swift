@@ -19,7 +19,7 @@ package struct Totals: Sendable {
     private var leaders = 0
     private var snapshots = 0
     private var changes: [String: Int] = [:]
-    package private(set) var coverage = Coverage()
+    package private(set) var coverage = FaultCoverage()
     /// The trace hash of a single run, or the chained hashes of several.
     private var traceHash: UInt64 = 0
     private var finalDraws: UInt64 = 0

@@ -22,12 +22,12 @@ extension World {
             let since = words[2] == "since" ? file(named: words[3])?.version : nil
             let client = addBackupClient(at: node, isHeld: words.contains("held"))
             backups.clients[client].job = .backup(
-                Download(name: words[0], range, since: since, newest: versions.newest))
+                SimDownload(name: words[0], range, since: since, newest: versions.newest))
             backupActs(client)
             setStalled(ofBackup: client)
         case ("restore", let node?):
             guard let file = file(named: words[0]) else { return false }
-            var upload = Upload(
+            var upload = SimUpload(
                 file, isOfOtherCluster: !backups.taken.contains { $0.name == file.name })
             upload.call.hasMore = words.contains("more")
             upload.call.isCut = words.contains("cut")

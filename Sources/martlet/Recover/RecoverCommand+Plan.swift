@@ -90,7 +90,7 @@ extension RecoverCommand {
         case .success(let bytes): content = bytes
         case .failure(let error):
             throw Self.failure(
-                "description_unreadable", "\(Table.printable(path)): \(error.reason)", advice,
+                "description_unreadable", "\(TextTable.printable(path)): \(error.reason)", advice,
                 .usage)
         }
         do {
@@ -99,7 +99,7 @@ extension RecoverCommand {
         } catch {
             throw Self.failure(
                 "description_invalid",
-                "\(Table.printable(path)) is not the complete, unchanged output of --describe",
+                "\(TextTable.printable(path)) is not the complete, unchanged output of --describe",
                 advice, .usage)
         }
     }
@@ -113,7 +113,7 @@ extension RecoverCommand {
             throw Self.failure(
                 "wrong_cluster",
                 "\(dataDir) is of cluster \(identity.cluster), and the descriptions are of "
-                    + Table.printable(described),
+                    + TextTable.printable(described),
                 "martlet recover --data-dir DIR --plan FILES   # of the same cluster", .usage)
         }
         guard let own = plan.survivors.first(where: { $0.store.number == identity.store }) else {

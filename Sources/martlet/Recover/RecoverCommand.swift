@@ -108,7 +108,7 @@ struct RecoverCommand: ParsableCommand {
             Diagnosis(
                 .error, "wrong_cluster",
                 "\(dataDir) is of cluster \(directory.identity.cluster), and not of "
-                    + Table.printable(confirm), advice: command(confirming: nil)), .usage)
+                    + TextTable.printable(confirm), advice: command(confirming: nil)), .usage)
     }
 
     /// History: a store that had been removed was recovered, and two clusters took writes.

@@ -83,8 +83,8 @@ struct RecoveryPlanText {
         object.add("system", region.descriptor.isSystem)
         let range = region.descriptor.range
         for (name, border) in [("start", range.start), ("end", range.end)] {
-            guard let border, border != Replication.KeySpace.systemBorder else { continue }
-            let (space, key) = Replication.KeySpace.position(of: border)
+            guard let border, border != KeySpace.systemBorder else { continue }
+            let (space, key) = KeySpace.position(of: border)
             object.add(name + "_space", space.rawValue)
             if let text = String(validating: key.bytes, as: UTF8.self) {
                 object.add(name, text)
@@ -97,7 +97,7 @@ struct RecoveryPlanText {
     }
 
     private var summary: String {
-        var state = Table("name", "value")
+        var state = TextTable("name", "value")
         state.add("cluster", "\(former) (\(identity.clusterName))")
         state.add("new cluster", recovery.cluster)
         state.add("survivors", Self.list(recovery.survivors.map(\.store)))
@@ -105,7 +105,7 @@ struct RecoveryPlanText {
         state.add("time", Self.time(recovery.present))
         let intact = recovery.regions.count - damaged.count
         state.add("regions", "\(recovery.regions.count), of which \(intact) lose nothing")
-        var ranges = Table("region", "loss", "stores", "keys")
+        var ranges = TextTable("region", "loss", "stores", "keys")
         for region in damaged {
             ranges.addPrintable(
                 "\(region.group)", region.loss.rawValue, Self.list(region.stores),

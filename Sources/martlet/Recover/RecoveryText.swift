@@ -30,7 +30,7 @@ struct RecoveryText {
     }
 
     private var state: String {
-        var table = Table("name", "value")
+        var table = TextTable("name", "value")
         table.add("cluster", "\(identity.cluster) (\(identity.clusterName))")
         table.add("store", "\(identity.store)")
         table.add("voters", Self.list(voters))
@@ -159,9 +159,9 @@ struct RecoveryText {
     // MARK: Refusals
 
     static func text(of border: Key) -> String {
-        guard border != Replication.KeySpace.systemBorder else { return "the end" }
-        let (space, key) = Replication.KeySpace.position(of: border)
-        return "\(space.rawValue) \"\(Table.printable(key.bytes))\""
+        guard border != KeySpace.systemBorder else { return "the end" }
+        let (space, key) = KeySpace.position(of: border)
+        return "\(space.rawValue) \"\(TextTable.printable(key.bytes))\""
     }
 
     static func diagnosis(missing: [KeyRange]) -> Diagnosis {

@@ -38,7 +38,7 @@ struct ConfigShowCommand: ParsableCommand {
             object.add("warnings", layers.warnings.map(\.fact))
             return try output.emitDocument(Bytes("\(object.text.hidingSecrets)\n".utf8))
         }
-        var table = origin ? Table("setting", "value", "origin") : Table("setting", "value")
+        var table = origin ? TextTable("setting", "value", "origin") : TextTable("setting", "value")
         for name in SettingName.allCases {
             let stated = layers.stated[name]
             let value = stated?.texts.joined(separator: ", ").hidingSecrets ?? "(\(name.unstated))"

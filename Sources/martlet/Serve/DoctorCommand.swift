@@ -63,7 +63,7 @@ struct DoctorCommand: ParsableCommand {
 extension StartChecks {
     /// Opens the store read-only; returns nil if there is none. `martlet serve` does not need this
     /// check, because it opens the store anyway.
-    fileprivate func store() -> Verdict? {
+    fileprivate func store() -> Assessment? {
         let path = settings.dataDirectory
         do {
             guard resolvedPath(path) != nil, let directory = try DataDirectory(lookingAt: path)
@@ -94,7 +94,7 @@ private struct Finding {
     let code: String?
     let advice: String?
 
-    init(_ subject: String, _ verdict: StartChecks.Verdict) {
+    init(_ subject: String, _ verdict: StartChecks.Assessment) {
         self.subject = subject
         switch verdict {
         case .fine(let fact): (state, self.fact, code, advice) = ("ok", fact, nil, nil)

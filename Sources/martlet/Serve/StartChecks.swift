@@ -17,7 +17,7 @@ struct StartChecks {
         case exposure, certificate, data, disk, descriptors, memory, addresses
     }
 
-    enum Verdict {
+    enum Assessment {
         case fine(String)
         case warning(Diagnosis)
         case failed(StartError)
@@ -29,7 +29,7 @@ struct StartChecks {
     /// A certificate that ends within two weeks should have been renewed by now.
     static let renewalSeconds: UInt64 = 14 * 86_400
 
-    func verdict(on subject: Subject) -> Verdict {
+    func verdict(on subject: Subject) -> Assessment {
         do throws(StartError) {
             return switch subject {
             case .exposure: try exposure()
@@ -47,7 +47,7 @@ struct StartChecks {
 
     // MARK: Checks
 
-    private func exposure() throws(StartError) -> Verdict {
+    private func exposure() throws(StartError) -> Assessment {
         guard let open = settings.listen.first(where: { !$0.isLoopback }) else {
             return .fine("only this machine can reach the node")
         }
@@ -61,7 +61,7 @@ struct StartChecks {
         return .fine("\(open) is open to the network without TLS (--insecure)")
     }
 
-    private func certificate() throws(StartError) -> Verdict {
+    private func certificate() throws(StartError) -> Assessment {
         guard let tls = settings.tls, let identity = try certificateIdentity() else {
             return .fine("no TLS")
         }
@@ -120,7 +120,7 @@ struct StartChecks {
         }
     }
 
-    private func data() throws(StartError) -> Verdict {
+    private func data() throws(StartError) -> Assessment {
         let path = settings.dataDirectory
         var status = stat()
         guard stat(path, &status) == 0 else {
@@ -157,7 +157,7 @@ struct StartChecks {
                     + shellQuoted(settings.dataDirectory)))
     }
 
-    private func disk() throws(StartError) -> Verdict {
+    private func disk() throws(StartError) -> Assessment {
         let path = existingAncestor
         switch freeSpace(path) {
         case .failure(let error): throw unwritable(error.reason)
@@ -187,7 +187,7 @@ struct StartChecks {
             neededBytes: bytesNeeded)
     }
 
-    private func descriptors() throws(StartError) -> Verdict {
+    private func descriptors() throws(StartError) -> Assessment {
         let budget = DescriptorBudget.raised()
         guard budget.limit >= DescriptorBudget.least else {
             throw .tooFewDescriptors(
@@ -199,7 +199,7 @@ struct StartChecks {
     }
 
     /// Runs after `descriptors`, whose limit determines how many tables may be open.
-    private func memory() throws(StartError) -> Verdict {
+    private func memory() throws(StartError) -> Assessment {
         switch capacityBytes(existingAncestor) {
         case .failure(let error): throw unwritable(error.reason)
         case .success(let capacity):
@@ -221,7 +221,7 @@ struct StartChecks {
         }
     }
 
-    private func addresses() throws(StartError) -> Verdict {
+    private func addresses() throws(StartError) -> Assessment {
         for address in settings.listen {
             if let number = bindingError(address) { throw startError(binding: address, number) }
         }

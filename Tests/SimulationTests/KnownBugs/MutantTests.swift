@@ -32,7 +32,7 @@ import Testing
     }
 
     private func expectFound(_ bug: KnownBug, seeds: ClosedRange<UInt64>) throws {
-        var verdict = Verdict(of: bug)
+        var verdict = BugSearch(of: bug)
         for seed in seeds where !verdict.isKilled {
             verdict.add(Trial.run(bug, seed: seed))
         }

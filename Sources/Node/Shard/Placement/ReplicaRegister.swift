@@ -11,7 +11,7 @@ package import Raft
 package import Replication
 
 package struct ReplicaRegister: Sendable {
-    package enum Verdict: Hashable, Sendable {
+    package enum Reception: Hashable, Sendable {
         case deliver, drop
         /// The message is for a later generation, which proves that the local replica is removed.
         case supersedes
@@ -54,7 +54,7 @@ package struct ReplicaRegister: Sendable {
     }
 
     /// Decides on a message for a replica of this store. `deliver` may create an empty replica.
-    package mutating func admit(messageFor id: ReplicaID, of group: GroupID) -> Verdict {
+    package mutating func admit(messageFor id: ReplicaID, of group: GroupID) -> Reception {
         switch entries[group] {
         case (id, .live)?: return .deliver
         case (let own, .live)?: return id.generation > own.generation ? .supersedes : .drop

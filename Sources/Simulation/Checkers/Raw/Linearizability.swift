@@ -8,7 +8,7 @@
 internal import Base
 
 struct RegisterSearch {
-    enum Verdict {
+    enum Judgement {
         case linearizable
         /// The longest valid order found, and the operations that cannot follow it.
         case impossible(prefix: [Int], stuck: [Int])
@@ -107,7 +107,7 @@ struct RegisterSearch {
         var low: Int
     }
 
-    mutating func run() -> Verdict {
+    mutating func run() -> Judgement {
         let mandatory = operations.filter { !$0.isOptional }.count
         var placedMandatory = 0
         var steps = 0
@@ -155,7 +155,7 @@ struct RegisterSearch {
         return stuck(best)
     }
 
-    private mutating func stuck(_ best: [Int]) -> Verdict {
+    private mutating func stuck(_ best: [Int]) -> Judgement {
         placed = Array(repeating: false, count: operations.count)
         for index in best { placed[index] = true }
         let earliest = operations.indices.filter { !placed[$0] && !operations[$0].isOptional }

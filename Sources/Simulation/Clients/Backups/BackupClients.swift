@@ -13,9 +13,9 @@ struct BackupClients {
     private static let chainLengthMax = 3
 
     enum Job {
-        case backup(Download)
+        case backup(SimDownload)
         /// With the index of its call.
-        case restore(Upload, call: Int)
+        case restore(SimUpload, call: Int)
     }
 
     struct Client {
@@ -66,7 +66,7 @@ struct BackupClients {
     /// - Parameter isDisturbed: false once all faults have ended.
     mutating func draw(_ client: Int, newest: UInt64, isDisturbed: Bool) {
         if restoredCount < inherited.count {
-            var upload = Upload(inherited[restoredCount], isOfOtherCluster: true)
+            var upload = SimUpload(inherited[restoredCount], isOfOtherCluster: true)
             upload.call.hasMore = restoredCount + 1 < inherited.count
             upload.call.ignoresClock = ignoresClock
             upload.call.isCut = isDisturbed && generator.chance(1, in: 4)
@@ -77,11 +77,11 @@ struct BackupClients {
             let isFull = generator.chance(1, in: 3) || chain.count == Self.chainLengthMax
             let since = isFull ? nil : taken.last { $0.range == range }?.version
             clients[client].job = .backup(
-                Download(name: "\(taken.count)", range, since: since, newest: newest))
+                SimDownload(name: "\(taken.count)", range, since: since, newest: newest))
         }
     }
 
-    mutating func assign(_ upload: Upload, to client: Int) {
+    mutating func assign(_ upload: SimUpload, to client: Int) {
         clients[client].job = .restore(upload, call: restores.count)
         restores.append(upload.call)
     }

@@ -5,7 +5,7 @@
 internal import API
 internal import Base
 
-struct Download {
+struct SimDownload {
     private static let newline = UInt8(ascii: "\n")
 
     private var backup: TakenBackup
@@ -71,7 +71,7 @@ struct Download {
     }
 }
 
-struct Upload {
+struct SimUpload {
     let file: TakenBackup
     var call: RestoreCall
     /// The most bytes in a piece of the body; nil: the request contains all of it.

@@ -3,7 +3,7 @@
 /// It uses `posix_spawn`, so that the program depends only on the C library.
 internal import Glibc
 
-final class ChildProcess {
+final class SimProcess {
     struct CannotStart: Error, CustomStringConvertible {
         var code: Int32
         var description: String { "no child process: \(String(cString: strerror(code)))" }
@@ -44,7 +44,7 @@ final class ChildProcess {
 
     /// Returns the output even if the process ends with a broken invariant.
     static func run(_ arguments: [String]) throws -> String {
-        let child = try ChildProcess(arguments, keepsErrors: false)
+        let child = try SimProcess(arguments, keepsErrors: false)
         while try waitForAny().child != child.pid {}
         return child.output
     }

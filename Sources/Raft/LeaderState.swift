@@ -1,7 +1,7 @@
 /// The state of a leader, discarded when its leadership ends.
 internal import Base
 
-struct Leadership: Sendable {
+struct LeaderState: Sendable {
     /// The index of this term's blank entry. When it is committed, all earlier entries are too, and
     /// the leader knows the commit index (Raft §5.4.2, §8).
     let firstIndex: LogIndex
@@ -53,7 +53,7 @@ struct LeaderRead: Sendable {
 }
 
 /// The votes of one campaign.
-struct Campaign: Sendable {
+struct Election: Sendable {
     let isTransfer: Bool
     private(set) var granted: [ReplicaID] = []
     private(set) var refused: [ReplicaID] = []

@@ -25,8 +25,8 @@ struct ConnectionOptions: ParsableArguments {
     /// All addresses with commas between them; nil if there are none.
     var url: String? { urls.isEmpty ? nil : urls.joined(separator: ",") }
 
-    func connect(to space: KeySpace = .raw) throws(CommandFailure) -> Connection {
-        var server = try Connection(url, rules)
+    func connect(to space: KeyRoutes = .raw) throws(CommandFailure) -> NodeClient {
+        var server = try NodeClient(url, rules)
         server.space = space
         return server
     }
@@ -53,8 +53,8 @@ struct NodeArgument: ParsableArguments {
     ///   - isAboutOneNode: asks no other address than the first.
     func connect(
         _ usage: String, isAboutOneNode: Bool = false
-    ) throws(CommandFailure) -> Connection {
-        try Connection(
+    ) throws(CommandFailure) -> NodeClient {
+        try NodeClient(
             node ?? connection.url, connection.rules, usage: node == nil ? "--url" : usage,
             isAboutOneNode: isAboutOneNode)
     }
@@ -80,7 +80,7 @@ struct ClientRules: ParsableArguments {
             throw CommandFailure(
                 Diagnosis(
                     .error, "invalid_timeout",
-                    "the time-out is \"\(Table.printable(text))\", and must be a time, as in 10s",
+                    "the time-out is \"\(TextTable.printable(text))\", and must be a time, as in 10s",
                     advice: "--timeout 10s"),
                 timeout == nil ? .configuration : .usage)
         }
@@ -138,7 +138,7 @@ struct TrustOptions: ParsableArguments {
     }
 }
 
-struct Connection {
+struct NodeClient {
     let nodes: NodeAddresses
     private var client: HTTPClient { nodes.current }
     /// The limit for each request; a scan sends one for each page.
@@ -149,7 +149,7 @@ struct Connection {
     /// may be the one that fails.
     var asked: String?
     /// The space whose keys `target` names.
-    var space = KeySpace.raw
+    var space = KeyRoutes.raw
     /// The version that a read asks for; nil for the newest state.
     var readVersion: String?
     /// The option that takes an earlier time, for advice.
@@ -175,7 +175,7 @@ struct Connection {
         self.rules = rules
         let text = url ?? ClientFile.value(of: .url) ?? "http://127.0.0.1:7171"
         var options = ClientOptions()
-        options.connectTimeout = min(timeout, Connection.connectTimeoutMax)
+        options.connectTimeout = min(timeout, NodeClient.connectTimeoutMax)
         options.trust = rules.trusted.trust
         options.authorization = try rules.token.authorization()
         do throws(ClientError) {
@@ -321,10 +321,10 @@ struct Connection {
         guard case .tlsFailed = error, origin.scheme == .https, isHere else { return false }
         do throws(ClientError) {
             var options = ClientOptions()
-            options.connectTimeout = Connection.connectTimeoutMax
+            options.connectTimeout = NodeClient.connectTimeoutMax
             let clear = HTTPClient(try Origin.parse("http://\(authority)").0, options: options)
             let question = ClientRequest(
-                "GET", Bytes("/livez".utf8), timeout: Connection.connectTimeoutMax)
+                "GET", Bytes("/livez".utf8), timeout: NodeClient.connectTimeoutMax)
             return try await clear.send(question).status < 600
         } catch {
             // The caller reports the original TLS error.

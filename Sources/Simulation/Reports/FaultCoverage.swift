@@ -6,7 +6,7 @@ internal import Base
 internal import Commands
 internal import Raw
 
-package struct Coverage: Sendable {
+package struct FaultCoverage: Sendable {
     /// The faults that last for a whole simulation.
     private static let lasting = [
         "loss", "doubled", "slow link", "slow sync", "drift", "failpoint", "time-out", "leaving",
@@ -55,7 +55,7 @@ package struct Coverage: Sendable {
         return instants.contains { $0 <= end && call.invokedAt <= $0 + aftermath }
     }
 
-    package mutating func add(_ other: Coverage) {
+    package mutating func add(_ other: FaultCoverage) {
         for row in counts.indices {
             for column in counts[row].indices { counts[row][column] += other.counts[row][column] }
         }

@@ -2,7 +2,7 @@
 internal import API
 internal import Base
 
-enum Refusal {
+enum FrontProblems {
     static func targetTooLong(_ actual: Int?) -> Problem {
         Problem(
             .targetTooLong, "The request target is longer than \(Limits.targetBytes) bytes.",

@@ -4,7 +4,7 @@ internal import Base
 internal import Settings
 internal import Terminal
 
-struct TokenTerms: ParsableArguments {
+struct TokenOptions: ParsableArguments {
     enum Role: String, CaseIterable, ExpressibleByArgument {
         case monitor, `operator`, backup, admin
     }
@@ -48,7 +48,8 @@ struct TokenTerms: ParsableArguments {
         }
         for right in read + write where !right.hasPrefix("kv:") && !right.hasPrefix("raw:") {
             throw ValidationError(
-                "\"\(Table.printable(right))\" names no key space: write kv:PREFIX or raw:PREFIX.")
+                "\"\(TextTable.printable(right))\" names no key space: write kv:PREFIX or raw:PREFIX."
+            )
         }
         if let bytesPerSecond, ByteSize(bytesPerSecond) == nil {
             throw ValidationError("--bytes-per-second is a size, as in 10MiB.")

@@ -7,7 +7,7 @@ private import COpenSSL
 private import Glibc
 internal import SQLSession
 
-final class Connection {
+final class NodeSocket {
     let socket: Int32
     private var tls: OpaquePointer?
 

@@ -18,19 +18,19 @@ struct SecretOptions: ParsableArguments {
     var file: String?
 }
 
-struct TokenChange {
+struct TokenSubmission {
     static let anonymous = "anonymous"
 
     /// Fails if the name exists.
     var isCreation = false
     private let name: String
     private var body: JSONObject
-    private let server: Connection
+    private let server: NodeClient
 
     /// A node waits for the other stores for 5 seconds, and twice for the first token.
     private static let timeoutMin = Duration.seconds(20)
 
-    init(_ name: String, _ body: JSONObject, at server: Connection) {
+    init(_ name: String, _ body: JSONObject, at server: NodeClient) {
         self.name = name
         self.body = body
         self.server = server
@@ -68,7 +68,7 @@ struct TokenChange {
     }
 
     static func mentionPendingStores(
-        _ response: ClientResponse, at server: Connection
+        _ response: ClientResponse, at server: NodeClient
     ) throws(CommandFailure) {
         let answer = try AnswerObject(response.body, of: server.origin)
         guard case .list(let stores)? = answer["pending_stores"], !stores.isEmpty else { return }
@@ -161,7 +161,7 @@ private struct SecretDraft {
         throw CommandFailure(
             Diagnosis(
                 .error, "output_unwritable",
-                "the secret is valid, but is still in \(Table.printable(path)): "
+                "the secret is valid, but is still in \(TextTable.printable(path)): "
                     + SystemError.last.reason,
                 advice: "cp \(shellQuoted(path)) \(shellQuoted(target))"), .disk)
     }
@@ -170,7 +170,7 @@ private struct SecretDraft {
         CommandFailure(
             Diagnosis(
                 .error, "output_unwritable",
-                "\(Table.printable(path)): \(reason); no token was changed",
+                "\(TextTable.printable(path)): \(reason); no token was changed",
                 advice: "--file FILE   # a new file in a folder that you can write"), .disk)
     }
 }

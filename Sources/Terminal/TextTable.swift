@@ -4,7 +4,7 @@
 /// No text is shortened or colored. Control characters are escaped in both forms, so that stored
 /// data can neither control the terminal nor add a column.
 
-package struct Table: Hashable, Sendable {
+package struct TextTable: Hashable, Sendable {
     package var header: [String]
     package private(set) var rows: [[String]] = []
 
@@ -13,7 +13,7 @@ package struct Table: Hashable, Sendable {
     package mutating func add(_ cells: String...) { add(cells) }
 
     package mutating func add(_ cells: [String]) {
-        rows.append(cells.map(Table.printable))
+        rows.append(cells.map(TextTable.printable))
     }
 
     /// Cells that were already converted by `printable`.
@@ -24,7 +24,7 @@ package struct Table: Hashable, Sendable {
     /// - Parameter cells: returns the new cells of the row with an index.
     package mutating func append(columns: [String], _ cells: (Int) -> [String]) {
         header += columns
-        for index in rows.indices { rows[index] += cells(index).map(Table.printable) }
+        for index in rows.indices { rows[index] += cells(index).map(TextTable.printable) }
     }
 
     package func text(aligned: Bool) -> String {

@@ -2,7 +2,7 @@
 internal import API
 internal import Base
 
-enum FieldName {
+enum WireField {
     /// A field that is passed on with the request.
     case kept(HeaderName)
     case host
@@ -22,13 +22,13 @@ enum FieldName {
 
     private struct Entry {
         var name: Bytes
-        var field: FieldName
+        var field: WireField
     }
 
     /// The known fields, by length of the name.
     private static let table: [[Entry]] = {
         var table: [[Entry]] = []
-        func add(_ name: String, _ field: FieldName) {
+        func add(_ name: String, _ field: WireField) {
             let bytes = Bytes(name.utf8)
             while table.count <= bytes.count { table.append([]) }
             table[bytes.count].append(Entry(name: bytes, field: field))
@@ -52,7 +52,7 @@ enum FieldName {
         return table
     }()
 
-    static func recognise(_ name: UnsafeBufferPointer<UInt8>) -> FieldName? {
+    static func recognise(_ name: UnsafeBufferPointer<UInt8>) -> WireField? {
         guard name.count < table.count else { return nil }
         for entry in table[name.count] where matches(name, entry.name) { return entry.field }
         return nil

@@ -6,7 +6,7 @@
 /// expectations, which the commit checks.
 package import Base
 
-package final class RowWriter {
+package final class TableWriter {
     /// A row that is about to be changed or locked, compared with what the command has read.
     package enum Freshness: Equatable, Sendable {
         case unchanged
@@ -27,7 +27,7 @@ package final class RowWriter {
 
     private struct Change {
         var old: StoredRow?
-        var cells: [Cell]
+        var cells: [SQLCell]
         /// The new row; nil for a deletion.
         var new: (key: Key, value: Bytes)?
         var moves: [Move]
@@ -38,7 +38,7 @@ package final class RowWriter {
     private let command: UInt32
     private var prepared: Change?
     /// New unique keys that the cluster has not been asked about.
-    private var unchecked: [(key: Key, path: Table.Path, cells: [Cell])] = []
+    private var unchecked: [(key: Key, path: Table.Path, cells: [SQLCell])] = []
     /// The keys of the prepared change that `findConflict` has found free.
     private var free: Set<Key> = []
     private var reliesOnDescription = false
@@ -58,7 +58,7 @@ package final class RowWriter {
 
     /// Prepares an insertion, an update, or without cells a deletion.
     /// - Returns: the unique keys that the change takes or frees, which the caller locks.
-    package func prepare(_ cells: [Cell]?, replacing old: StoredRow?) throws(SQLError) -> [Key] {
+    package func prepare(_ cells: [SQLCell]?, replacing old: StoredRow?) throws(SQLError) -> [Key] {
         var change = Change(old: old, cells: cells ?? [], moves: [])
         if let cells {
             let key =
@@ -211,7 +211,7 @@ package final class RowWriter {
     }
 
     private func claim(
-        _ key: Key, in path: Table.Path, for cells: [Cell], at stamp: Stamp
+        _ key: Key, in path: Table.Path, for cells: [SQLCell], at stamp: Stamp
     ) throws(SQLError) {
         if let change = transaction.buffer.change(of: key) {
             guard change.value == nil else { throw table.duplicate(in: path, cells) }
@@ -231,7 +231,7 @@ package final class RowWriter {
         guard path.isUnique, !path.isReady else { return true }
         let entry = try transaction.newest([key], of: table)[0]
         if transaction.buffer.change(of: key) == nil {
-            let expectation = entry?.version.map(Expectation.version) ?? .absent
+            let expectation = entry?.version.map(KeyDemand.version) ?? .absent
             try transaction.buffer.append(.expect(key, expectation), at: stamp)
         }
         return entry?.value == change.old?.key.bytes

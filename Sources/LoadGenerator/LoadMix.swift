@@ -2,7 +2,7 @@
 /// Cloud Serving Systems with YCSB", SoCC 2010).
 package import Base
 
-package enum OperationKind: Int, CaseIterable, Hashable, Sendable {
+package enum LoadOperation: Int, CaseIterable, Hashable, Sendable {
     case read, update, insert, scan, batch
     /// A read and, after its response, an update of the same key. The latency includes both.
     case readModifyWrite
@@ -19,7 +19,7 @@ package enum OperationKind: Int, CaseIterable, Hashable, Sendable {
     }
 }
 
-package enum Workload: String, CaseIterable, Hashable, Sendable {
+package enum LoadMix: String, CaseIterable, Hashable, Sendable {
     case get, put, mixed, scan, batch
     case ycsbA = "ycsb-a"
     case ycsbB = "ycsb-b"
@@ -29,7 +29,7 @@ package enum Workload: String, CaseIterable, Hashable, Sendable {
     case ycsbF = "ycsb-f"
 
     /// Percentage of requests by kind; the sum is 100.
-    package var mix: [(kind: OperationKind, percent: UInt64)] {
+    package var mix: [(kind: LoadOperation, percent: UInt64)] {
         switch self {
         case .get, .ycsbC: [(.read, 100)]
         case .put: [(.update, 100)]
@@ -55,7 +55,7 @@ package enum Workload: String, CaseIterable, Hashable, Sendable {
     /// of the plan.
     package var scansVary: Bool { self == .ycsbE }
 
-    package func kind(_ random: inout SeededGenerator) -> OperationKind {
+    package func kind(_ random: inout SeededGenerator) -> LoadOperation {
         let mix = mix
         guard mix.count > 1 else { return mix[0].kind }
         var draw = UInt64.random(in: 0..<100, using: &random)
