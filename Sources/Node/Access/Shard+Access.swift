@@ -1,6 +1,6 @@
 /// Connects the parts with which the shard of core 0 takes part in access control.
 ///
-///     gateways ─▶ SystemCalls ───▶ TokenKeeper, on the leader of region 1 ─▶ log
+///     gateways ─▶ calls ─────────▶ TokenKeeper, on the leader of region 1 ─▶ log
 ///         ▲                           │ changes   ▲ confirmations
 ///         └──────── TokenReporter ◀───┘───────────┘
 ///                        └─▶ host: the file, the peer secret

@@ -1,5 +1,5 @@
-/// Shows the cluster to `PlacementOperator`, passes its requests to the `StoreChanges` of the nodes,
-/// and starts and stops the machines that join and leave.
+/// Shows the cluster to `PlacementOperator`, passes its requests to the `StoreChanges` of the
+/// nodes, and starts and stops the machines that join and leave.
 internal import API
 internal import Base
 internal import Node

@@ -193,7 +193,7 @@ extension Shard {
         for effect in placement.calls.takeDue(keeper: keeper, at: now) { execute(call: effect) }
     }
 
-    mutating func execute(call effect: SystemCalls.Effect?) {
+    mutating func execute(call effect: FirstRegionCalls.Effect?) {
         switch effect {
         case .askPlanner(let number, let request):
             guard let target = placement.contact.target, state.failure == nil else { break }

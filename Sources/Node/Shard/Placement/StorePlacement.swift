@@ -1,7 +1,7 @@
 /// The parts with which the shard of core 0 takes part in placement. The extensions of `Shard` in
 /// this folder connect them.
 ///
-///     Reporter, SystemCalls ▶ ClusterContact ─▶ Director, on the leader of region 1
+///     Reporter, calls ──────▶ ClusterContact ─▶ Director, on the leader of region 1
 ///     RecentLookups ────────────────┘              │ orders        │ removals
 ///                                                  ▼               ▼
 ///                                        leader of a region   ReplicaRegister ─▶ host
@@ -18,7 +18,7 @@ struct StorePlacement: Sendable {
     var contact: ClusterContact
     var reporter: Reporter
     var heat = HeatReporter()
-    var calls: SystemCalls
+    var calls: FirstRegionCalls
     var lookups = RecentLookups()
     var merges = StoreMerges()
     /// Present while this store leads region 1.
@@ -43,7 +43,7 @@ struct StorePlacement: Sendable {
             unfinished: past.unfinished, mutations: settings.mutations)
         contact = ClusterContact(past.cluster)
         reporter = Reporter(pause: settings.placement.reportPause)
-        calls = SystemCalls(repeatingAfter: settings.placement.reportPause / 4)
+        calls = FirstRegionCalls(repeatingAfter: settings.placement.reportPause / 4)
     }
 }
 

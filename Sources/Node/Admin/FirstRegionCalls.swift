@@ -8,7 +8,7 @@ package import Base
 package import Placement
 package import Replication
 
-package struct SystemCalls: Sendable {
+package struct FirstRegionCalls: Sendable {
     package enum Effect: Hashable, Sendable {
         case askPlanner(number: UInt64, AdminRequest)
         case askKeeper(AccessMessage, on: StoreID)

@@ -7,37 +7,39 @@ import Raft
 import Replication
 import Testing
 
-struct SystemCallsTests {
+struct FirstRegionCallsTests {
     /// Its clocks start at zero, so the numbers of the calls start at 1.
     private final class Host {
-        var calls = SystemCalls(repeatingAfter: .seconds(2))
+        var calls = FirstRegionCalls(repeatingAfter: .seconds(2))
         var now = Now(instant: .origin, wall: WallTime(milliseconds: 0))
         var keeper: (store: StoreID, level: ProgramLevel)? = (StoreID(1), .current)
 
         @discardableResult
-        func begin(_ request: AdminRequest, wait: Duration = .seconds(10)) -> [SystemCalls.Effect] {
+        func begin(_ request: AdminRequest, wait: Duration = .seconds(10)) -> [FirstRegionCalls
+            .Effect]
+        {
             calls.begin(request, ticket: 7, wait: wait, at: now).map { [$0] } ?? next()
         }
 
         @discardableResult
-        func revoke() -> [SystemCalls.Effect] {
+        func revoke() -> [FirstRegionCalls.Effect] {
             calls.begin(.revoke("a"), core: 1, ticket: 3, at: now).map { [$0] } ?? next()
         }
 
-        func answer(_ number: UInt64, _ answer: AdminAnswer) -> [SystemCalls.Effect] {
+        func answer(_ number: UInt64, _ answer: AdminAnswer) -> [FirstRegionCalls.Effect] {
             calls.receive(answer, number: number, at: now).map { [$0] } ?? next()
         }
 
         func answer(
             from store: UInt32, _ answer: TokenAnswer, unconfirmed: UInt64? = nil
-        ) -> [SystemCalls.Effect] {
+        ) -> [FirstRegionCalls.Effect] {
             let effect = calls.receive(
                 answer, unconfirmed: unconfirmed, number: 1, from: StoreID(store), at: now.instant)
             return effect.map { [$0] } ?? next()
         }
 
         /// Waits for the next effects.
-        func next() -> [SystemCalls.Effect] {
+        func next() -> [FirstRegionCalls.Effect] {
             while calls.nextDeadline < .distantFuture {
                 now.instant = calls.nextDeadline
                 let effects = calls.takeDue(keeper: keeper, at: now)
