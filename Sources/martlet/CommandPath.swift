@@ -70,7 +70,8 @@ struct CommandPath {
         return CommandFailure(
             Diagnosis(
                 .error, "unknown_command",
-                "unknown command \(TextTable.printable(word)). Did you mean export? It saves the raw "
+                "unknown command \(TextTable.printable(word)). Did you mean export? "
+                    + "It saves the raw "
                     + "keys, and kv export the versioned ones",
                 advice: exports.joined(separator: " && ")), .usage)
     }

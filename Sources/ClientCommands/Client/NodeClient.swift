@@ -80,7 +80,8 @@ struct ClientRules: ParsableArguments {
             throw CommandFailure(
                 Diagnosis(
                     .error, "invalid_timeout",
-                    "the time-out is \"\(TextTable.printable(text))\", and must be a time, as in 10s",
+                    "the time-out is \"\(TextTable.printable(text))\", "
+                        + "and must be a time, as in 10s",
                     advice: "--timeout 10s"),
                 timeout == nil ? .configuration : .usage)
         }

@@ -59,7 +59,8 @@ struct PlacementWait {
                 throw CommandFailure(
                     Diagnosis(
                         .error, "outcome_unknown",
-                        "\(subject) is not complete, and continues: \(TextTable.printable(progress))",
+                        "\(subject) is not complete, "
+                            + "and continues: \(TextTable.printable(progress))",
                         advice: server.command("moves", because: "shows what blocks it")),
                     .outcomeUnknown)
             }

@@ -116,7 +116,8 @@ struct TableTypes {
                 return Diagnosis(
                     .warning, "null_assumed", "in \(name), cells such as \(word.text) become null",
                     advice:
-                        "--text-column \(shellQuoted(TextTable.printable(column.name)))   # keeps them"
+                        "--text-column \(shellQuoted(TextTable.printable(column.name)))"
+                        + "   # keeps them"
                 )
             }
             guard let example = column.obstacle, column.resemblance >= 0 else { return nil }

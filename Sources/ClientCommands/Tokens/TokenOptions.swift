@@ -48,7 +48,8 @@ struct TokenOptions: ParsableArguments {
         }
         for right in read + write where !right.hasPrefix("kv:") && !right.hasPrefix("raw:") {
             throw ValidationError(
-                "\"\(TextTable.printable(right))\" names no key space: write kv:PREFIX or raw:PREFIX."
+                "\"\(TextTable.printable(right))\" names no key space: "
+                    + "write kv:PREFIX or raw:PREFIX."
             )
         }
         if let bytesPerSecond, ByteSize(bytesPerSecond) == nil {
