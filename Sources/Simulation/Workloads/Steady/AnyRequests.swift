@@ -121,7 +121,9 @@ private struct RequestDraw {
     private mutating func query() -> SteadyRequest {
         let keys = maybe(bounds()) + maybe(version.map { ["at": "\($0)"] } ?? [:])
         guard generator.chance(3, in: 4) else {
-            return SteadyRequest(.get, "/v1/ranges", query: keys + maybe(["count": 3]))
+            return generator.chance(1, in: 2)
+                ? SteadyRequest(.get, "/v1/ranges", query: keys + maybe(["count": 3]))
+                : SteadyRequest(.get, "/v1/columns", query: keys + maybe(["limit": 2]))
         }
         let condition: SimFields = [
             "column": "_key", "op": "in", "values": .array(["n/1", "n/4"]),
@@ -129,7 +131,8 @@ private struct RequestDraw {
         let rows: SimFields = ["select": .array(["_key", "_version"])] + maybe(["limit": 2])
         let aggregates: [SimFields] = [["op": "count"], ["op": "sum", "column": "n"]]
         let groups: SimFields = ["group_by": .array(["_key"]), "aggregates": .objects(aggregates)]
-        var body: SimFields = keys + ["columns": .objects([["name": "n", "type": "int64"]])]
+        let column: SimFields = ["name": "n", "type": "int64"] + maybe(["path": "n"])
+        var body: SimFields = keys + ["columns": .objects([column])]
         body = body + generator.pick([rows, groups]) + maybe(["where": .objects([condition])])
         return SteadyRequest(.post, "/v1/query", body: body + maybe(["invalid": "null"]))
             .with(\.isRead, true)
