@@ -44,7 +44,7 @@ struct ImportCommand<Space: KeySpaceOptions>: AsyncParsableCommand {
     @OptionGroup var options: ImportOptions
 
     @Option(
-        name: [.customLong("prefix"), .long],
+        name: [.long, .customLong("prefix")],
         help: ArgumentHelp("Put this text before every key.", valueName: "prefix"))
     var keyPrefix: String?
 
