@@ -19,8 +19,8 @@
 /// parts one by one in the order of keys.
 ///
 /// Each attempt reads and decides anew, so the coordinator may begin again after any rollback. It
-/// never begins again while the verdict of the primary is unknown (docs/bugs-of-other-systems.md
-/// row 95).
+/// never begins again while the verdict of the primary is unknown
+/// (docs/dev/bugs-of-other-systems.md row 95).
 package import Base
 package import Commands
 internal import Replication

@@ -36,8 +36,8 @@ package struct LogTrail: Hashable, Sendable {
     }
 
     /// The term of an entry; nil if it is compacted or missing. The caller has to distinguish the
-    /// two cases, because a compacted entry is no mismatch (docs/bugs-of-other-systems.md rows 21
-    /// and 22).
+    /// two cases, because a compacted entry is no mismatch (docs/dev/bugs-of-other-systems.md
+    /// rows 21 and 22).
     package func term(at index: LogIndex) -> Term? {
         if index == base.index { return base.term }
         guard index > base.index, index <= lastIndex else { return nil }

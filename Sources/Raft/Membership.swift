@@ -133,7 +133,7 @@ package enum MembershipChange: Hashable, Sendable {
 }
 
 /// The reasons for which a change of the membership is refused. A refused change has no effect, so
-/// it does not block later ones (docs/bugs-of-other-systems.md row 33).
+/// it does not block later ones (docs/dev/bugs-of-other-systems.md row 33).
 package enum MembershipError: Error, Hashable, Sendable {
     case changeUnderWay
     case nothingToDo

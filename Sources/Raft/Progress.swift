@@ -124,9 +124,9 @@ package struct Progress: Hashable, Sendable {
 
     /// The follower had no matching entry at `index` when it received an append that was sent at
     /// `sentAt`. The logs may agree at `hint`. Refusals of appends from before the last return to
-    /// an earlier position are ignored (docs/bugs-of-other-systems.md row 15). History: (1) one of
-    /// several appends was lost, (2) the next one was refused, and all were sent again, (3) the one
-    /// after it was refused too, and all were sent a third time.
+    /// an earlier position are ignored (docs/dev/bugs-of-other-systems.md row 15). History: (1) one
+    /// of several appends was lost, (2) the next one was refused, and all were sent again, (3) the
+    /// one after it was refused too, and all were sent a third time.
     package mutating func refused(
         at index: LogIndex, hint: LogIndex, sentAt: Instant, at now: Instant
     ) {

@@ -23,7 +23,7 @@ package struct VoterSet: Hashable, Sendable {
     /// The largest value that a majority has reached; nil for the empty set.
     ///
     /// Hot path: evaluated for each acknowledgement. Comparing each pair of at most a dozen voters
-    /// needs no memory and no sorting (docs/bugs-of-other-systems.md row 16 is a bug in the
+    /// needs no memory and no sorting (docs/dev/bugs-of-other-systems.md row 16 is a bug in the
     /// sorting).
     package func reached<Value: Comparable>(_ value: (ReplicaID) -> Value) -> Value? {
         var best: Value?

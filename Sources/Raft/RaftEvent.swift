@@ -98,8 +98,8 @@ package struct ReadID: Hashable, Sendable {
 }
 
 /// One atomic write. A term without its vote would allow a second vote
-/// (docs/bugs-of-other-systems.md row 1), and a snapshot without the truncation of the log would
-/// leave a contradicting log (row 56).
+/// (docs/dev/bugs-of-other-systems.md row 1), and a snapshot without the truncation of the log
+/// would leave a contradicting log (row 56).
 package struct LogWrite: Hashable, Sendable {
     package var token: DurabilityToken
     package var hardState: HardState?

@@ -101,7 +101,7 @@ extension RaftGroup {
     }
 
     /// Grants at most one vote per term. The candidate decides which votes count, because this
-    /// replica may not know the newest membership (docs/bugs-of-other-systems.md row 10).
+    /// replica may not know the newest membership (docs/dev/bugs-of-other-systems.md row 10).
     mutating func answerVoteRequest(
         _ candidacy: Candidacy, of candidate: ReplicaID, at now: Instant,
         into effects: inout RaftEffects

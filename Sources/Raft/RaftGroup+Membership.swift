@@ -2,7 +2,7 @@
 ///
 /// Only one change is in progress at a time, and the leader first commits an entry of its own term.
 /// Otherwise two leaders that each change one voter could commit with majorities that do not
-/// overlap (Ongaro on raft-dev, 2015; docs/bugs-of-other-systems.md row 28).
+/// overlap (Ongaro on raft-dev, 2015; docs/dev/bugs-of-other-systems.md row 28).
 internal import Base
 
 extension RaftGroup {
@@ -55,7 +55,7 @@ extension RaftGroup {
 
     /// Finishes a committed change. The current leader leaves a joint membership with a new entry.
     /// That entry is in the log immediately, so it is not added twice
-    /// (docs/bugs-of-other-systems.md row 30).
+    /// (docs/dev/bugs-of-other-systems.md row 30).
     mutating func finishMembershipChange(at now: Instant, into effects: inout RaftEffects) {
         guard commit >= trail.membershipIndex else { return }
         if membership.isJoint {
@@ -104,9 +104,9 @@ extension RaftGroup {
     }
 
     /// Asks the transfer target to campaign after it has persisted the whole log
-    /// (docs/bugs-of-other-systems.md row 13). From then on the target can be elected at any time,
-    /// even if the message is late, because the promises to this leader do not bind its voters. So
-    /// the leader has no lease for the rest of the term.
+    /// (docs/dev/bugs-of-other-systems.md row 13). From then on the target can be elected at any
+    /// time, even if the message is late, because the promises to this leader do not bind its
+    /// voters. So the leader has no lease for the rest of the term.
     mutating func startTargetElection(into effects: inout RaftEffects) {
         guard let transfer = leadership?.transfer,
             leadership!.progress(of: transfer.target)?.match == trail.lastIndex

@@ -3,7 +3,7 @@
 /// While the leader is alive, a vote request changes nothing, not even the term: a replica that
 /// returns after a partition does not depose a leader that a majority follows (thesis §4.2.3).
 /// Every request of an old term is answered with the current one. Otherwise its sender would repeat
-/// it forever (docs/bugs-of-other-systems.md rows 6 and 7).
+/// it forever (docs/dev/bugs-of-other-systems.md rows 6 and 7).
 internal import Base
 
 extension RaftGroup {

@@ -1,9 +1,9 @@
 /// The leader's deadline, and hibernation: a group without work has no deadlines.
 ///
 /// After several heartbeats without work the leader asks all followers to sleep. When all of them
-/// have confirmed it, not just a majority (docs/bugs-of-other-systems.md row 51), the leader sleeps
-/// too. The first message, proposal or read wakes a replica: a leader sends heartbeats again, and a
-/// follower waits an election timeout for its leader.
+/// have confirmed it, not just a majority (docs/dev/bugs-of-other-systems.md row 51), the leader
+/// sleeps too. The first message, proposal or read wakes a replica: a leader sends heartbeats
+/// again, and a follower waits an election timeout for its leader.
 ///
 /// Thousands of groups that are awake would delay each other's heartbeats, and then never become
 /// quiet. So a crowded group sleeps at its first quiet heartbeat. It also sleeps while a minority

@@ -27,8 +27,8 @@ package struct RaftGroup: Sendable {
     var applied: LogIndex
 
     /// When the last message of the leader arrived, or this replica started. In both cases it may
-    /// have promised the leader not to vote for an election timeout (docs/bugs-of-other-systems.md
-    /// row 39).
+    /// have promised the leader not to vote for an election timeout
+    /// (docs/dev/bugs-of-other-systems.md row 39).
     var leaderHeardAt: Instant?
     package internal(set) var electionDeadline: Instant?
     /// The randomized election timeout (Raft §5.2), between one and two election timeouts. Each

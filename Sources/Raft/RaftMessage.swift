@@ -48,7 +48,7 @@ package enum PreVote: Hashable, Sendable {
 /// clock of the leader, so only the leader can interpret it.
 package struct Beat: Hashable, Sendable {
     /// The number of the broadcast within the term, so that a reply to an earlier broadcast does
-    /// not confirm a later read (docs/bugs-of-other-systems.md row 37).
+    /// not confirm a later read (docs/dev/bugs-of-other-systems.md row 37).
     package var round: UInt64
     package var sentAt: Instant
 
@@ -171,8 +171,8 @@ package struct LeaderView: Hashable, Sendable {
 }
 
 /// Identifies a follower's request for a read index. The incarnation is a random number of each
-/// start: it reveals a reply to a request from before a restart (docs/bugs-of-other-systems.md row
-/// 38).
+/// start: it reveals a reply to a request from before a restart (docs/dev/bugs-of-other-systems.md
+/// row 38).
 package struct ReadContext: Hashable, Sendable {
     package var incarnation: UInt64
     /// The number of the request. A reply answers every read that arrived before the request.

@@ -2,7 +2,8 @@
 ///
 /// Tokens are reported in order, and each includes all earlier ones. If an entry is overwritten
 /// while its write is in progress, it is removed from the record of that write. The completion then
-/// proves nothing about the new entry at that index (docs/bugs-of-other-systems.md rows 19 and 20).
+/// proves nothing about the new entry at that index (docs/dev/bugs-of-other-systems.md rows 19 and
+/// 20).
 internal import Base
 
 struct WriteQueue: Sendable {

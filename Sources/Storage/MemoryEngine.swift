@@ -4,8 +4,8 @@
 /// It has two images. Reads use the *live* one; a crash leaves the *durable* one. A write without
 /// sync changes the live image and is appended to a list of batches that are not durable. A write
 /// with sync makes all earlier writes durable. `crash` restores the durable image and the first
-/// batches of that list in order, as a write-ahead log does (docs/bugs-of-other-systems.md rows 68
-/// to 73).
+/// batches of that list in order, as a write-ahead log does (docs/dev/bugs-of-other-systems.md
+/// rows 68 to 73).
 ///
 /// It passes the same tests as `RocksEngine`. The simulator, not this engine, determines how long a
 /// sync takes.

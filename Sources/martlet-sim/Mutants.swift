@@ -26,7 +26,7 @@ struct Mutants: ParsableCommand {
         guard let name = names.first(where: { !known.contains($0) }) else { return }
         let hint =
             known.contains("cluster.\(name)")
-            ? "use cluster.\(name)" : "see docs/bugs-of-other-systems.md"
+            ? "use cluster.\(name)" : "see docs/dev/bugs-of-other-systems.md"
         throw ValidationError("this build has no known bug \(name); \(hint)")
     }
 

@@ -159,7 +159,7 @@ extension SteadyLoad: ExpressibleByArgument {}
 extension KnownBug {
     static func named(_ name: String) throws -> KnownBug {
         guard let bug = all.first(where: { "\($0)" == name }) else {
-            throw ValidationError("\(name) is unknown; see docs/bugs-of-other-systems.md")
+            throw ValidationError("\(name) is unknown; see docs/dev/bugs-of-other-systems.md")
         }
         return bug
     }

@@ -59,7 +59,7 @@ import Testing
         #expect(Set(named).subtracting(targets).sorted() == [], "not in Package.swift")
     }
 
-    @Test(arguments: ["ARCHITECTURE.md", "docs/developing.md", "docs/internals.md"])
+    @Test(arguments: ["ARCHITECTURE.md"] + SourceTree.paths.filter { $0.hasPrefix("docs/dev/") })
     func documentsNameCodeThatExists(_ path: String) throws {
         #expect(CodeNames.missing(in: try SourceTree.text(path)) == [], "\(path)")
     }

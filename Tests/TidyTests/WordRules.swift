@@ -189,12 +189,12 @@ extension Words {
         }
     }
 
-    /// The numbers in the first column of docs/bugs-of-other-systems.md.
+    /// The numbers in the first column of docs/dev/bugs-of-other-systems.md.
     private static let bugs: Set<String> = {
         do {
-            let text = try SourceTree.text("docs/bugs-of-other-systems.md")
+            let text = try SourceTree.text("docs/dev/bugs-of-other-systems.md")
             return Set(text.matches(of: /\n\| (\d+) \|/).map { String($0.1) })
-        } catch { fatalError("cannot read docs/bugs-of-other-systems.md: \(error)") }
+        } catch { fatalError("cannot read docs/dev/bugs-of-other-systems.md: \(error)") }
     }()
 
     static let bugsAreListed = Rule(name: "a row that a comment names is a listed bug") { file in

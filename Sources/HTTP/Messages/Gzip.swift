@@ -8,10 +8,10 @@
 package import Base
 internal import CZlib
 
-/// Compresses with level 1. Measured on the 2-core machine of ARCHITECTURE.md: 3 to 6.5 ns per byte
-/// of JSON or YAML text, which shrinks to a quarter; 19 ns for base64 of random bytes, which
-/// shrinks to two thirds. Level 6 took up to five times as long and saved another tenth. A reset
-/// costs 0.7 µs.
+/// Compresses with level 1. Measured on the 2-core machine of docs/dev/decisions.md: 3 to 6.5 ns
+/// per byte of JSON or YAML text, which shrinks to a quarter; 19 ns for base64 of random bytes,
+/// which shrinks to two thirds. Level 6 took up to five times as long and saved another tenth. A
+/// reset costs 0.7 µs.
 package final class GzipEncoder {
     /// A separate allocation, because zlib keeps its address.
     private let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)

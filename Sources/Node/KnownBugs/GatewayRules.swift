@@ -21,7 +21,8 @@ struct GatewayRules: Sendable {
         command.isWrite || mutations.has(.readsHaveUnknownOutcome)
     }
 
-    /// A step whose reply was lost may have taken effect (docs/bugs-of-other-systems.md row 95).
+    /// A step whose reply was lost may have taken effect (docs/dev/bugs-of-other-systems.md
+    /// row 95).
     func outcomeOfLostReply(to command: Command) -> Outcome {
         switch command {
         case .commitStep(.finish) where mutations.has(.lostCommitIsRollback),

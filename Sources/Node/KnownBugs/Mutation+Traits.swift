@@ -1,5 +1,5 @@
-/// What a simulated world needs for a known bug to show, and where docs/bugs-of-other-systems.md
-/// lists the bug.
+/// What a simulated world needs for a known bug to show, and where
+/// docs/dev/bugs-of-other-systems.md lists the bug.
 
 extension Mutation {
     /// Whether the bug needs several stores to show.
@@ -133,7 +133,7 @@ extension Mutation {
         }
     }
 
-    /// The matching row of docs/bugs-of-other-systems.md, if there is one.
+    /// The matching row of docs/dev/bugs-of-other-systems.md, if there is one.
     package var row: Int? {
         switch self {
         case .staleRouteIsServed: 43

@@ -38,7 +38,7 @@ package enum Mutation: String, CaseIterable, Hashable, Sendable {
     /// A follower goes by its own wall clock, as does the next leader.
     case timeIsNotHeard
     /// The first completion of the disk stands for all that were handed over
-    /// (docs/bugs-of-other-systems.md row 20).
+    /// (docs/dev/bugs-of-other-systems.md row 20).
     case firstCompletionForAll
     /// A write at the disk whose deadline has passed is reported as not done (row 95).
     case timeoutMeansNotDone

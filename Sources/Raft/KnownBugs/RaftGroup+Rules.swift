@@ -20,13 +20,13 @@ extension RaftGroup {
     }
 
     /// Whether this replica may have promised a leader, before its restart, not to vote for another
-    /// candidate during a lease (docs/bugs-of-other-systems.md row 39).
+    /// candidate during a lease (docs/dev/bugs-of-other-systems.md row 39).
     var mayHavePromisedLease: Bool {
         hardState.term > 0 && !isSoleVoter && !settings.mutations.has(.forgetsPromises)
     }
 
     /// Whether this replica may campaign: as a voter, or while its removal may not be committed
-    /// (docs/bugs-of-other-systems.md row 11).
+    /// (docs/dev/bugs-of-other-systems.md row 11).
     ///
     /// In a group of two, the removed replica may be the only one whose log can win an election
     /// (thesis §4.2.2). It then leads without a vote of its own until the removal is committed.
@@ -42,7 +42,7 @@ extension RaftGroup {
     }
 
     /// Whether this replica votes. A learner does, because it may have been promoted without
-    /// knowing it yet (docs/bugs-of-other-systems.md row 10); the candidate knows who counts.
+    /// knowing it yet (docs/dev/bugs-of-other-systems.md row 10); the candidate knows who counts.
     var mayVote: Bool {
         membership.isVoter(id) || !settings.mutations.has(.learnersDenyVotes)
     }
@@ -73,7 +73,7 @@ extension RaftGroup {
         }
     }
 
-    /// Whether a reply to a vote request is a vote (docs/bugs-of-other-systems.md row 4).
+    /// Whether a reply to a vote request is a vote (docs/dev/bugs-of-other-systems.md row 4).
     func isVote(_ isGranted: Bool) -> Bool {
         isGranted || settings.mutations.has(.anyReplyGrants)
     }
@@ -90,7 +90,7 @@ extension RaftGroup {
     /// Whether a message of a later term has no effect.
     ///
     /// While the leader is alive, a vote request does not even change the term. A reply always
-    /// does, so that a replica learns of the later term (docs/bugs-of-other-systems.md row 7).
+    /// does, so that a replica learns of the later term (docs/dev/bugs-of-other-systems.md row 7).
     func isIgnored(_ message: RaftMessage, at now: Instant) -> Bool {
         switch message.body {
         case .preVote(let candidacy), .vote(let candidacy):
@@ -102,7 +102,7 @@ extension RaftGroup {
     }
 
     /// Whether a request of an old term gets a reply with the current one. Without it, its sender
-    /// would repeat the request forever (docs/bugs-of-other-systems.md row 6).
+    /// would repeat the request forever (docs/dev/bugs-of-other-systems.md row 6).
     var answersOldTerms: Bool { !settings.mutations.has(.leavesOldTermsUnanswered) }
 
     /// Check quorum (thesis §6.2): whether a majority has contacted this leader within an election
@@ -133,7 +133,7 @@ extension RaftGroup {
     }
 
     /// Removes `index` and all later entries. A pending write of a removed entry no longer proves
-    /// that the entry at its index is on disk (docs/bugs-of-other-systems.md row 19).
+    /// that the entry at its index is on disk (docs/dev/bugs-of-other-systems.md row 19).
     mutating func truncateLog(from index: LogIndex) {
         invariant(index > commit, "what is committed is not overwritten")
         trail.truncate(from: index)
@@ -141,7 +141,7 @@ extension RaftGroup {
     }
 
     /// How far an append can commit: no further than the entries that it has compared
-    /// (docs/bugs-of-other-systems.md row 17).
+    /// (docs/dev/bugs-of-other-systems.md row 17).
     func verifiedIndex(afterComparing index: LogIndex) -> LogIndex {
         settings.mutations.has(.commitsUnseen) ? trail.lastIndex : index
     }
@@ -159,13 +159,13 @@ extension RaftGroup {
     }
 
     /// The write after which this replica may acknowledge the entries up to `index`; nil if they
-    /// are on disk (docs/bugs-of-other-systems.md row 14).
+    /// are on disk (docs/dev/bugs-of-other-systems.md row 14).
     func acknowledgementToken(through index: LogIndex) -> DurabilityToken? {
         settings.mutations.has(.acknowledgesEarly) ? nil : writes.token(through: index)
     }
 
-    /// Notices entries that were lost on their way to a follower (docs/bugs-of-other-systems.md row
-    /// 35).
+    /// Notices entries that were lost on their way to a follower (docs/dev/bugs-of-other-systems.md
+    /// row 35).
     mutating func detectLoss(at place: Int) {
         if settings.mutations.has(.neverProbes) { return }
         leadership!.followers[place].answeredHeartbeat(lastIndex: trail.lastIndex)
@@ -176,7 +176,7 @@ extension RaftGroup {
 
 extension RaftGroup {
     /// Whether every follower meets a condition for sleep. A majority is not enough, because a
-    /// sleeping leader sends nothing to a follower that lags (docs/bugs-of-other-systems.md row
+    /// sleeping leader sends nothing to a follower that lags (docs/dev/bugs-of-other-systems.md row
     /// 51).
     func agreeToSleep(_ isReady: (Progress) -> Bool) -> Bool {
         guard settings.mutations.has(.sleepsWithMajority) else {
@@ -190,10 +190,10 @@ extension RaftGroup {
 
 extension RaftGroup {
     /// The last entry that a majority of the voters has on disk; in a joint membership, a majority
-    /// of both sets (docs/bugs-of-other-systems.md rows 16 and 29).
+    /// of both sets (docs/dev/bugs-of-other-systems.md rows 16 and 29).
     ///
-    /// The leader counts its own copy only when that is on disk too (docs/bugs-of-other-systems.md
-    /// row 5).
+    /// The leader counts its own copy only when that is on disk too
+    /// (docs/dev/bugs-of-other-systems.md row 5).
     var majorityMatch: LogIndex? {
         guard let leadership else { return nil }
         let mutations = settings.mutations
@@ -216,7 +216,7 @@ extension RaftGroup {
     }
 
     /// Bytes that no longer count as uncommitted when `index` is committed
-    /// (docs/bugs-of-other-systems.md row 24).
+    /// (docs/dev/bugs-of-other-systems.md row 24).
     func newlyCommittedBytes(through index: LogIndex) -> Int {
         settings.mutations.has(.leaksUncommittedBytes)
             ? 0 : trail.byteCount(after: commit, through: index)
@@ -228,20 +228,20 @@ extension RaftGroup {
 extension RaftGroup {
     /// Whether a snapshot contains committed entries that this log lacks. An older one, or one of a
     /// position where the logs agree, would only remove later entries
-    /// (docs/bugs-of-other-systems.md row 57).
+    /// (docs/dev/bugs-of-other-systems.md row 57).
     func isSnapshotNeeded(at position: LogPosition) -> Bool {
         position.index > commit && trail.term(at: position.index) != position.term
             || settings.mutations.has(.installsOldSnapshots)
     }
 
     /// The membership after the installation of a snapshot: the one that it contains, because older
-    /// entries of the log no longer count (docs/bugs-of-other-systems.md row 31).
+    /// entries of the log no longer count (docs/dev/bugs-of-other-systems.md row 31).
     func adoptedMembership(of snapshot: SnapshotIdentity) -> Membership {
         settings.mutations.has(.snapshotKeepsMembership) ? membership : snapshot.membership
     }
 
     /// Whether the next change of the membership may begin: the leader has committed an entry of
-    /// its own term, and the previous change (docs/bugs-of-other-systems.md row 28).
+    /// its own term, and the previous change (docs/dev/bugs-of-other-systems.md row 28).
     var mayChangeMembership: Bool {
         guard let leadership else { return false }
         return commit >= leadership.firstIndex && commit >= trail.membershipIndex
@@ -249,7 +249,7 @@ extension RaftGroup {
     }
 
     /// Adds an entry with a new membership. The leader leaves a joint membership only after it is
-    /// committed (docs/bugs-of-other-systems.md row 30).
+    /// committed (docs/dev/bugs-of-other-systems.md row 30).
     mutating func appendMembership(_ next: Membership) {
         appendOwn(.membership(next))
         if next.isJoint, settings.mutations.has(.leavesJointEarly) {
@@ -258,7 +258,7 @@ extension RaftGroup {
     }
 
     /// The replicas to which a leader sends its log: voters and learners
-    /// (docs/bugs-of-other-systems.md row 32).
+    /// (docs/dev/bugs-of-other-systems.md row 32).
     var otherMembers: [ReplicaID] {
         let hasLearners = !settings.mutations.has(.learnersGetNothing)
         return membership.everyone.filter {
@@ -271,29 +271,29 @@ extension RaftGroup {
 
 extension RaftGroup {
     /// Whether the leader knows the commit index: it has committed an entry of its own term
-    /// (docs/bugs-of-other-systems.md row 36).
+    /// (docs/dev/bugs-of-other-systems.md row 36).
     var knowsCommit: Bool {
         guard let leadership else { return false }
         return commit >= leadership.firstIndex || settings.mutations.has(.readsBeforeCommitting)
     }
 
     /// The first broadcast whose replies confirm a read that arrives now. Late replies to an
-    /// earlier one prove nothing (docs/bugs-of-other-systems.md row 37).
+    /// earlier one prove nothing (docs/dev/bugs-of-other-systems.md row 37).
     var confirmingRound: UInt64 {
         guard let leadership else { return 0 }
         return leadership.round + (settings.mutations.has(.confirmsByEarlierRound) ? 0 : 1)
     }
 
     /// Whether the promises of the voters protect this leader. During a transfer they do not,
-    /// because the target campaigns regardless of them (docs/bugs-of-other-systems.md row 41).
+    /// because the target campaigns regardless of them (docs/dev/bugs-of-other-systems.md row 41).
     var hasLease: Bool {
         guard let leadership else { return false }
         return leadership.transfer == nil && !leadership.isLeaseGivenUp
             || settings.mutations.has(.keepsLeaseInTransfer)
     }
 
-    /// The end of a lease that a majority has confirmed at `moment` (docs/bugs-of-other-systems.md
-    /// row 40).
+    /// The end of a lease that a majority has confirmed at `moment`
+    /// (docs/dev/bugs-of-other-systems.md row 40).
     func endOfLease(since moment: Instant) -> Instant {
         let isLate = settings.mutations.has(.overstaysLease)
         return moment + (isLate ? settings.electionTimeout * 3 : settings.leaseDuration)
@@ -314,7 +314,7 @@ extension RaftGroup {
     }
 
     /// Refuses a read of a leader that no longer leads, and therefore knows no commit index
-    /// (docs/bugs-of-other-systems.md row 38).
+    /// (docs/dev/bugs-of-other-systems.md row 38).
     func endLeaderRead(
         _ read: LeaderRead, naming leader: ReplicaID?, into effects: inout RaftEffects
     ) {

@@ -3,7 +3,7 @@
 ///
 /// Only builds with `MARTLET_MUTATIONS` (Package.swift) can switch one on. In a release build `has`
 /// is a constant, so the program contains none of them. The rows are those of
-/// docs/bugs-of-other-systems.md.
+/// docs/dev/bugs-of-other-systems.md.
 package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
     /// Acknowledges entries that are not on disk (rows 2 and 14).
     case acknowledgesEarly
@@ -85,7 +85,7 @@ package enum RaftMutation: String, CaseIterable, Hashable, Sendable {
     /// A leader sleeps as soon as a majority does (row 51).
     case sleepsWithMajority
 
-    /// The row in docs/bugs-of-other-systems.md; nil if there is no similar bug.
+    /// The row in docs/dev/bugs-of-other-systems.md; nil if there is no similar bug.
     package var row: Int? {
         switch self {
         case .acknowledgesEarly: 14

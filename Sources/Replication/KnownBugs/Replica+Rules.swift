@@ -7,7 +7,7 @@ internal import Raft
 
 extension Replica {
     /// Whether a record in memory belongs to the entry at its index. One of another term belongs to
-    /// an entry that was overwritten (docs/bugs-of-other-systems.md row 23).
+    /// an entry that was overwritten (docs/dev/bugs-of-other-systems.md row 23).
     func isRecord(_ item: Item, of entry: Entry) -> Bool {
         item.term == entry.term || raft.settings.mutations.has(.keepsOldRecords)
     }
@@ -17,7 +17,7 @@ extension Replica {
     var appliesSplitsBeforeSnapshot: Bool { !raft.settings.mutations.has(.snapshotDiscardsSplit) }
 
     /// Whether the data can be read. It cannot while a snapshot is being installed
-    /// (docs/bugs-of-other-systems.md row 45).
+    /// (docs/dev/bugs-of-other-systems.md row 45).
     package var isReadable: Bool {
         snapshotsUnderWay.isEmpty || raft.settings.mutations.has(.readsDuringSnapshot)
     }

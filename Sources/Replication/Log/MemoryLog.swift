@@ -3,7 +3,7 @@
 /// Like `MemoryEngine` it has a current state and a durable one. The simulator can split a write:
 /// `begin` passes a batch to the disk, and `sync` makes all such batches durable. A crash in
 /// between keeps the first few of them, each of them completely, as a write-ahead log does
-/// (docs/bugs-of-other-systems.md rows 68 to 73).
+/// (docs/dev/bugs-of-other-systems.md rows 68 to 73).
 package import Base
 package import Raft
 package import Storage

@@ -2,8 +2,8 @@
 /// invisible to all readers.
 ///
 /// RocksDB replaces a dropped value by a deletion, so that an older value of the same key on a
-/// lower level does not reappear (docs/bugs-of-other-systems.md row 65). Only the rule knows the
-/// record format.
+/// lower level does not reappear (docs/dev/bugs-of-other-systems.md row 65). Only the rule knows
+/// the record format.
 private import CRocksDB
 
 /// Wraps the rule for C. It is immutable, so RocksDB's threads can share it.

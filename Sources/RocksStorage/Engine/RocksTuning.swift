@@ -78,8 +78,8 @@ struct RocksTuning: ~Copyable {
         // from kill -9 or a power failure during a write that was not acknowledged, and is dropped.
         // A complete record with a wrong checksum may contain acknowledged data, and opening fails.
         // The default, mode 2, would silently drop it and all later records; mode 1 would refuse to
-        // start after a normal crash (docs/bugs-of-other-systems.md rows 68 to 72). `LogCheck` and
-        // `SyncedMark` detect the damage that mode 0 accepts.
+        // start after a normal crash (docs/dev/bugs-of-other-systems.md rows 68 to 72). `LogCheck`
+        // and `SyncedMark` detect the damage that mode 0 accepts.
         rocksdb_options_set_wal_recovery_mode(made, 0)
         // Old log files are not reused: in a reused file an old record can be taken for a new one
         // (row 68).

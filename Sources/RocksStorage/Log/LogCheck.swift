@@ -5,7 +5,7 @@
 /// nor the end of the log. RocksDB therefore treats some damage as the normal end of a log, and
 /// silently drops all later records, even acknowledged ones: a length in the last block that
 /// exceeds the block, a type of a recycled log, or a header of zeros. One flipped bit is enough
-/// (docs/bugs-of-other-systems.md row 71).
+/// (docs/dev/bugs-of-other-systems.md row 71).
 ///
 /// A record truncated by a crash is the last one in its log, and its payload is incomplete. Three
 /// cases therefore count as damage: a length beyond the end although the batch in the record is

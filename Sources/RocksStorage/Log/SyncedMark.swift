@@ -3,7 +3,7 @@
 /// RocksDB treats zeros, and the end of the existing files, as the end of the log. It therefore
 /// silently accepts the loss of complete records at the end, as if a crash had truncated
 /// unacknowledged data. Only a separately stored position distinguishes the two cases
-/// (docs/bugs-of-other-systems.md row 71). History: (1) the last twelve records of a store had
+/// (docs/dev/bugs-of-other-systems.md row 71). History: (1) the last twelve records of a store had
 /// become zeros, and another store was down, (2) the first one started and voted, (3) ten
 /// acknowledged writes were lost.
 ///

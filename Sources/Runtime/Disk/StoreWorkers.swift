@@ -2,8 +2,8 @@
 /// The data thread writes all committed entries as one batch without a sync.
 ///
 /// There are two threads so that committed entries do not wait for the next sync. A failure of
-/// either one is final (docs/bugs-of-other-systems.md row 70: a failed fsync must not be repeated):
-/// nothing more is written, no success is reported, and the node stops.
+/// either one is final (docs/dev/bugs-of-other-systems.md row 70: a failed fsync must not be
+/// repeated): nothing more is written, no success is reported, and the node stops.
 ///
 /// Changes of a whole region take long, and run on a third thread (`StoreWorkers+Regions`).
 internal import Base

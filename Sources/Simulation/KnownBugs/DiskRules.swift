@@ -24,8 +24,8 @@ struct DiskRules {
 
     // MARK: The log
 
-    /// Readers do not see an entry that was only handed to the log (docs/bugs-of-other-systems.md
-    /// row 18).
+    /// Readers do not see an entry that was only handed to the log
+    /// (docs/dev/bugs-of-other-systems.md row 18).
     func hideUntilApplied(_ items: [SimDisk.LogItem], from engine: MemoryEngine) {
         guard bug == .visibleBeforeSync else { return }
         for case .append(_, let append) in items {
@@ -40,13 +40,13 @@ struct DiskRules {
         }
     }
 
-    /// Every write of the log ends with a sync (docs/bugs-of-other-systems.md rows 70 and 71).
+    /// Every write of the log ends with a sync (docs/dev/bugs-of-other-systems.md rows 70 and 71).
     mutating func mustSyncNextWrite() -> Bool {
         logWriteCount += 1
         return !(bug == .syncSkipped || bug == .syncSometimesSkipped && logWriteCount % 8 == 0)
     }
 
-    /// A write that fails is never reported as done (docs/bugs-of-other-systems.md row 69).
+    /// A write that fails is never reported as done (docs/dev/bugs-of-other-systems.md row 69).
     var stopsAtFailure: Bool { bug != .failedSyncAcknowledged }
 
     // MARK: The data
@@ -57,8 +57,8 @@ struct DiskRules {
         return bug == .mergeReversed ? items.reversed() : items
     }
 
-    /// An item is written with all of its operations and no others (docs/bugs-of-other-systems.md
-    /// rows 52 and 67).
+    /// An item is written with all of its operations and no others
+    /// (docs/dev/bugs-of-other-systems.md rows 52 and 67).
     func exactBatch(of item: SimDisk.DataItem) -> WriteBatch {
         switch bug {
         case .deleteIsLeftOut: return withoutDeletes(item)
@@ -93,7 +93,7 @@ struct DiskRules {
         return batch
     }
 
-    /// A flush writes out all column families (docs/bugs-of-other-systems.md rows 58 and 59).
+    /// A flush writes out all column families (docs/dev/bugs-of-other-systems.md rows 58 and 59).
     func flushEverything(in engine: MemoryEngine) {
         switch bug {
         case .flushReportedEarly: break
@@ -102,8 +102,8 @@ struct DiskRules {
         }
     }
 
-    /// A flush makes the applied entries durable, and no later one (docs/bugs-of-other-systems.md
-    /// row 60).
+    /// A flush makes the applied entries durable, and no later one
+    /// (docs/dev/bugs-of-other-systems.md row 60).
     func flushedIndex(applied index: LogIndex) -> LogIndex {
         bug == .flushReportedTooFar ? index + 1 : index
     }
@@ -115,15 +115,15 @@ struct DiskRules {
         if bug == .snapshotIsMislabelled { viewBefore = engine.view() }
     }
 
-    /// A snapshot takes its data and its position from one view (docs/bugs-of-other-systems.md row
-    /// 62).
+    /// A snapshot takes its data and its position from one view (docs/dev/bugs-of-other-systems.md
+    /// row 62).
     func consistentView(of engine: MemoryEngine) -> any EngineView {
         guard let viewBefore else { return engine.view() }
         return MislabelledView(content: viewBefore, label: engine.view())
     }
 
-    /// An installed snapshot is durable before the log is truncated (docs/bugs-of-other-systems.md
-    /// row 66).
+    /// An installed snapshot is durable before the log is truncated
+    /// (docs/dev/bugs-of-other-systems.md row 66).
     func flushInstalledSnapshot(in engine: MemoryEngine) {
         if bug != .snapshotIsNotFlushed { engine.flush() }
     }
@@ -139,7 +139,7 @@ struct DiskRules {
     }
 
     /// A power loss changes nothing but the tails that `loseTails` removes
-    /// (docs/bugs-of-other-systems.md rows 1, 56, 58, 61 and 72).
+    /// (docs/dev/bugs-of-other-systems.md rows 1, 56, 58, 61 and 72).
     func keepDurableState(of disk: SimDisk, across loseTails: () -> Void) throws(StorageError) {
         let newest = try disk.engine.get(.meta, AppliedRecord.key(of: .first), tier: .disk)
         loseTails()
@@ -184,7 +184,7 @@ struct DiskRules {
     // MARK: Restarts
 
     /// A restart recovers the whole log, including the entries that are not applied
-    /// (docs/bugs-of-other-systems.md row 73).
+    /// (docs/dev/bugs-of-other-systems.md row 73).
     func recoverWholeLog(of disk: SimDisk, isRestart: Bool) throws(StorageError)
         -> RecoveredStore
     {

@@ -4,7 +4,8 @@
 /// `Node.Mutation` contains the known bugs of the node's units.
 
 package enum HostBug: String, CaseIterable, Hashable, Sendable {
-    /// A write is acknowledged without a sync of the log (docs/bugs-of-other-systems.md row 70).
+    /// A write is acknowledged without a sync of the log (docs/dev/bugs-of-other-systems.md
+    /// row 70).
     case syncSkipped
     /// One sync in eight is skipped, as if a synced tail of the log were truncated (71).
     case syncSometimesSkipped
@@ -109,7 +110,7 @@ package enum HostBug: String, CaseIterable, Hashable, Sendable {
         .logIsForgotten,
     ]
 
-    /// The row in docs/bugs-of-other-systems.md, if there is one.
+    /// The row in docs/dev/bugs-of-other-systems.md, if there is one.
     var row: Int? {
         switch self {
         case .voteWrittenApart: 1

@@ -20,8 +20,8 @@ struct HostRules: Sendable {
 
     // MARK: Cores
 
-    /// A core hears nothing of an append before it is on disk (docs/bugs-of-other-systems.md row
-    /// 2).
+    /// A core hears nothing of an append before it is on disk (docs/dev/bugs-of-other-systems.md
+    /// row 2).
     func awaitSync(of append: LogAppend, report: (Event) -> Void) {
         if bug == .reportedBeforeWrite { report(.logged(append.group, append.write.token)) }
     }
@@ -59,7 +59,7 @@ struct HostRules: Sendable {
     }
 
     /// A node receives the messages of every region, even before it has applied the split that
-    /// creates the region (docs/bugs-of-other-systems.md row 53).
+    /// creates the region (docs/dev/bugs-of-other-systems.md row 53).
     func receives(_ group: GroupID, on node: SimNode) -> Bool {
         bug != .unknownRegionIsIgnored || node[group].status != nil
     }
@@ -100,8 +100,8 @@ struct HostRules: Sendable {
         bug == .survivorsPlanAlone ? [own] : all
     }
 
-    /// A store that has lost its disk returns with an unused id (docs/bugs-of-other-systems.md row
-    /// 34).
+    /// A store that has lost its disk returns with an unused id (docs/dev/bugs-of-other-systems.md
+    /// row 34).
     func storeAfterWipe(of old: StoreID, unused: StoreID) -> StoreID {
         bug == .wipedKeepsItsName ? old : unused
     }

@@ -45,7 +45,7 @@ package enum KnownBug: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The row in docs/bugs-of-other-systems.md.
+    /// The row in docs/dev/bugs-of-other-systems.md.
     package var row: Int? {
         switch self {
         case .node(let mutation): mutation.row

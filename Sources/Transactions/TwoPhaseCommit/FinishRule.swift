@@ -83,7 +83,7 @@ package enum FinishRule {
     /// The answer to `CommitStep.status` for a primary lock that is overdue or gone. History that
     /// the exception prevents: (1) all parts have a `minCommit`, and the client gets its response,
     /// (2) the coordinator dies, (3) the lock expires and is rolled back
-    /// (docs/bugs-of-other-systems.md row 88).
+    /// (docs/dev/bugs-of-other-systems.md row 88).
     package static func status(
         of id: LockID, in view: any EngineView, records: RegionRecords = .first,
         limits: RuleLimits = RuleLimits()
@@ -113,8 +113,8 @@ package enum FinishRule {
         return StepDecision(.locked(minCommit: lock.minCommit, secondaries: lock.secondaries))
     }
 
-    /// The prewrite may still arrive, and must find the verdict (docs/bugs-of-other-systems.md row
-    /// 85).
+    /// The prewrite may still arrive, and must find the verdict (docs/dev/bugs-of-other-systems.md
+    /// row 85).
     private static func rollBackUnlocked(_ id: LockID) -> StepDecision {
         var decision = StepDecision(.finished(.rolledBack))
         decision.batch.put(.raw, id.verdictKey, Verdict.rolledBack.encoded)

@@ -5,7 +5,7 @@
 ///
 /// No `Idempotency-Key` begins with 0x00, so verdicts share the space of recorded outcomes and are
 /// deleted with them (`OutcomeSearch`). They are no versions: a rollback cannot collide with a
-/// commit of the same timestamp (docs/bugs-of-other-systems.md row 84). Keys and contents are
+/// commit of the same timestamp (docs/dev/bugs-of-other-systems.md row 84). Keys and contents are
 /// frozen.
 package import Base
 package import Storage

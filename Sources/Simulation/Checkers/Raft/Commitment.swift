@@ -1,6 +1,6 @@
 /// A committed entry is synced on a majority of the voters, in both halves of a joint membership,
-/// so that it survives the loss of any minority (Raft §5.3; docs/bugs-of-other-systems.md rows 2,
-/// 5, 14 to 16, 18 and 19).
+/// so that it survives the loss of any minority (Raft §5.3; docs/dev/bugs-of-other-systems.md
+/// rows 2, 5, 14 to 16, 18 and 19).
 package import Raft
 
 package struct Commitment {

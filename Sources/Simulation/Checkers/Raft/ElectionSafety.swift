@@ -1,5 +1,6 @@
 /// At most one leader in a term, at most one vote of a replica in a term, and terms that never
-/// decrease, even across crashes (Raft §5.2, §5.4; docs/bugs-of-other-systems.md rows 1, 2 and 4).
+/// decrease, even across crashes (Raft §5.2, §5.4; docs/dev/bugs-of-other-systems.md rows 1, 2 and
+/// 4).
 internal import Base
 package import Raft
 

@@ -1,5 +1,5 @@
 /// Leader Completeness (Raft, Figure 3): every committed entry is in the log of every leader of a
-/// later term (docs/bugs-of-other-systems.md rows 3, 28, 29 and 57).
+/// later term (docs/dev/bugs-of-other-systems.md rows 3, 28, 29 and 57).
 package import Base
 package import Raft
 

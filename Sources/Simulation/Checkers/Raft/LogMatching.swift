@@ -1,5 +1,5 @@
 /// Log Matching (Raft, Figure 3): two logs that agree on the term of an entry agree on it and on
-/// all before it (docs/bugs-of-other-systems.md rows 22 and 56).
+/// all before it (docs/dev/bugs-of-other-systems.md rows 22 and 56).
 package import Base
 package import Raft
 

@@ -1,5 +1,5 @@
 /// The term, commit index and applied index of a running replica never decrease (Raft §5.1, §5.3;
-/// docs/bugs-of-other-systems.md rows 17 and 57). `VoteOnce` checks terms and votes across
+/// docs/dev/bugs-of-other-systems.md rows 17 and 57). `VoteOnce` checks terms and votes across
 /// restarts.
 internal import Base
 internal import Node

@@ -1,5 +1,5 @@
 /// State Machine Safety (Raft, Figure 3): every replica applies the same entry at the same place
-/// (docs/bugs-of-other-systems.md rows 3, 17, 23 and 58).
+/// (docs/dev/bugs-of-other-systems.md rows 3, 17, 23 and 58).
 package import Base
 package import Raft
 

@@ -1,5 +1,5 @@
 /// The regions cover the key space exactly at every epoch, no store has overlapping regions, and
-/// each region writes only its own keys (docs/bugs-of-other-systems.md rows 49 and 54).
+/// each region writes only its own keys (docs/dev/bugs-of-other-systems.md rows 49 and 54).
 internal import Base
 package import Replication
 package import Storage

@@ -1,6 +1,6 @@
 /// At any instant at most one replica may answer reads of a key from its lease
-/// (docs/bugs-of-other-systems.md rows 39 to 41 and 43). This detects overlapping leases even if no
-/// client reads during the overlap.
+/// (docs/dev/bugs-of-other-systems.md rows 39 to 41 and 43). This detects overlapping leases even
+/// if no client reads during the overlap.
 internal import Base
 package import Replication
 

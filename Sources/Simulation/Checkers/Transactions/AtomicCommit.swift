@@ -1,6 +1,6 @@
 /// All parts of a two-phase transaction end as its primary part did, with the same version. A
-/// verdict never changes, and a part is not locked after its verdict (docs/bugs-of-other-systems.md
-/// rows 83 to 87).
+/// verdict never changes, and a part is not locked after its verdict
+/// (docs/dev/bugs-of-other-systems.md rows 83 to 87).
 ///
 /// The primary commits first, unless the locks of an async commit have decided.
 ///

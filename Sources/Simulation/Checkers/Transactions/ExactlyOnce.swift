@@ -1,6 +1,6 @@
 /// A request takes effect at most once. All responses for one `Idempotency-Key` agree, including
 /// those of `GET /v1/txns`, and every repeated success is marked as replayed
-/// (docs/bugs-of-other-systems.md rows 95 and 96).
+/// (docs/dev/bugs-of-other-systems.md rows 95 and 96).
 internal import Base
 
 struct ExactlyOnce {

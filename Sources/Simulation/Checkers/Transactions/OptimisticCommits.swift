@@ -1,6 +1,6 @@
 /// An optimistic transaction commits only if nothing that it writes or lists as read has changed or
 /// expired since its read version. A conflict names only keys that have changed
-/// (docs/bugs-of-other-systems.md row 97).
+/// (docs/dev/bugs-of-other-systems.md row 97).
 internal import Base
 
 struct OptimisticCommits {
