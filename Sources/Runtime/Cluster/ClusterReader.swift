@@ -20,8 +20,7 @@ final class ClusterReader: @unchecked Sendable {
     let identity: StoreIdentity
     let applied: AppliedStores
     let peers: PeerHub
-    private var callers: [UInt64: @Sendable (AdminAnswer) -> Void] = [:]
-    private var lastNumber: UInt64 = 0
+    weak var directory: StoreDirectory?
 
     init(identity: StoreIdentity, applied: AppliedStores, peers: PeerHub) {
         (self.identity, self.applied, self.peers) = (identity, applied, peers)
@@ -47,26 +46,12 @@ final class ClusterReader: @unchecked Sendable {
         }
     }
 
-    /// Asks the planner. Calls `done` once, unless the node stops first.
-    func ask(
-        _ request: AdminRequest, wait: Duration, done: @escaping @Sendable (AdminAnswer) -> Void
-    ) {
-        lastNumber += 1
-        callers[lastNumber] = done
-        let event = Event.placement(.asked(number: lastNumber, request, wait: wait))
-        core?.post([Delivery(to: .shard, event)])
-    }
-
-    func answered(_ number: UInt64, _ answer: AdminAnswer) {
-        peers.loop.execute { self.callers.removeValue(forKey: number)?(answer) }
-    }
-
     /// Asks the planner, unless the local replica of region 1 knows that there is none.
     private func read(_ request: AdminRequest, done: @escaping @Sendable (AdminAnswer) -> Void) {
         if let status = core?.groupStatus, status.region.isInitialized, status.leader == nil {
             return done(.unanswered)
         }
-        ask(request, wait: Limits.adminReadWait, done: done)
+        directory?.ask(request, wait: Limits.adminReadWait, done: done)
     }
 
     /// Other stores are connected only on demand, so the planner knows better whether they run.

@@ -23,6 +23,8 @@ final class StoreDirectory: @unchecked Sendable {
     private var changes = StoreChanges()
     /// The changes that have no answer yet.
     private var pending: Set<StoreChanges.Asker> = []
+    private var callers: [UInt64: @Sendable (AdminAnswer) -> Void] = [:]
+    private var lastNumber: UInt64 = 0
     private var timer: Scheduled<Void>?
     private var ending: EventLoopPromise<Void>?
 
@@ -35,6 +37,7 @@ final class StoreDirectory: @unchecked Sendable {
         self.switchboard = switchboard
         reader = ClusterReader(identity: identity, applied: applied, peers: peers)
         surveyor = Surveyor(reader, meter: meter)
+        reader.directory = self
     }
 
     private typealias Asker = StoreChanges.Asker
@@ -49,6 +52,20 @@ final class StoreDirectory: @unchecked Sendable {
         peers.loop.execute {
             self.answerFailure(asker) { () throws(Problem) in try self.begin(command, asker) }
         }
+    }
+
+    /// Asks the planner. Calls `done` once, unless the node stops first.
+    func ask(
+        _ request: AdminRequest, wait: Duration, done: @escaping @Sendable (AdminAnswer) -> Void
+    ) {
+        lastNumber += 1
+        callers[lastNumber] = done
+        let event = Event.placement(.asked(number: lastNumber, request, wait: wait))
+        switchboard.post(0, [Delivery(to: .shard, event)])
+    }
+
+    func answered(_ number: UInt64, _ answer: AdminAnswer) {
+        peers.loop.execute { self.callers.removeValue(forKey: number)?(answer) }
     }
 
     func watchJoining(_ output: AsyncStream<JoinProgress>.Continuation) {
@@ -169,7 +186,7 @@ final class StoreDirectory: @unchecked Sendable {
             }
             switchboard.post(0, [Delivery(to: .shard, .change(group, id, change, table))])
         case .call(let call):
-            reader.ask(call.request, wait: call.wait) { [self] answer in
+            ask(call.request, wait: call.wait) { [self] answer in
                 step(for: call.asker, firstStatus) { .answered(call, answer, $0) }
             }
         case .undrain: switchboard.post(0, [Delivery(to: .shard, .placement(.undrained))])

@@ -52,7 +52,7 @@ extension Core.Services {
             peers.addresses.cluster.keep(state)
             peers.later { $0.follow(state, after: before) }
         case .suspendExpiry: clock.suspend()
-        case .answer(let number, let answer): stores.reader.answered(number, answer)
+        case .answer(let number, let answer): stores.answered(number, answer)
         case .note(let note):
             peers.logger.log(
                 level: note.isWarning ? .warning : .notice, "\(note.text)",
