@@ -63,7 +63,7 @@ import Transactions
         let read = try PeerEnvelope.read(PeerEnvelope(core: 0, body: .reply(reply)).encoded())
         let again: [Outcome] = if case .reply(let again) = read.body { again.outcomes } else { [] }
         #expect(again == outcomes)
-        #expect(Outcome.refused(.restoring).readable(at: .placement) == .refused(.noLeader))
+        #expect(Outcome.refused(.restoring).readable(at: .regions) == .refused(.noLeader))
     }
 
     @Test func theRecordOfARegionIsFrozen() throws {
