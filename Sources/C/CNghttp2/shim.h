@@ -7,10 +7,11 @@
 // keeps 32 KiB per size. They stay ordinary blocks, which `realloc` and `free` accept.
 enum { MARTLET_BLOCK_STEP = 32, MARTLET_BLOCK_SIZES = 16, MARTLET_KEPT_BYTES = 32 << 10 };
 
-static __thread struct {
+// Weak, so that all object files of a Swift module share one definition.
+__attribute__((weak)) __thread struct martlet_block_cache {
     void *first[MARTLET_BLOCK_SIZES];
     size_t bytes[MARTLET_BLOCK_SIZES];
-} martlet_blocks;
+} martlet_blocks = {0};
 
 static inline void *martlet_take_block(size_t size, void *unused) {
     if (size > (MARTLET_BLOCK_SIZES - 1) * MARTLET_BLOCK_STEP) return malloc(size);
