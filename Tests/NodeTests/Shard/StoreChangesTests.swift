@@ -194,17 +194,26 @@ struct StoreChangesTests {
         }
     }
 
+    /// A leader whose address is recorded first asks the planner, which is not active here.
+    private mutating func ask(
+        _ join: StoreCommand, _ token: ScrapeToken, _ view: StoreChanges.View
+    ) -> [StoreChanges.Effect] {
+        let effects = step(.asked(join, Self.asker(token), view))
+        guard case .call(let call)? = effects.first else { return effects }
+        return step(.answered(call, .notActive, view))
+    }
+
     /// A container listens on [::], to which other stores cannot connect.
     @Test mutating func noNodeJoinsAStoreThatCannotBeCalled() throws {
         let join = StoreCommand.join(address: "http://x", nonce: nil, shown: .clear)
         var view = try Self.view([1])
         view.ownAddress = nil
-        let problem = try #require(Self.refusal(step(.asked(join, Self.asker(1), view))))
+        let problem = try #require(Self.refusal(ask(join, 1, view)))
         #expect(problem.code == .membershipConflict)
         #expect(problem.detail.contains("--advertise"))
         // Addresses from before a restart are still valid.
         view.table[StoreID(1)] = "http://known"
-        guard case .change(_, _, _, let table?) = step(.asked(join, Self.asker(2), view)).last
+        guard case .change(_, _, _, let table?) = ask(join, 2, view).last
         else {
             Issue.record("it is not asked for")
             return
@@ -217,7 +226,7 @@ struct StoreChangesTests {
     @Test mutating func whoAsksAgainGetsTheSameNumber() throws {
         let join = StoreCommand.join(address: "http://x", nonce: "n", shown: .clear)
         var view = try Self.view([1, 2])
-        let effects = step(.asked(join, Self.asker(1), view))
+        let effects = ask(join, 1, view)
         guard case .change(_, let id, .add(StoreID(3)), let table?) = effects.last else {
             Issue.record("\(effects)")
             return
@@ -225,7 +234,7 @@ struct StoreChangesTests {
         _ = step(.told(id, .done))
         view = try Self.view([1, 2], learners: [3])
         view.table = table
-        let again = step(.asked(join, Self.asker(2), view))
+        let again = ask(join, 2, view)
         #expect(
             again == [
                 .learn(StoreID(3), address: "http://x"), .done(Self.asker(2), .joined(StoreID(3))),
@@ -241,7 +250,7 @@ struct StoreChangesTests {
         stranger.table[StoreID(3)] = nil
         for view in [called, voting, removed, stranger] {
             changes = StoreChanges()
-            let effects = step(.asked(join, Self.asker(1), view))
+            let effects = ask(join, 1, view)
             guard case .change(_, _, .add(StoreID(4)), _) = effects.last else {
                 Issue.record("\(view)")
                 continue
