@@ -9,6 +9,9 @@ internal import Rows
 package struct JSON: Sendable {
     package typealias Member = (name: ArraySlice<UInt8>, value: JSON)
 
+    /// The most digits of an exponent. PostgreSQL's `numeric` ends at 10^131072.
+    private static let exponentDigits = 6
+
     package let text: ArraySlice<UInt8>
 
     package init(_ text: Bytes) { self.text = text[...] }
@@ -23,7 +26,12 @@ package struct JSON: Sendable {
 
     package var string: Bytes? { text.withUnsafeBytes(JSONScanner.content) }
     var integer: Int64? { text.withUnsafeBytes(ExactNumber.integer) }
-    var canonicalNumber: Bytes? { text.withUnsafeBytes(ExactNumber.canonical) }
+
+    var canonicalNumber: Bytes? {
+        let exponent = text.drop { $0 | 0x20 != ascii("e") }
+        guard exponent.count(where: isDigit) <= Self.exponentDigits else { return nil }
+        return text.withUnsafeBytes(ExactNumber.canonical)
+    }
 
     // Hot path: three times for each row of a scan.
     package var object: JSONMembers? {
