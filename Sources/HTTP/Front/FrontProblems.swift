@@ -83,6 +83,16 @@ enum FrontProblems {
             "The unsent responses have reached their memory limit. Repeat the request later.")
     }
 
+    /// A 429 promises that nothing was done. History with it here: (1) a transaction commits, (2)
+    /// its large response finds no room, (3) the client repeats it, and it takes effect twice.
+    static func responseWasDropped() -> Problem {
+        Problem(
+            .outcomeUnknown,
+            "The request was handled, but the unsent responses have reached their memory limit. "
+                + "Repeat it later if it only reads or has an Idempotency-Key; otherwise read its "
+                + "keys first.")
+    }
+
     /// Refuses CONNECT and targets of its form. No resource has such a name, so Allow is empty (RFC
     /// 9110 §10.2.1).
     static func noTunnel() -> Problem {

@@ -26,9 +26,10 @@ extension FrontState {
     }
 
     /// Replaces a response for which there is not enough memory.
-    func shed(_ answer: Response) -> Response {
+    func shed(_ answer: Response, ofSafeMethod isSafe: Bool) -> Response {
         counters.answersShed += 1
-        let problem = FrontProblems.responsesTakeTooMuchMemory()
+        let problem =
+            isSafe ? FrontProblems.responsesTakeTooMuchMemory() : FrontProblems.responseWasDropped()
         let requestID = answer.requestID ?? names.next()
         log.write(problem, requestID)
         return Response(

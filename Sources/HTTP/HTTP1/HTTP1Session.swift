@@ -323,7 +323,7 @@ package final class HTTP1Session {
         endServing(at: index)
         var answer = state.encoded(response, takesGzip: exchanges[index].takesGzip)
         if !exchanges[index].isHead, !state.responses.admits(answer.body, isRead: isRead) {
-            answer = state.shed(answer)
+            answer = state.shed(answer, ofSafeMethod: exchanges[index].isSafe)
         }
         place(answer, at: index)
         if answer.closesConnection || upload != nil && index == exchanges.count - 1 {

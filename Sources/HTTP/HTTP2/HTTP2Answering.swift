@@ -71,7 +71,7 @@ extension HTTP2Session {
     func submit(_ index: Int, _ response: Response, isRead: Bool = false) {
         var response = response
         if !state.responses.admits(response.body, isRead: isRead), slab[index].method != .head {
-            response = state.shed(response)
+            response = state.shed(response, ofSafeMethod: slab[index].method.isSafe)
         }
         if let origin = state.origins.allowed(slab[index].origin) { response.share(with: origin) }
         layOut(response)

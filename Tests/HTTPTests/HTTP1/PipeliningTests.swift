@@ -131,7 +131,7 @@ import Testing
         #expect(harness.front.counters.requestBytesHeld == 0)
     }
 
-    /// Answers smaller than those that are shared count too.
+    /// Answers smaller than those that are shared count too. Their writes have happened.
     @Test func unreadAnswersAreBounded() throws {
         let harness = FrontHarness(FrontSettings(connections: 100))
         let body = String(repeating: "x", count: 60 << 10)
@@ -152,8 +152,8 @@ import Testing
         last.setWritable(true)
         let answer = try last.takeText()
         #expect(answer.statuses.count == Limits.pipelinedRequests)
-        #expect(answer.statuses.last == 429)
-        #expect(answer.contains("\"code\":\"overloaded\""))
+        #expect(answer.statuses.last == 504)
+        #expect(answer.contains("\"code\":\"outcome_unknown\""))
     }
 
     /// A body that HEAD does not send is not kept for it.
