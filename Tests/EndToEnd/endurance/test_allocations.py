@@ -111,11 +111,11 @@ def counting_cluster(stores, folder):
 
 def test_one_node(tmp_path):
     limits = {
-        "raw GET": (get("/v1/raw/kv/a"), 8),
-        "versioned GET": (get("/v1/kv/a"), 16),
-        "raw PUT": (put("/v1/raw/kv/a"), 16),
-        "versioned PUT": (put("/v1/kv/a"), 32),
-        "two keys": (two_keys, 70),
+        "raw GET": (get("/v1/raw/kv/a"), 11),
+        "versioned GET": (get("/v1/kv/a"), 24),
+        "raw PUT": (put("/v1/raw/kv/a"), 13),
+        "versioned PUT": (put("/v1/kv/a"), 28),
+        "two keys": (two_keys, 68),
     }
     with counting_cluster(1, tmp_path) as (_, per_request):
         counts = {name: per_request(request) for name, (request, _) in limits.items()}
@@ -125,4 +125,4 @@ def test_one_node(tmp_path):
 def test_two_regions_on_three_nodes(tmp_path):
     with counting_cluster(3, tmp_path) as (cluster, per_request):
         cluster.split("m", "kv")
-        assert 0 < per_request(two_keys) <= 420
+        assert 0 < per_request(two_keys) <= 400
