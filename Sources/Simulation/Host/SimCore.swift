@@ -58,6 +58,7 @@ final class SimCore {
     var lastArrivals: [Int: Instant] = [:]
     /// Reads that were cancelled.
     var stoppedReads: Set<ReadToken> = []
+    private var isStopLate = false
     private let rules: HostRules
 
     private var queue: Deque<(unit: UnitAddress.Unit, event: Event)> = []
@@ -87,10 +88,13 @@ final class SimCore {
         -> Result<Outcome, StorageError>
     {
         let isStopped = stoppedReads.remove(read.token) != nil
+        // Every other stop comes when the thread has passed its first check.
+        if isStopped { isStopLate.toggle() }
+        var isBeforeStop = isStopLate
         do throws(StorageError) {
             let outcome = try read.read.run(
                 on: engine, read.view, at: read.time, tier: .disk, limits: limits,
-                isWanted: { !isStopped })
+                isWanted: { exchange(&isBeforeStop, with: false) || !isStopped })
             return outcome.map { .success($0) } ?? .failure(.failed("no answer from the disk"))
         } catch {
             return .failure(error)
