@@ -253,6 +253,7 @@ extension World {
     private func ask(_ request: AdminRequest) -> AdminAnswer? {
         admin.add(request)
         waitFor("answer") { admin.isIdle }
+        // The callers report a refusal like a missing answer.
         return admin.isIdle ? try? admin.lastAnswer?.get() : nil
     }
 }

@@ -60,6 +60,7 @@ extension World {
 
     private func view(from node: SimNode) -> StoreChanges.View {
         let core = node.cores[0]
+        // A failure is reported as a violation.
         let table = try? core.units.shard.readStores()
         if table == nil { violate(.durability, "node \(node.id) cannot read the table of stores") }
         return StoreChanges.View(
