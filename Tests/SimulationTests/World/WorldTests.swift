@@ -15,13 +15,14 @@ import Testing
         #expect(report.calls > 0, "a run without requests proves nothing")
     }
 
-    /// Several nodes with one group: leaders change, links are cut, snapshots are sent. The first
-    /// seed is one after which all of this happens in six worlds.
-    @Test(arguments: zip([3, 5], [UInt64(1), 7]))
-    func everyPropertyHoldsOf(nodes: Int, firstSeed: UInt64) {
+    /// Several nodes with one group: leaders change, links are cut, snapshots are sent.
+    @Test(arguments: [3, 5]) func everyPropertyHoldsOf(nodes: Int) {
         var (leaders, partitions, snapshots) = (0, 0, 0)
         var changes: [String: Int] = [:]
-        for seed in firstSeed..<firstSeed + 6 {
+        // Every change of the node gives a seed another course, so more worlds may be needed.
+        for seed in UInt64(7)..<40 {
+            let hasAll = ["remove done", "wiped", "yield done"].allSatisfy { changes[$0] != nil }
+            if seed > 12, hasAll { break }
             var options = WorldOptions(seed: seed, duration: .seconds(6))
             options.nodes = nodes
             options.splits = 0
