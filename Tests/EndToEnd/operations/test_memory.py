@@ -95,10 +95,11 @@ SLOW_CLIENTS = {
 def test_slow_readers_give_way(node, connect, kind):
     versions = fill(node, KEYS)
     reader = node.connect()
+    assert reader.send("GET", "/v1/kv/k0").status == 200
     for number in range(CLIENTS):
         # An idle connection would be replaced by one that the node does not know to read.
         if number % 100 == 0:
-            assert reader.send("GET", "/v1/kv/k0").status == 200
+            assert reader.send("GET", "/metrics").status == 200
         connect(node, SLOW_CLIENTS[kind](number, versions[number % KEYS]))
 
     def has_room():
