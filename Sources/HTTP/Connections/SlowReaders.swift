@@ -8,13 +8,18 @@ internal import DequeModule
 internal import NIOCore
 
 extension Front {
+    /// With longer turns the loop sets the pace, because a socket may take one batch per turn.
+    private static let busyDelay = TimeAmount.milliseconds(20)
+
     /// Called once per tick. Beyond a quarter of the limit it frees memory down to an eighth, and
     /// begins with the clients that hold most.
-    func dropSlowReaders(among connections: [Connection]) {
+    func dropSlowReaders(among connections: [Connection], delay: TimeAmount) {
         let limit = state.settings.responseBytes
         var slow: [(connection: Connection, byteCount: Int)] = []
         for connection in connections {
-            if let count = connection.takeSlowBytes() { slow.append((connection, count)) }
+            if let count = connection.takeSlowBytes(isBusy: delay > Self.busyDelay) {
+                slow.append((connection, count))
+            }
         }
         guard state.responses.bytes >= limit / 4 else { return }
         slow.sort { $0.byteCount < $1.byteCount }
@@ -30,13 +35,14 @@ extension Connection {
     private static let slowTicksMax = 3
 
     /// The bytes that it holds, if those of the last tick would outlast the stall timeout at the
-    /// client's pace since.
-    fileprivate func takeSlowBytes() -> Int? {
+    /// client's pace since. On a busy loop any progress is enough.
+    fileprivate func takeSlowBytes(isBusy: Bool) -> Int? {
         let before = lastSample
         lastSample = (front.state.tick, heldBytes, handedOver)
         let reach = (handedOver - before.sent) * Int(Limits.stallTimeout.components.seconds)
         let isSlow = before.tick &+ 1 == front.state.tick && reach < before.held
-        slowTicks = isSlow ? slowTicks + 1 : 0
+        let isExcused = isBusy && handedOver - before.sent >= Limits.stallBytes
+        slowTicks = isSlow && !isExcused ? slowTicks + 1 : 0
         return slowTicks >= Self.slowTicksMax ? lastSample.held : nil
     }
 

@@ -256,14 +256,15 @@ package final class Front {
     }
 
     private func scheduleTick() {
-        loop.assumeIsolated().scheduleTask(in: .seconds(1)) { [weak self] in self?.passSecond() }
+        let due = loop.now + .seconds(1)
+        loop.assumeIsolated().scheduleTask(deadline: due) { [weak self] in self?.passSecond(due) }
     }
 
-    private func passSecond() {
+    private func passSecond(_ due: NIODeadline) {
         state.advanceTick()
         for index in slots.indices { slots[index].connection?.advance() }
         if state.responses.bytes > state.settings.responseBytes / 8 {
-            dropSlowReaders(among: slots.compactMap(\.connection))
+            dropSlowReaders(among: slots.compactMap(\.connection), delay: loop.now - due)
         }
         resumePaused()
         flush()
