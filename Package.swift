@@ -124,7 +124,7 @@ let package = Package(
         // What a gateway asks of a region, and the reads that answer it; pure.
         library(
             "Commands",
-            ["Base", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
+            ["Base", "Rows", "Storage", "Raft", "Raw", "Transactions", "Replication", collections]),
         // 5: the client side of reads, scans and batches, pure.
         .target(
             name: "Placement",
@@ -140,7 +140,7 @@ let package = Package(
             [
                 "Base", "Placement", "Failpoints", "Telemetry", "Storage", "Transactions", "Raw",
                 "Replication",
-                "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage",
+                "Commands", "Rows", "CSimdjson", "COpenAPI", "CPage", "CZlib",
             ]),
         // The failpoints of a node with threads.
         library("Injection", ["Base", "Failpoints"]),
@@ -215,7 +215,7 @@ let package = Package(
             swiftSettings: mutable + unoptimised, linkerSettings: [.unsafeFlags(selfContained)]),
         // The part of the PostgreSQL extension that needs neither PostgreSQL nor sockets; pure.
         .target(
-            name: "SQLSession", dependencies: ["Base"], path: "Sources/Postgres/SQLSession",
+            name: "SQLSession", dependencies: ["Base", "Rows"], path: "Sources/Postgres/SQLSession",
             swiftSettings: strict + unoptimised),
 
         // The suite that every storage engine passes.
@@ -279,7 +279,10 @@ let package = Package(
         tests(of: "Commands", ["Base", "Storage", "Raw", "Transactions", "Replication"]),
         .testTarget(
             name: "PlacementTests",
-            dependencies: ["Placement", "Base", "Storage", "Raft", "Transactions", "Replication"],
+            dependencies: [
+                "ProcessSupport", "Placement", "Base", "Storage", "Raft", "Transactions",
+                "Replication",
+            ],
             swiftSettings: mutable + unoptimised),
         tests(of: "Transactions", ["Base", "Storage"]),
         tests(
@@ -304,7 +307,7 @@ let package = Package(
             of: "Peers",
             [
                 "Base", "Placement", "Node", "Raft", "Raw", "Replication", "Commands", "Storage",
-                "Transactions", "Rows",
+                "Transactions", "Rows", "ProcessSupport",
             ]),
         tests(of: "Telemetry", ["ProcessSupport", "Base"]),
         .testTarget(

@@ -21,13 +21,14 @@ struct GatewayRules: Sendable {
         command.isWrite || mutations.has(.readsHaveUnknownOutcome)
     }
 
-    /// A step whose reply was lost may have taken effect (docs/bugs-of-other-systems.md row 95).
+    /// A step whose reply was lost may have taken effect (docs/dev/bugs-of-other-systems.md
+    /// row 95).
     func outcomeOfLostReply(to command: Command) -> Outcome {
         switch command {
         case .commitStep(.finish) where mutations.has(.lostCommitIsRollback),
             .commitStep(.prewrite) where mutations.has(.lostPrewriteIsRollback):
             .commitStep(.finished(.rolledBack))
-        default: PendingSteps.unanswered
+        default: Deliveries.unanswered
         }
     }
 
@@ -54,7 +55,7 @@ struct GatewayRules: Sendable {
         else { return }
         // After a lost prewrite, a coordinator rolls back and begins again.
         effects = []
-        coordinator.step(.answered(step, PendingSteps.unanswered), at: now, into: &effects)
+        coordinator.step(.answered(step, Deliveries.unanswered), at: now, into: &effects)
     }
 
     /// The coordinator of a range delete learns of every prepare that has failed.

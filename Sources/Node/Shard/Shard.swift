@@ -246,7 +246,7 @@ package struct Shard {
     private mutating func endTurn(at now: Now) {
         state.conditionBytes = 0
         state.readBytes = 0
-        if isCoordinator, state.failure == nil { endPlacementTurn(at: now) }
+        if isCoordinator { endPlacementTurn(at: now) }
         if access.isInUse { endAccessTurn(at: now) }
         if state.isSplit {
             startWaitingCampaigns(at: now)
@@ -259,11 +259,18 @@ package struct Shard {
             table.endTurn()
         }
         withFirst(at: now) { $0.endTurn(at: $1, on: &$2) }
+        if isCoordinator { tellTime() }
         if !table.retiring.isEmpty { vacateRetired() }
         let hasFailed = state.failure != nil
         firstDeadline = table.regions[RegionTable.firstSlot].nextDeadline(hasFailed: hasFailed)
         isTurnOpen = false
         if state.isSplit, state.settings.cores > 1 { shareUsage() }
+    }
+
+    private mutating func tellTime() {
+        let own = table.regions[RegionTable.firstSlot].time.clock.offset
+        guard placement.toldTime.follow(state.clusterTime, orOwnReplica: own) else { return }
+        state.tellGateways(.time(placement.toldTime))
     }
 
     private mutating func shareUsage() {
@@ -316,7 +323,7 @@ package struct Shard {
     mutating func noteUnreachable(_ store: StoreID, at now: Now) {
         withFirst(at: now) { $0.unreachable(store, at: $1, on: &$2) }
         if isPlaced, isCoordinator { doubt(store, at: now) }
-        access.calls.lose(store, at: now.instant)
+        placement.calls.lose(store, at: now.instant)
         state.lossCount += 1
         state.losses[store] = state.lossCount
         rounds.hurry(at: now.instant)

@@ -66,7 +66,7 @@ package struct TableDescription: Sendable {
         }
 
         fileprivate var json: JSON {
-            var object = JSONObject()
+            var object = JSONMembers()
             object.add("name", JSON(string: name))
             object.add("segment", JSON(string: segment))
             object.add("columns", JSON(strings: columns))
@@ -103,7 +103,7 @@ package struct TableDescription: Sendable {
 
     init?(_ text: Bytes) {
         guard let object = JSON(text).object,
-            object["format"].flatMap({ ExactNumber($0.text)?.integer }) == Int64(Self.format),
+            object["format"].flatMap({ $0.integer }) == Int64(Self.format),
             let name = object["name"]?.string, let generation = object["generation"]?.string,
             let key = object["key"]?.strings, let indexes = object["indexes"]?.array,
             let foreignKeys = object["foreign_keys"]?.strings,
@@ -131,7 +131,7 @@ package struct TableDescription: Sendable {
     }
 
     var text: Bytes {
-        var object = JSONObject()
+        var object = JSONMembers()
         object.add("format", JSON(literal: Self.format))
         object.add("name", JSON(string: name))
         object.add("generation", JSON(string: generation))

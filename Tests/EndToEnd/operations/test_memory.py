@@ -97,7 +97,13 @@ def test_slow_readers_give_way(node, connect, kind):
     reader = node.connect()
     assert reader.send("GET", "/v1/kv/k0").status == 200
     for number in range(CLIENTS):
+        # An idle connection would be replaced by one that the node does not know to read.
+        if number % 100 == 0:
+            assert reader.send("GET", "/metrics").status == 200
         connect(node, SLOW_CLIENTS[kind](number, versions[number % KEYS]))
+    if kind == "http2":
+        # So many large reads at once overload a node, whether their clients read or not.
+        until(lambda: node.metric("martlet_http_requests_in_flight") <= 1, "the responses")
 
     def has_room():
         assert node.send("GET", "/metrics").status == 200

@@ -1,0 +1,392 @@
+/// The connection of the client commands: addresses, timeouts, and the conversion of a failed
+/// request to a message and an exit status.
+///
+/// An unreachable node is reported within a second, with the address that was tried.
+internal import API
+internal import ArgumentParser
+internal import Base
+internal import Glibc
+internal import HTTP
+internal import Replication
+internal import Settings
+internal import Terminal
+
+struct ConnectionOptions: ParsableArguments {
+    @Option(
+        name: .customLong("url"), parsing: .singleValue,
+        help: ArgumentHelp(
+            "The node to ask. Name several nodes of a cluster with commas, or repeat the option: "
+                + "if one does not answer, the next is asked. "
+                + "[MARTLET_URL, else http://127.0.0.1:7171]", valueName: "url"))
+    var urls: [String] = []
+
+    @OptionGroup var rules: ClientRules
+
+    /// All addresses with commas between them; nil if there are none.
+    var url: String? { urls.isEmpty ? nil : urls.joined(separator: ",") }
+
+    func connect(to space: KeyRoutes = .raw) throws(CommandFailure) -> NodeClient {
+        var server = try NodeClient(url, rules)
+        server.space = space
+        return server
+    }
+}
+
+/// The options of commands that also accept the node's URL as an argument.
+struct NodeArgument: ParsableArguments {
+    @Argument(help: ArgumentHelp("The node, as with --url.", valueName: "url")) var node: String?
+    @OptionGroup var connection: ConnectionOptions
+
+    func validate() throws {
+        if node != nil, connection.url != nil { throw ValidationError("The node is given twice.") }
+    }
+
+    /// The equivalent options, for commands that a message suggests.
+    var options: ConnectionOptions {
+        var options = connection
+        if let node { options.urls = [node] }
+        return options
+    }
+
+    /// - Parameters:
+    ///   - usage: the command, to which a URL can be added.
+    ///   - isAboutOneNode: asks no other address than the first.
+    func connect(
+        _ usage: String, isAboutOneNode: Bool = false
+    ) throws(CommandFailure) -> NodeClient {
+        try NodeClient(
+            node ?? connection.url, connection.rules, usage: node == nil ? "--url" : usage,
+            isAboutOneNode: isAboutOneNode)
+    }
+}
+
+/// The timeout, token and TLS options of every client command.
+struct ClientRules: ParsableArguments {
+    @OptionGroup var token: TokenFileOptions
+    @OptionGroup var trusted: TrustOptions
+
+    @Option(
+        help: ArgumentHelp(
+            "How long to wait for each answer, and for standard input, as in 500ms or 10s. "
+                + "[MARTLET_TIMEOUT, else 10s for an answer and no limit for the input]",
+            valueName: "time"))
+    var timeout: String?
+
+    func duration() throws(CommandFailure) -> Duration {
+        guard let text = timeout ?? ClientFile.value(of: .timeout) else {
+            return .seconds(10)
+        }
+        guard let span = TimeSpan(text), span.duration > .zero else {
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "invalid_timeout",
+                    "the time-out is \"\(TextTable.printable(text))\", "
+                        + "and must be a time, as in 10s",
+                    advice: "--timeout 10s"),
+                timeout == nil ? .configuration : .usage)
+        }
+        return span.duration
+    }
+
+    /// A command that asks the same node, to be pasted.
+    /// - Parameters:
+    ///   - operand: a quoted argument. It comes last, because it may contain `--`.
+    ///   - url: the URL that the user gave, if any.
+    func command(
+        _ words: String, _ operand: String? = nil, at url: String?, because reason: String? = nil
+    ) -> String {
+        let given = [
+            ("--url", url), ("--tls-ca", trusted.tlsCa), ("--timeout", timeout),
+            ("--token-file", words.contains("--token-file") ? nil : token.tokenFile),
+        ]
+        let options = given.compactMap { name, value in value.map { "\(name) \(shellQuoted($0))" } }
+        let all = ["martlet \(words)"] + options + [operand].compactMap(\.self)
+        return all.joined(separator: " ") + (reason.map { "   # \($0)" } ?? "")
+    }
+
+    /// True if the user has set a timeout.
+    var hasTimeout: Bool { timeout != nil || ClientFile.value(of: .timeout) != nil }
+}
+
+struct TrustOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Certificates of the authorities to trust, in PEM form. Needed for https if the "
+                + "system does not trust the issuer of the node's certificate. "
+                + "[MARTLET_TLS_CA, else the system's]", valueName: "file"),
+        completion: .file())
+    var tlsCa: String?
+
+    var trust: TLSContext.Trust { authorities.map { .authorities(path: $0) } ?? .system }
+
+    private var authorities: String? { tlsCa ?? ClientFile.value(of: .tlsCA) }
+
+    /// Reports an unreadable certificate file, which would otherwise look like an unreachable node.
+    func check() throws(CommandFailure) {
+        guard authorities != nil else { return }
+        do throws(TLSFileError) {
+            _ = try TLSContext.client(trust: trust, protocols: [.http1])
+        } catch {
+            let advice =
+                switch error {
+                case .notAFile, .tooLarge: "--tls-ca FILE   # certificates in PEM form"
+                default: error.advice
+                }
+            throw CommandFailure(
+                Diagnosis(.error, "certificate_unreadable", error.description, advice: advice),
+                .notAllowed)
+        }
+    }
+}
+
+struct NodeClient {
+    let nodes: NodeAddresses
+    private var client: HTTPClient { nodes.current }
+    /// The limit for each request; a scan sends one for each page.
+    let timeout: Duration
+    /// When reading the input or writing the output has to end.
+    let deadline: ContinuousClock.Instant
+    /// The URL that the user gave. Advice uses it instead of an address from `/v1/stores`, which
+    /// may be the one that fails.
+    var asked: String?
+    /// The space whose keys `target` names.
+    var space = KeyRoutes.raw
+    /// The version that a read asks for; nil for the newest state.
+    var readVersion: String?
+    /// The option that takes an earlier time, for advice.
+    var momentOption = "--at"
+    /// A store that could take over the leadership, if one is known.
+    var successor: StoreID?
+    private let rules: ClientRules
+
+    /// Limits the time to connect, so that a command does not appear to hang.
+    private static let connectTimeoutMax = Duration.seconds(1)
+
+    /// - Parameters:
+    ///   - url: one address, or several with commas between them.
+    ///   - usage: the words that precede a URL in advice.
+    ///   - isAboutOneNode: asks no other address than the first.
+    init(
+        _ url: String?, _ rules: ClientRules, usage: String = "--url", isAboutOneNode: Bool = false
+    ) throws(CommandFailure) {
+        if url == nil { try ClientFile.check() }
+        timeout = try rules.duration()
+        try rules.trusted.check()
+        asked = url
+        self.rules = rules
+        let text = url ?? ClientFile.value(of: .url) ?? "http://127.0.0.1:7171"
+        var options = ClientOptions()
+        options.connectTimeout = min(timeout, NodeClient.connectTimeoutMax)
+        options.trust = rules.trusted.trust
+        options.authorization = try rules.token.authorization()
+        do throws(ClientError) {
+            let origins = try Self.origins(text)
+            nodes = NodeAddresses(
+                origins.prefix(isAboutOneNode ? 1 : origins.count).map {
+                    HTTPClient($0, options: options)
+                })
+        } catch {
+            throw CommandFailure(
+                Diagnosis(
+                    .error, "invalid_url", "\(error)", advice: "\(usage) http://127.0.0.1:7171"),
+                url == nil ? .configuration : .usage)
+        }
+        deadline = .now + timeout
+    }
+
+    /// The addresses in a list with commas. Spaces and a comma at the end do not matter.
+    private static func origins(_ list: String) throws(ClientError) -> [Origin] {
+        // A password may contain a comma, and its first part would then be shown as a port.
+        if list.contains("@") { _ = try Origin.parse(list) }
+        var texts = list.split(separator: ",").map { item in
+            String(item.drop { $0 == " " }.prefix { $0 != " " })
+        }.filter { !$0.isEmpty }
+        if texts.isEmpty { texts = [""] }
+        var origins: [Origin] = []
+        for text in texts {
+            let (origin, target) = try Origin.parse(text)
+            guard target == Bytes("/".utf8) else {
+                throw .invalidURL(url: text, reason: "it has a path; give the node alone")
+            }
+            origins.append(origin)
+        }
+        return origins
+    }
+
+    /// The node that answered last, or the one to be asked first.
+    var origin: Origin { client.origin }
+
+    func command(
+        _ words: String, _ operand: String? = nil, because reason: String? = nil
+    ) -> String {
+        rules.command(words, operand, at: asked, because: reason)
+    }
+
+    /// - Parameter route: a path in the key space, as in `scan`, and its query.
+    func target(_ route: String) -> Bytes { Bytes("\(space.path)/\(route)".utf8) }
+
+    /// A route with a query, whose parameters may be empty.
+    func target(_ route: String, _ query: [String]) -> Bytes {
+        let parameters = query.filter { !$0.isEmpty }.joined(separator: "&")
+        return target(parameters.isEmpty ? route : "\(route)?\(parameters)")
+    }
+
+    /// The route of one key.
+    func target(ofKey key: Bytes, _ query: [String] = []) -> Bytes {
+        target("kv/" + String(decoding: PercentCoding.encode(key), as: UTF8.self), query)
+    }
+
+    /// What a request changes. It determines the advice after a lost response.
+    enum Change {
+        case nothing, key, stores, regions, tokens
+        /// A write whose command gives its own advice. Like all writes it goes to one node only.
+        case unnamed
+    }
+
+    /// Sends a request and returns the response, whatever its status.
+    func exchange(
+        _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,
+        changes: Change = .nothing
+    ) async throws(CommandFailure) -> ClientResponse {
+        let request = ClientRequest(
+            method, target, headers: headers, body: body, timeout: timeout)
+        guard space == .versioned, changes == .key else {
+            return try await send(request, changes: changes)
+        }
+        return try await RepeatedWrite(request, at: self).send()
+    }
+
+    /// Sends a request without repeating it after an unknown outcome.
+    func send(
+        _ request: ClientRequest, changes: Change
+    ) async throws(CommandFailure) -> ClientResponse {
+        try await nodes.send(withTimeout(request), isWrite: changes != .nothing) {
+            await explain($0, changes: changes)
+        }
+    }
+
+    /// Tells the node to work on a request for as long as the user waits, if that is longer than
+    /// its default.
+    func withTimeout(_ request: ClientRequest) -> ClientRequest {
+        let name = HeaderName.requestTimeout.rawValue
+        guard timeout > Limits.requestTimeoutDefault,
+            !request.headers.contains(where: { $0.name == name })
+        else { return request }
+        var request = request
+        let seconds = min(timeout, Limits.requestTimeoutMax).components.seconds
+        request.headers.append(ClientHeader(name, "\(seconds)"))
+        return request
+    }
+
+    /// The message and the exit status for a request without a complete response.
+    func explain(_ error: ClientError, changes: Change = .nothing) async -> CommandFailure {
+        let isClear = await speaksClear(error)
+        return failure(isClear ? .peerSpeaksCleartext(address: authority) : error, changes: changes)
+    }
+
+    /// The answer of a success; anything else ends the command.
+    /// - Parameter key: what the request is about. If it is missing, the other space is asked.
+    func call(
+        _ method: String, _ target: Bytes, headers: [ClientHeader] = [], body: Bytes? = nil,
+        changes: Change = .nothing, key: NamedKey? = nil, json: Bool = false
+    ) async throws(CommandFailure) -> ClientResponse {
+        let response = try await exchange(
+            method, target, headers: headers, body: body, changes: changes)
+        var advice: String?
+        if response.status == 404, let key, await otherSpaceHas(key) {
+            advice = command(
+                "\(space.other.group)get", key.word,
+                because: "the \(space.other.name) has this key")
+        }
+        return try success(response, changes: changes, key: key, advice: advice, json: json)
+    }
+
+    /// - Parameter advice: replaces the usual one for the problem.
+    func success(
+        _ response: ClientResponse, changes: Change, key: NamedKey? = nil, advice: String? = nil,
+        json: Bool = false
+    ) throws(CommandFailure) -> ClientResponse {
+        guard (200..<300).contains(response.status) else {
+            throw ServerProblem(response).failure(
+                of: self, key: key?.word ?? "KEY", changes: changes, advice: advice, json: json)
+        }
+        return response
+    }
+
+    /// Whether the server speaks HTTP without TLS. A node without a certificate closes the
+    /// connection on the first byte of TLS, as many servers do, so only a request in cleartext
+    /// finds out. It is sent over loopback only: elsewhere an attacker who breaks the handshake
+    /// could make this program recommend cleartext.
+    private func speaksClear(_ error: ClientError) async -> Bool {
+        let isHere = ["localhost", "::1"].contains(origin.host) || origin.host.hasPrefix("127.")
+        guard case .tlsFailed = error, origin.scheme == .https, isHere else { return false }
+        do throws(ClientError) {
+            var options = ClientOptions()
+            options.connectTimeout = NodeClient.connectTimeoutMax
+            let clear = HTTPClient(try Origin.parse("http://\(authority)").0, options: options)
+            let question = ClientRequest(
+                "GET", Bytes("/livez".utf8), timeout: NodeClient.connectTimeoutMax)
+            return try await clear.send(question).status < 600
+        } catch {
+            // The caller reports the original TLS error.
+            return false
+        }
+    }
+
+    private func failure(_ error: ClientError, changes: Change) -> CommandFailure {
+        func ended(_ code: String, _ status: ExitStatus, _ advice: String?) -> CommandFailure {
+            // Most errors already contain the address.
+            let fact = "\(error)".contains(authority) ? "\(error)" : "\(client.origin): \(error)"
+            return CommandFailure(Diagnosis(.error, code, fact, advice: advice), status)
+        }
+        switch error {
+        case .peerSpeaksTLS: return ended("unreachable", .unreachable, "--url https://\(authority)")
+        case .peerSpeaksCleartext:
+            return ended("unreachable", .unreachable, "--url http://\(authority)")
+        case .certificateRejected:
+            return ended(
+                "certificate_rejected", .notAllowed,
+                "--tls-ca FILE   # the authority that signed it; a self-signed one is its own")
+        case _ where error.isConnectFailure:
+            return ended(
+                "unreachable", .unreachable,
+                isLocal
+                    ? startAdvice
+                    : "curl -v \(client.origin)/livez")
+        case .notProcessed:
+            return ended("try_again", .tryAgain, "repeat the command: it had no effect")
+        case _ where changes == .key:
+            return ended("outcome_unknown", .outcomeUnknown, "read the key before writing again")
+        case _ where changes == .stores:
+            return ended("outcome_unknown", .outcomeUnknown, storesAdvice)
+        case _ where changes == .regions:
+            return ended("outcome_unknown", .outcomeUnknown, regionsAdvice)
+        case _ where changes == .tokens:
+            return ended("outcome_unknown", .outcomeUnknown, tokensAdvice)
+        case .responseTimedOut: return ended("timeout", .tryAgain, "--timeout 60s")
+        default: return ended("unreachable", .unreachable, "curl -v \(client.origin)/livez")
+        }
+    }
+
+    /// Suggests `martlet serve` only if data exists here. History: (1) a node of a cluster died,
+    /// (2) the user ran the suggested command in another folder, (3) an empty cluster started at
+    /// the node's address.
+    private var startAdvice: String {
+        access("martlet-data/IDENTITY", F_OK) == 0
+            ? "martlet serve   # or --url, if a node listens elsewhere"
+            : "martlet doctor   # says what martlet serve would serve here; or --url, if a node "
+                + "listens elsewhere"
+    }
+
+    var storesAdvice: String { command("stores", because: "before asking again") }
+
+    var tokensAdvice: String { command("token list", because: "shows the tokens") }
+
+    var hasToken: Bool { rules.token.path != nil }
+
+    var regionsAdvice: String { command("region list", because: "shows the regions") }
+
+    private var authority: String { client.origin.authority }
+
+    private var isLocal: Bool { ["127.0.0.1", "localhost", "::1"].contains(client.origin.host) }
+}
