@@ -101,9 +101,6 @@ def test_slow_readers_give_way(node, connect, kind):
         if number % 100 == 0:
             assert reader.send("GET", "/metrics").status == 200
         connect(node, SLOW_CLIENTS[kind](number, versions[number % KEYS]))
-    if kind == "http2":
-        # So many large reads at once overload a node, whether their clients read or not.
-        until(lambda: node.metric("martlet_http_requests_in_flight") <= 1, "the responses")
 
     def has_room():
         assert node.send("GET", "/metrics").status == 200
