@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 from ._errors import Conflict, OutcomeUnknown, PreconditionFailed, SnapshotExpired
 from ._operations import Compare, DeleteRange, Increment, Operation, Touch, TxnResult
 from ._reads import Reads, flags
-from ._request import Request
+from ._request import IdempotencyKey, Request
 from ._transaction import AsyncTransaction, BaseTransaction
 from ._transport import encode_body, pauses, write_request
 from ._values import (
@@ -71,7 +71,7 @@ class Commands(Reads):
         ttl: Seconds | Keep | None = None,
         if_version: int | Unset = UNSET,
         if_absent: bool = False,
-        idempotency_key: str | None = None,
+        idempotency_key: IdempotencyKey = None,
     ) -> int:
         """Writes a value, and returns its version. It expires after `ttl`, or as before with KEEP.
 
@@ -92,7 +92,7 @@ class Commands(Reads):
         return int(response["version"])
 
     async def delete(
-        self, key: Data, *, if_version: int | Unset = UNSET, idempotency_key: str | None = None
+        self, key: Data, *, if_version: int | Unset = UNSET, idempotency_key: IdempotencyKey = None
     ) -> int:
         """Deletes a key if it has a value, and returns the version."""
         query = {**encode("key", key), **_if(if_version)}
@@ -105,7 +105,7 @@ class Commands(Reads):
         *,
         start: Data | None = None,
         end: Data | None = None,
-        idempotency_key: str | None = None,
+        idempotency_key: IdempotencyKey = None,
     ) -> int:
         """Deletes the keys of a range atomically, and returns their number."""
         return int(await self._alone(DeleteRange(prefix, start=start, end=end), idempotency_key))
@@ -116,13 +116,13 @@ class Commands(Reads):
         delta: int = 1,
         *,
         ttl: Seconds | None = None,
-        idempotency_key: str | None = None,
+        idempotency_key: IdempotencyKey = None,
     ) -> int:
         """Adds to an integer, and returns the sum. A missing key counts as 0, and gets `ttl`."""
         return int(await self._alone(Increment(key, delta, ttl=ttl), idempotency_key))
 
     async def touch(
-        self, key: Data, *, ttl: Seconds | None, idempotency_key: str | None = None
+        self, key: Data, *, ttl: Seconds | None, idempotency_key: IdempotencyKey = None
     ) -> bool:
         """Lets a value expire in `ttl` seconds, or never with None. Returns whether it exists."""
         return bool(await self._alone(Touch(key, ttl=ttl), idempotency_key))
@@ -133,7 +133,7 @@ class Commands(Reads):
         then: Iterable[Operation] = (),
         otherwise: Iterable[Operation] = (),
         *,
-        idempotency_key: str | None = None,
+        idempotency_key: IdempotencyKey = None,
     ) -> TxnResult:
         """Runs `then` if all conditions are true, or else `otherwise`, in one atomic request."""
         conditions = _all(compare, Compare, "compare", "Compare(key, exists=False)")
@@ -192,7 +192,7 @@ class Commands(Reads):
             )
         return await self.transport.repeat(self.runtime, error, self.timeout)
 
-    async def _alone(self, operation: Operation, idempotency_key: str | None) -> Any:
+    async def _alone(self, operation: Operation, idempotency_key: IdempotencyKey) -> Any:
         return (await self.txn(then=[operation], idempotency_key=idempotency_key)).results[0]
 
     async def _replace(

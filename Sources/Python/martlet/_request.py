@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass, field
+from typing import Literal
 from urllib.parse import urlencode
 
 from ._values import Json
+
+IdempotencyKey = str | Literal[False] | None
 
 
 @dataclass(frozen=True)
@@ -16,8 +19,8 @@ class Request:
     body: bytes | None = field(default=None, repr=False)
     #: The media type of the response, if it is not JSON.
     accept: str | None = field(default=None, kw_only=True)
-    #: None for a request that changes nothing.
-    idempotency_key: str | None = None
+    #: None for a request that changes nothing, and False for a write that cannot be repeated.
+    idempotency_key: IdempotencyKey = None
     #: When the request was made, in seconds since 1970.
     created: float = field(default_factory=time.time)
     #: The seconds for which the node may wait for an event. They are added to the timeout.

@@ -34,7 +34,7 @@ from ._errors import (
     error_of,
 )
 from ._http import Response
-from ._request import Request, target_of
+from ._request import IdempotencyKey, Request, target_of
 from ._runtime import Runtime, Stopped
 from ._stream import Stream
 from ._values import Json
@@ -67,6 +67,10 @@ _RECORDED_CODES: Final = frozenset(
         "number_overflow",
     )
 )
+_NO_KEY: Final = (
+    "The write may or may not have taken effect, and has no idempotency key. Read its keys before "
+    "you send it again. The attempt ended with:"
+)
 _OTHER_SECRET: Final = (
     "The write may or may not have taken effect, and its secret has been replaced or is no longer "
     "valid. Outcomes belong to their token: if it was only rotated, pass this exception to "
@@ -85,12 +89,14 @@ def pauses() -> Iterator[float]:
 
 
 def write_request(
-    method: str, path: str, body: Json | None, key: str | None, query: Json | None = None
+    method: str, path: str, body: Json | None, key: IdempotencyKey, query: Json | None = None
 ) -> Request:
-    """Returns a write with the caller's `Idempotency-Key`, or with a new one."""
+    """Returns a write with the caller's `Idempotency-Key`, with a new one, or without one."""
     if key is None:
         key = str(uuid.uuid4())
-    elif not (isinstance(key, str) and re.fullmatch("[!#-~][!-~]{0,254}", key)):
+    elif key is not False and not (
+        isinstance(key, str) and re.fullmatch("[!#-~][!-~]{0,254}", key)
+    ):
         raise ValueError(
             "idempotency_key must be a str of 1 to 255 letters, digits and signs of ASCII that "
             "does not begin with a quote. Use a UUID, or a hash of a longer name."
@@ -154,6 +160,8 @@ class Transport:
             end_turn()
 
     async def repeat(self, runtime: Runtime, error: OutcomeUnknown, timeout: float) -> Json:
+        if not error.request.idempotency_key:
+            raise error
         header = self.credentials.header
         if self.credentials.has_changed and error._sender != digest_of(header):
             raise _unknown_outcome(error.request, error._sender, _OTHER_SECRET) from error
@@ -221,6 +229,9 @@ class Transport:
                     self._current = index
                     raise error
                 is_uncertain |= outcome.is_uncertain and request.idempotency_key is not None
+                if is_uncertain and not request.idempotency_key:
+                    self.leave(index)
+                    raise _unknown_outcome(request, None, f"{_NO_KEY} {error}") from error
                 # The secret of an uncertain write never changes. History otherwise: (1) a write
                 # succeeds, and its response is lost; (2) the file gets another token; (3) the
                 # repetition finds no outcome of that token, and takes effect again.
@@ -292,7 +303,7 @@ def _message(node: Connections, request: Request, header: str | None, seconds: f
         "Accept-Encoding": "identity",
         "Authorization": header,
         "Request-Timeout": f"{seconds * NODE_SHARE:.3f}",
-        "Idempotency-Key": request.idempotency_key,
+        "Idempotency-Key": request.idempotency_key or None,
     }
     if request.body is not None:
         fields |= {"Content-Type": "application/json", "Content-Length": str(len(request.body))}

@@ -104,6 +104,23 @@ def test_a_refusal_after_a_lost_response_leaves_the_outcome_unknown(db, proxy, r
         db.repeat(error)
 
 
+def test_a_write_without_a_key_is_repeated_only_after_a_refusal(db, proxy):
+    proxy.steps = [problem(429, "overloaded", "same_request"), "lose"]
+    with pytest.raises(martlet.OutcomeUnknown, match="Read its keys") as caught:
+        martlet.Client(proxy.url).increment("n", idempotency_key=False)
+    with pytest.raises(martlet.OutcomeUnknown):
+        db.repeat(caught.value)
+    assert db.get("n").text == "1"
+
+
+def test_a_write_without_a_key_commits_async(start):
+    node = start()
+    subprocess.run([node.program, "region", "split", "--kv", "m", "--url", node.url], check=True)
+    puts = [martlet.Put(key, "1") for key in "az"]
+    martlet.Client(node.url).txn(then=puts, idempotency_key=False)
+    until(lambda: node.metric("martlet_txn_async_commits_total") == 1, "the count")
+
+
 def test_a_failed_condition_is_known_after_a_lost_response(db, proxy):
     db.put("a", "1")
     proxy.steps = [lambda: db.delete("a")]
