@@ -88,6 +88,10 @@ struct ImportRecords {
         do throws(Problem) {
             // Only this parser says what is wrong.
             if text.first == UInt8(ascii: "{") { _ = try AnswerObject(text) }
+        } catch  where error.detail.contains("nested deeper") {
+            // That parser has the lower limit of requests.
+            throw mistake.refused(
+                "it is malformed, or nested deeper than \(Limits.rowDepth) levels", advice)
         } catch {
             throw mistake.malformed(error.detail, advice)
         }
