@@ -1693,8 +1693,8 @@ paths:
       tags: [Cluster]
       summary: The disk space of key ranges
       description: |
-        Estimates the size of one copy of each range, without reading it. This includes old versions and
-        deleted keys that are not removed yet. Data in tables counts compressed; recent writes and ranges
+        Estimates the size of one copy of each range, without reading it. This includes old versions,
+        deleted keys and the recorded outcomes of writes. Data in tables counts compressed; recent writes and ranges
         of a few kilobytes count uncompressed. The request changes nothing.
       parameters:
         - { $ref: '#/components/parameters/Pretty' }

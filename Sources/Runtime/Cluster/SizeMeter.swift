@@ -9,6 +9,7 @@ internal import Placement
 internal import Replication
 internal import RocksStorage
 internal import Storage
+internal import Transactions
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
 final class SizeMeter: @unchecked Sendable {
@@ -52,7 +53,9 @@ final class SizeMeter: @unchecked Sendable {
                 var byteCount: UInt64 = 0
                 for span in spans where span.overlaps(range) {
                     guard Clocks.monotonic() < deadline else { return nil }
-                    byteCount += try engine.bytes(ofStored: span.intersection(range))
+                    let piece = span.intersection(range)
+                    byteCount += try engine.bytes(ofStored: piece)
+                    byteCount += try engine.bytes(ofStored: piece.outcomes)
                 }
                 answer.sizes.append(byteCount)
             }
@@ -115,5 +118,19 @@ final class SizeMeter: @unchecked Sendable {
                 done(nil)
             }
         }
+    }
+}
+
+extension KeyRange {
+    /// The outcomes and verdicts that belong to the versioned keys among these stored ones.
+    fileprivate var outcomes: KeyRange {
+        func moved(_ bound: Key?) -> Key {
+            guard let bytes = bound?.bytes, bytes.first ?? 0 <= VersionedSpace.prefix else {
+                return Key([OutcomeSpace.prefix + 1])
+            }
+            let rest = bytes.first == VersionedSpace.prefix ? bytes.dropFirst() : []
+            return Key([OutcomeSpace.prefix] + rest)
+        }
+        return KeyRange(start: moved(start), end: moved(end))
     }
 }

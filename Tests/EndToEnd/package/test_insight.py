@@ -169,3 +169,12 @@ def test_a_terminal_gets_screens_and_progress(start, tmp_path):
     serve = ["serve", "--data-dir", tmp_path / "joiner", "--join", node.url, "--cores", "1"]
     serve += ["--listen", f"127.0.0.1:{free_port()}", "--cache-size", "64MiB"]
     on_a_terminal(serve, "joined: this store has 1 region")
+
+
+def test_the_outcomes_of_writes_count_for_their_folder(start):
+    node = start()
+    for number in range(20):
+        put(node, "plain/n", "1")
+        node.succeed("PUT", "/v1/kv/named/n", b"1", {"Idempotency-Key": f"{number:0200}"})
+    (plain, named, total), _ = sizes(node, "plain/", "named/", "")
+    assert named > plain + 20 * 200 and total >= named
