@@ -40,13 +40,15 @@ package struct HeldResponses: Sendable {
 
     /// Whether this body may be held: it is tiny, another response already holds it, or it is
     /// within the limit. Smaller bodies, such as metrics, have a reserve.
-    /// - Parameter isRead: whether the client is known to read, and may use half of the reserve.
-    package func admits(_ body: Bytes, isRead: Bool = false) -> Bool {
-        let reserve = body.count <= Limits.smallAnswerBytes ? limit / 4 : isRead ? limit / 8 : 0
-        if bytes + body.count <= limit + reserve || body.count <= Self.tiny {
-            return true
-        }
+    /// - Parameter isPreferred: whether a large body may use half of the reserve.
+    package func admits(_ body: Bytes, isPreferred: Bool = false) -> Bool {
+        if hasRoom(for: body.count, isPreferred: isPreferred) { return true }
         return Self.address(body).map { holders[$0] != nil } ?? false
+    }
+
+    package func hasRoom(for count: Int, isPreferred: Bool) -> Bool {
+        let reserve = count <= Limits.smallAnswerBytes ? limit / 4 : isPreferred ? limit / 8 : 0
+        return count <= Self.tiny || bytes + count <= limit + reserve
     }
 
     private static func address(_ body: Bytes) -> Int? {

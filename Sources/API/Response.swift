@@ -73,6 +73,19 @@ package struct Response: Hashable, Sendable {
         package var value: Bytes
     }
 
+    /// Lets the front ask for the response to a read again, when there is memory for it.
+    package struct Repetition: Hashable, Sendable {
+        /// Until the deadline of the request.
+        package var secondsLeft: UInt16
+        /// This response is a refusal, because the gateway had no memory for the values.
+        package var isNeeded: Bool
+
+        package init(within time: Duration, isNeeded: Bool = false) {
+            secondsLeft = UInt16(clamping: time.components.seconds)
+            self.isNeeded = isNeeded
+        }
+    }
+
     package var status: Int
     /// nil for a response without content (204, 304).
     package var contentType: ContentType?
@@ -96,6 +109,7 @@ package struct Response: Hashable, Sendable {
     package var closesConnection: Bool
     /// The error code for logs and metrics; nil for a success.
     package var problem: ProblemCode?
+    package var repetition: Repetition?
 
     package init(
         status: Int, contentType: ContentType?, body: Bytes = [],

@@ -11,10 +11,11 @@ extension Connection {
     // MARK: Responses
 
     func respond(_ stream: Int32, _ response: Response) {
-        let isRead = response.body.count > Limits.smallAnswerBytes && isKnownToRead
+        let isPreferred = response.body.count > Limits.smallAnswerBytes && isKnownToRead
+        if front.postpones(response, to: stream, of: self, isPreferred: isPreferred) { return }
         switch mode {
-        case .http1(let session): session.respond(stream, response, isRead: isRead)
-        case .http2(let session): session.respond(stream, response, isRead: isRead)
+        case .http1(let session): session.respond(stream, response, isPreferred: isPreferred)
+        case .http2(let session): session.respond(stream, response, isPreferred: isPreferred)
         case .sniffing, .ending: return
         }
         markDirty()
@@ -144,6 +145,7 @@ extension Connection {
         case .sniffing, .ending: break
         }
         resumeReading()
+        front.repeatRead()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {

@@ -32,6 +32,8 @@ package final class Front {
     /// Bytes of the responses since the last flush.
     private var bytesHeld = 0
     private var paused: [Connection] = []
+    /// In the order of their first responses.
+    var postponed: [PostponedRead] = []
     private var flushIsScheduled = false
     private var isTicking = false
     private var whenEmpty: (() -> Void)?
@@ -111,6 +113,7 @@ package final class Front {
     func receive(_ bytes: Bytes, _ exchange: ExchangeID) { serving?.receive(bytes, exchange) }
 
     func cancel(_ exchange: ExchangeID) {
+        if forgetRead(exchange)?.isAtCore == false { return release(exchange) }
         serving?.cancel(exchange)
     }
 
@@ -170,7 +173,7 @@ package final class Front {
         connection(of: exchange)?.consume(exchange.stream, count)
     }
 
-    private func connection(of exchange: ExchangeID) -> Connection? {
+    func connection(of exchange: ExchangeID) -> Connection? {
         let slot = Int(exchange.slot)
         guard slot < slots.count, slots[slot].generation == exchange.generation else { return nil }
         return slots[slot].connection
@@ -266,6 +269,7 @@ package final class Front {
         if state.responses.bytes > state.settings.responseBytes / 8 {
             dropSlowReaders(among: slots.compactMap(\.connection), delay: loop.now - due)
         }
+        refuseOverdueReads()
         resumePaused()
         flush()
         if state.counters.connectionsOpen == 0 { isTicking = false } else { scheduleTick() }

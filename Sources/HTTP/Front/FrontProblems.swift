@@ -89,7 +89,7 @@ enum FrontProblems {
         Problem(
             .outcomeUnknown,
             "The request was handled, but the unsent responses have reached their memory limit. "
-                + "Repeat it later if it only reads or has an Idempotency-Key; otherwise read its "
+                + "Repeat it later if it has an Idempotency-Key; otherwise read its "
                 + "keys first.")
     }
 

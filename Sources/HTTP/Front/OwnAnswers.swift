@@ -27,13 +27,18 @@ extension FrontState {
 
     /// Replaces a response for which there is not enough memory.
     func shed(_ answer: Response, ofSafeMethod isSafe: Bool) -> Response {
+        var refusal = shed(answer.requestID, isRead: isSafe || answer.repetition != nil)
+        refusal.closesConnection = answer.closesConnection
+        return refusal
+    }
+
+    func shed(_ requestID: Bytes?, isRead: Bool) -> Response {
         counters.answersShed += 1
         let problem =
-            isSafe ? FrontProblems.responsesTakeTooMuchMemory() : FrontProblems.responseWasDropped()
-        let requestID = answer.requestID ?? names.next()
+            isRead ? FrontProblems.responsesTakeTooMuchMemory() : FrontProblems.responseWasDropped()
+        let requestID = requestID ?? names.next()
         log.write(problem, requestID)
-        return Response(
-            problem, requestID: requestID, closesConnection: answer.closesConnection)
+        return Response(problem, requestID: requestID)
     }
 }
 

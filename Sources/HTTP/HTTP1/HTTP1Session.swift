@@ -22,6 +22,8 @@ package final class HTTP1Session {
         var waiting: Request?
         /// The core has the request.
         var isServed = false
+        /// That request, for `PostponedReads`.
+        var request: Request?
         /// Whether the request changes nothing on the server (RFC 9110 §9.2.1).
         var isSafe = true
         var isLongPoll = false
@@ -231,6 +233,7 @@ package final class HTTP1Session {
 
     private func serve(_ request: consuming Request, at index: Int) {
         exchanges[index].isServed = true
+        if request.mayRead { exchanges[index].request = request }
         state.counters.requestsInFlight += 1
         events.append(.request(request, stream: exchanges[index].sequence))
     }
@@ -316,13 +319,14 @@ package final class HTTP1Session {
     // MARK: Responses
 
     /// Takes the core's response. It is dropped if the exchange has ended.
-    package func respond(_ sequence: Int32, _ response: Response, isRead: Bool = false) {
+    package func respond(_ sequence: Int32, _ response: Response, isPreferred: Bool = false) {
         guard let first = exchanges.first else { return }
         let index = Int(sequence &- first.sequence)
         guard index >= 0, index < exchanges.count, exchanges[index].isServed else { return }
         endServing(at: index)
         var answer = state.encoded(response, takesGzip: exchanges[index].takesGzip)
-        if !exchanges[index].isHead, !state.responses.admits(answer.body, isRead: isRead) {
+        if !exchanges[index].isHead, !state.responses.admits(answer.body, isPreferred: isPreferred)
+        {
             answer = state.shed(answer, ofSafeMethod: exchanges[index].isSafe)
         }
         place(answer, at: index)
@@ -337,6 +341,7 @@ package final class HTTP1Session {
     @inline(__always)
     func endServing(at index: Int) {
         exchanges[index].isServed = false
+        exchanges[index].request = nil
         state.counters.requestsInFlight -= 1
         state.releaseRequestBytes(exchanges[index].held)
         exchanges[index].held = 0

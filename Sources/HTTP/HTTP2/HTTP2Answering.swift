@@ -5,7 +5,7 @@ internal import CNghttp2
 
 extension HTTP2Session {
     /// Takes the core's response. It is dropped if the stream has ended, and no longer counts then.
-    package func respond(_ id: Int32, _ response: Response, isRead: Bool = false) {
+    package func respond(_ id: Int32, _ response: Response, isPreferred: Bool = false) {
         guard let index = index(of: id), slab[index].phase == .serving else {
             if let index = index(of: id), slab[index].phase == .streaming {
                 refuseStream(index, response)
@@ -16,13 +16,16 @@ extension HTTP2Session {
         }
         endServing(index)
         if slab[index].upload != nil { dropUpload(index) }
-        submit(index, state.encoded(response, takesGzip: slab[index].takesGzip), isRead: isRead)
+        submit(
+            index, state.encoded(response, takesGzip: slab[index].takesGzip),
+            isPreferred: isPreferred)
         if response.closesConnection, peerStreams == 0 { drain() }
     }
 
     /// The core no longer works on the request.
     @inline(__always)
     func endServing(_ index: Int) {
+        slab[index].request = nil
         state.counters.requestsInFlight -= 1
         state.releaseRequestBytes(slab[index].held)
         slab[index].held = 0
@@ -68,9 +71,11 @@ extension HTTP2Session {
         invariant(code == 0, "nghttp2 has memory for a frame")
     }
 
-    func submit(_ index: Int, _ response: Response, isRead: Bool = false) {
+    func submit(_ index: Int, _ response: Response, isPreferred: Bool = false) {
         var response = response
-        if !state.responses.admits(response.body, isRead: isRead), slab[index].method != .head {
+        if !state.responses.admits(response.body, isPreferred: isPreferred),
+            slab[index].method != .head
+        {
             response = state.shed(response, ofSafeMethod: slab[index].method.isSafe)
         }
         if let origin = state.origins.allowed(slab[index].origin) { response.share(with: origin) }

@@ -349,6 +349,7 @@ extension HTTP2Session {
             return submit(index, state.preflight(request))
         }
         state.counters.requestsInFlight += 1
+        if request.mayRead { slab[index].request = request }
         events.append(.request(request, stream: slab[index].id))
     }
 

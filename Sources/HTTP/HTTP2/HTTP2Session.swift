@@ -137,6 +137,7 @@ package final class HTTP2Session {
         state.counters.requestsInFlight += 1
         awaitsPreface = true
         start()
+        if request.mayRead { slab[index].request = request }
         events.append(.request(request, stream: 1))
         return true
     }

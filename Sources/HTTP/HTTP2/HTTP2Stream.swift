@@ -30,6 +30,8 @@ struct HTTP2Stream {
     var headers = RequestHeaders()
     var credential = Credential.none
     var body: Bytes?
+    /// What the core works on, for `PostponedReads`.
+    var request: Request?
     /// The decoder of a gzip body.
     var decoder: GzipDecoder?
     /// A body that the core takes in pieces.

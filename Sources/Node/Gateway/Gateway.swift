@@ -333,9 +333,14 @@ package struct Gateway {
         let known =
             byteCount >= Limits.sharedAnswerBytes
             ? largeValues.fingerprint(of: outcomes, for: exchange.request.answer.lane) : nil
-        let response = API.respond(
+        var response = API.respond(
             to: exchange.request, with: outcomes, served: exchange.reads.served, known: known,
             requestID: exchange.context.requestID)
+        if max(byteCount, response.body.count) > HeldResponses.tiny, exchange.onlyReads {
+            response.repetition = Response.Repetition(
+                within: max(now.instant, exchange.deadline).since(now.instant),
+                isNeeded: outcomes.first?.refusal == .overloaded(resource: .largeAnswers))
+        }
         let failure = outcomes.lazy.compactMap(\.failure).first
         answer(exchange.context, response, failure: failure, at: now, into: &effects)
     }

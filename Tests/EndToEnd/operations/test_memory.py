@@ -105,11 +105,12 @@ def test_slow_readers_give_way(node, connect, kind):
     def has_room():
         assert node.send("GET", "/metrics").status == 200
         assert reader.send("GET", "/v1/kv/k0").status == 200
+        batch = {"ops": [{"op": "get", "key": "k0"}]}
+        assert "value" in node.send("POST", "/v1/batch", batch).json()["results"][0]
         if kind in ("scan", "query", "backup"):
             path = "/v1/backup?prefix=z" if kind == "backup" else "/v1/scan?stream=true&prefix=z"
             return node.send("GET", path).status == 200
-        has_dropped = node.metric("martlet_http_timeouts_total", "write") > 0
-        return has_dropped and node.send("GET", "/v1/kv/k0").status == 200
+        return node.metric("martlet_http_timeouts_total", "write") > 0
 
     with reader:
         until(has_room, "room for another client", pause=0.2)

@@ -73,7 +73,7 @@ extension Gateway {
         at now: Now
     ) -> Bool {
         guard turn.canDeferAnswer(byteCount: byteCount) else {
-            if exchange.request.commands.allSatisfy({ !$0.isWrite }) {
+            if exchange.onlyReads {
                 counters.answersRefused += 1
                 let refusal = Outcome.refused(.overloaded(resource: .largeAnswers))
                 outcomes = exchange.request.commands.map { _ in refusal }
@@ -97,4 +97,8 @@ extension Gateway {
             finish(exchange, at: now, into: &effects)
         }
     }
+}
+
+extension CommandExchange {
+    var onlyReads: Bool { !request.commands.contains(where: \.isWrite) }
 }

@@ -52,9 +52,16 @@ extension Gateway {
     }
 
     mutating func answer(
-        _ context: ExchangeContext, _ response: Response, failure: String? = nil, at now: Now,
+        _ context: ExchangeContext, _ response: consuming Response, failure: String? = nil,
+        at now: Now,
         into effects: inout Effects
     ) {
+        var response = consume response
+        if response.body.count > HeldResponses.tiny, response.repetition == nil,
+            context.method == .get
+        {
+            response.repetition = Response.Repetition(within: Limits.requestTimeoutDefault)
+        }
         let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
         counters.count(context, response, nanoseconds: duration)
         charge(context, byteCount: response.body.count, at: now.instant)

@@ -1,0 +1,122 @@
+/// Lets a read wait while there is no memory for its response, until slow readers are dropped.
+///
+/// The response is discarded, and the core gets the same request again when it would fit. The
+/// newest read goes first. History otherwise: (1) a thousand clients ask and never read, (2) they
+/// take the memory in groups, each for some seconds, (3) a good client waits behind all of them.
+internal import API
+internal import Base
+internal import DequeModule
+
+struct PostponedRead {
+    /// Bounds the search for each response. The requests count among the bytes of requests.
+    static let countMax = 4096
+
+    let exchange: ExchangeID
+    let requestID: Bytes?
+    /// The tick in which it is refused.
+    let lastTick: UInt32
+    var byteCount = 0
+    var isPreferred = false
+    /// The tick in which the core got it again; nil while it waits.
+    var repeatedAt: UInt32?
+
+    var isAtCore: Bool { repeatedAt != nil }
+}
+
+extension Front {
+    /// Returns false if the connection has to take the response.
+    // Hot path: every response, as far as the first guard.
+    func postpones(
+        _ response: Response, to stream: Int32, of connection: Connection, isPreferred: Bool
+    ) -> Bool {
+        guard response.repetition != nil || !postponed.isEmpty else { return false }
+        let exchange = connection.exchange(stream)
+        let index = postponed.lastIndex { $0.exchange == exchange }
+        guard let repetition = response.repetition,
+            repetition.isNeeded || !state.responses.admits(response.body, isPreferred: isPreferred),
+            index.map({ !isOverdue(postponed[$0]) }) ?? (postponed.count < PostponedRead.countMax),
+            !isDraining, connection.canRepeat(stream)
+        else {
+            if let index { postponed.remove(at: index) }
+            return false
+        }
+        let lastTick = index.map { postponed[$0].lastTick }
+        let read = PostponedRead(
+            exchange: exchange, requestID: response.requestID,
+            lastTick: lastTick ?? state.tick + UInt32(repetition.secondsLeft),
+            byteCount: response.body.count, isPreferred: isPreferred)
+        if let index { postponed[index] = read } else { postponed.append(read) }
+        connection.markDirty()
+        return true
+    }
+
+    func forgetRead(_ exchange: ExchangeID) -> PostponedRead? {
+        postponed.lastIndex { $0.exchange == exchange }.map { postponed.remove(at: $0) }
+    }
+
+    /// One at a time, because all see the same free memory. None blocks the others beyond a tick.
+    func repeatRead() {
+        guard !postponed.isEmpty else { return }
+        let (tick, held) = (state.tick, state.responses)
+        guard !postponed.contains(where: { $0.repeatedAt == tick }) else { return }
+        let next = postponed.lastIndex {
+            !$0.isAtCore && held.hasRoom(for: $0.byteCount, isPreferred: $0.isPreferred)
+        }
+        guard let next else { return }
+        let exchange = postponed[next].exchange
+        if connection(of: exchange)?.repeatRequest(exchange.stream) == true {
+            postponed[next].repeatedAt = tick
+        }
+    }
+
+    /// Called once per tick.
+    func refuseOverdueReads() {
+        for read in postponed.filter({ !$0.isAtCore && isOverdue($0) }) {
+            respond(read.exchange, state.shed(read.requestID, isRead: true))
+        }
+        repeatRead()
+    }
+
+    private func isOverdue(_ read: PostponedRead) -> Bool {
+        isDraining || state.tick >= read.lastTick
+    }
+}
+
+extension Connection {
+    /// Not in a pipeline, where later responses would keep the memory for which this one waits.
+    fileprivate func canRepeat(_ stream: Int32) -> Bool {
+        switch mode {
+        case .http1(let session):
+            session.exchanges.count == 1 && session.exchanges[0].sequence == stream
+                && session.exchanges[0].request != nil
+        case .http2(let session): session.request(on: stream) != nil
+        case .sniffing, .ending: false
+        }
+    }
+
+    /// Returns false if the stream has ended, and its cancellation is on the way.
+    fileprivate func repeatRequest(_ stream: Int32) -> Bool {
+        switch mode {
+        case .http1(let session):
+            guard let request = session.exchanges.first?.request else { return false }
+            session.events.append(.request(request, stream: stream))
+        case .http2(let session):
+            guard let request = session.request(on: stream) else { return false }
+            session.events.append(.request(request, stream: stream))
+        case .sniffing, .ending: return false
+        }
+        markDirty()
+        return true
+    }
+}
+
+extension HTTP2Session {
+    fileprivate func request(on stream: Int32) -> Request? {
+        index(of: stream).flatMap { slab[$0].request }
+    }
+}
+
+extension Request {
+    /// Whether it may be a read with a large response.
+    var mayRead: Bool { method == .get || method == .post }
+}
