@@ -107,16 +107,3 @@ package enum RawRules {
         batch.put(.raw, RawSpace.key(key), RawRecord.encode(value, expiresAt: expiresAt))
     }
 }
-
-extension Int64 {
-    /// Parses a number in the format that an increment writes: digits without leading zeros, with a
-    /// minus sign if it is negative. Nil for any other text, so that an increment never changes the
-    /// format of a value.
-    package init?(canonical text: Bytes) {
-        // One byte more than the longest number.
-        guard text.count <= 20, let number = Int64(String(decoding: text, as: UTF8.self)),
-            text.elementsEqual("\(number)".utf8)
-        else { return nil }
-        self = number
-    }
-}

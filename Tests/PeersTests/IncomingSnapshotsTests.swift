@@ -83,7 +83,7 @@ import Testing
             }
         }
 
-        /// See `RaftGroup.install` and `answerOutdated`.
+        /// See `RaftGroup.install` and `sendOutdated`.
         mutating func hear() {
             guard !messages.isEmpty else { return }
             let message = messages.removeFirst()

@@ -52,18 +52,7 @@ extension WallTime {
     }
 
     /// For example `2026-11-22T14:02:11Z`.
-    var asDate: String {
-        var seconds = time_t(clamping: milliseconds / 1000)
-        var parts = tm()
-        gmtime_r(&seconds, &parts)
-        func padded(_ number: Int32, _ width: Int = 2) -> String {
-            let digits = String(number)
-            return String(repeating: "0", count: max(0, width - digits.count)) + digits
-        }
-        return padded(parts.tm_year + 1900, 4) + "-" + padded(parts.tm_mon + 1) + "-"
-            + padded(parts.tm_mday) + "T" + padded(parts.tm_hour) + ":" + padded(parts.tm_min)
-            + ":" + padded(parts.tm_sec) + "Z"
-    }
+    var asDate: String { String(decoding: rfc3339.prefix(19), as: UTF8.self) + "Z" }
 }
 
 /// Returns an entry of OpenSSL's error queue as text and clears the queue. For a file the oldest
