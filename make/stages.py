@@ -16,10 +16,13 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
+from typing import TextIO
 
 LOGS = Path(".build/stages")
 # Stages that run side by side wait about half of their time.
 LANES = min(8, 2 * len(os.sched_getaffinity(0)))
+# A stage that hangs must not keep the later ones from running. The slowest takes a third of this.
+STAGE_SECONDS = 2700 * float(os.environ.get("MARTLET_PATIENCE") or 1)
 # The most lines of one stage in the list of failures; its log has the rest.
 EXCERPT_LINES = 60
 # The closing lines of Swift Testing, pytest and the simulator.
@@ -47,23 +50,24 @@ class Stage:
         return [line[:400] for line in found[:EXCERPT_LINES] or self.lines[-EXCERPT_LINES:]]
 
 
-def run(make: list[str], name: str, is_shown: bool = False) -> Stage:
-    """Runs one stage. Unless it is shown, only its result is printed."""
-    began = time.monotonic()
-    lines = []
-    with (
-        open(LOGS / f"{name}.log", "w", buffering=1, encoding="utf-8") as log,
-        subprocess.Popen(
-            [*make, name], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, encoding="utf-8", errors="replace",
-        ) as process,
-    ):
-        for line in process.stdout or []:
-            log.write(line)
-            lines.append(line.rstrip("\n"))
-            if is_shown:
-                print(line, end="", flush=True)
-    stage = Stage(name, process.returncode, time.monotonic() - began, lines)
+def wait(process: subprocess.Popen[bytes], log: TextIO) -> int:
+    try:
+        return process.wait(STAGE_SECONDS)
+    except subprocess.TimeoutExpired:
+        process.terminate()
+        print(f"\nFAILED: no end after {STAGE_SECONDS:.0f} s; try MARTLET_PATIENCE=3", file=log)
+        return 1
+
+
+def run(make: list[str], name: str) -> Stage:
+    """Runs one stage, and prints only its result."""
+    began, path = time.monotonic(), LOGS / f"{name}.log"
+    # A pipe would stay open for as long as any process that the stage has left behind.
+    with open(path, "w", encoding="utf-8") as log:
+        process = subprocess.Popen([*make, name], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        status = wait(process, log)
+    lines = path.read_text("utf-8", "replace").splitlines()
+    stage = Stage(name, status, time.monotonic() - began, lines)
     results = [line for line in lines if RESULT.search(line)]
     print("\n".join([stage.heading(), *results[-1:]]), flush=True)
     return stage
@@ -77,8 +81,10 @@ def main() -> int:
     options = parser.parse_intermixed_args()
     LOGS.mkdir(parents=True, exist_ok=True)
     began = time.monotonic()
-    stages = [run(options.make, options.first, is_shown=True)]
-    if stages[0].status:
+    status = subprocess.call([*options.make, options.first], stdin=subprocess.DEVNULL)
+    stages = [Stage(options.first, status, time.monotonic() - began, [])]
+    print(stages[0].heading())
+    if status:
         return 1
     print(f"== The output of each stage is written to {LOGS}/", flush=True)
     make = [*options.make, "--old-file", options.first]

@@ -2,12 +2,15 @@
 
 import contextlib
 import itertools
+import signal
 
 import pytest
 from harness import SMALL, WAIT_SECONDS, Cluster, Failure, Node, Programs, require_program
 
 
 def pytest_configure():
+    # As after Ctrl-C, the fixtures then end their nodes.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         require_program()
     except Failure as failure:

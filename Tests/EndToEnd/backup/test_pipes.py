@@ -4,7 +4,7 @@ import os
 import time
 
 import pytest
-from harness import PROGRAM, ROOT
+from harness import PROGRAM, ROOT, patience
 
 NIGHTLY = ROOT / "docker/systemd/nightly-backup"
 
@@ -45,7 +45,7 @@ def test_a_restore_outlasts_a_pipe_that_pauses(node, programs):
     shell(programs, "martlet backup file; martlet kv put k1 changed")
     producer = "sleep 35; head -c 300000 file; sleep 35; tail -c +300001 file"
     restore = programs.start("bash", "-c", f"({producer}) | martlet restore - --replace")
-    assert restore.process.wait(300) == 0, restore.messages
+    assert restore.process.wait(patience(300)) == 0, restore.messages
     assert node.send("GET", "/v1/kv/k1").text == "v" * 100
 
 

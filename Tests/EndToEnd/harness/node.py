@@ -89,11 +89,15 @@ class Node:
         self.is_serving = False
         if self.process:
             process, self.process = self.process, None
+            # A test that expects a crash has waited for it.
+            is_end_known = process.returncode is not None
             process.send_signal(how)
             try:
                 status = process.wait(WAIT_SECONDS)
             finally:
                 process.kill()
+            has_crashed = status < 0 and status != -how and not is_end_known
+            require(not has_crashed, f"{self} has crashed with signal {-status}; see {self.log}")
             require(how == signal.SIGKILL or status == 0, f"{self} stopped with {status}")
 
     def kill(self):

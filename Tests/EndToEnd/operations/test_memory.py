@@ -106,7 +106,7 @@ def test_slow_readers_give_way(node, connect, kind):
         assert node.send("GET", "/metrics").status == 200
         assert reader.send("GET", "/v1/kv/k0").status == 200
         batch = {"ops": [{"op": "get", "key": "k0"}]}
-        assert "value" in node.send("POST", "/v1/batch", batch).json()["results"][0]
+        assert node.send("POST", "/v1/batch", batch).json()["results"][0]["found"]
         if kind in ("scan", "query", "backup"):
             path = "/v1/backup?prefix=z" if kind == "backup" else "/v1/scan?stream=true&prefix=z"
             return node.send("GET", path).status == 200
