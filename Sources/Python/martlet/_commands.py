@@ -83,8 +83,8 @@ class Commands(Reads):
         if ttl is KEEP:
             if idempotency_key is not None:
                 raise ValueError(
-                    "KEEP needs a read, so its request differs each time and cannot have an "
-                    "idempotency_key. Give if_version instead."
+                    "KEEP runs a transaction, whose requests get idempotency keys of their own. "
+                    "Leave out idempotency_key. To write at most once, give if_version."
                 )
             return await self._replace(to_bytes(key, "key"), data, if_version, if_absent)
         body = {**encode("key", key), **encode("value", data), **expiry(ttl), **conditions}

@@ -187,6 +187,7 @@ MISTAKES = [
     lambda db: db.put("a", "2", idempotency_key=""),
     lambda db: db.put("a", "2", idempotency_key="a\r\nIf-Match: 1"),
     lambda db: db.put("a", "2", ttl=martlet.KEEP, idempotency_key="a"),
+    lambda db: db.put("a", "2", ttl=martlet.KEEP, idempotency_key=False),
     lambda db: db.txn(then=[Put("a", "2", ttl=martlet.KEEP)]),
 ]
 

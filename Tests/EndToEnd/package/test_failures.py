@@ -104,10 +104,13 @@ def test_a_refusal_after_a_lost_response_leaves_the_outcome_unknown(db, proxy, r
         db.repeat(error)
 
 
-def test_a_write_without_a_key_is_repeated_only_after_a_refusal(db, proxy):
+@pytest.mark.parametrize("kind", [martlet.Client, martlet.AsyncClient])
+def test_a_write_without_a_key_is_repeated_only_after_a_refusal(db, proxy, kind):
+    proxy.is_write = lambda request: request.command == "POST"
     proxy.steps = [problem(429, "overloaded", "same_request"), "lose"]
     with pytest.raises(martlet.OutcomeUnknown, match="Read its keys") as caught:
-        martlet.Client(proxy.url).increment("n", idempotency_key=False)
+        asyncio.run(kind(proxy.url).increment("n", idempotency_key=False))
+    assert [headers["Idempotency-Key"] for headers, _ in proxy.writes] == [None, None]
     with pytest.raises(martlet.OutcomeUnknown):
         db.repeat(caught.value)
     assert db.get("n").text == "1"
