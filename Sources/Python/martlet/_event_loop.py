@@ -68,11 +68,19 @@ class EventLoop:
         return turns.end if await turns.take(seconds) else None
 
     def spawn(self, work: Coroutine[Any, Any, None], name: str) -> Callable[[], Awaitable[object]]:
-        task = _start(work, name)
+        task = _keep(asyncio.create_task(work, name=name))
         return lambda: asyncio.wait([task])
 
     async def finish(self, work: Coroutine[Any, Any, _T]) -> _T:
-        return await asyncio.shield(_start(work, "martlet cleanup"))
+        return await asyncio.shield(_keep(_Cleanup(work, name="martlet cleanup")))
+
+
+class _Cleanup(asyncio.Task[_T]):
+    """A task that only its own timeouts end. At its end, `asyncio.run` cancels all tasks, also
+    shielded ones, and waits for them. A lock would then stay taken until it expires."""
+
+    def cancel(self, msg: object = None) -> bool:
+        return False
 
 
 class _Turns:
@@ -125,8 +133,7 @@ def _settle(event: asyncio.Future[bool], result: bool) -> None:
         event.set_result(result)
 
 
-def _start(work: Coroutine[Any, Any, _T], name: str) -> asyncio.Task[_T]:
-    task = asyncio.create_task(work, name=name)
+def _keep(task: asyncio.Task[_T]) -> asyncio.Task[_T]:
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
     return task

@@ -222,6 +222,24 @@ async def test_a_lock_is_free_after_a_cancellation_at_any_step(adb, db):
     assert task.result() is None and step >= 5
 
 
+@pytest.mark.parametrize("steps", range(4))
+def test_a_lock_is_released_although_the_program_ends(adb, db, steps):
+    async def hold(taken):
+        async with adb.lock("lock", ttl=1000):
+            taken.set()
+            await asyncio.sleep(WAIT_SECONDS)
+
+    async def main():
+        task = asyncio.create_task(hold(taken := asyncio.Event()))
+        await asyncio.wait_for(taken.wait(), WAIT_SECONDS)
+        task.cancel()
+        for _ in range(steps):
+            await asyncio.sleep(0)
+
+    asyncio.run(main())
+    assert db.get("lock") is None
+
+
 @in_loop
 async def test_a_request_that_arrives_after_its_cancellation_takes_no_lock(db, proxy):
     gate, arrived = threading.Event(), []
