@@ -6,8 +6,10 @@ import base64
 import enum
 import json
 import math
+import uuid
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from decimal import Decimal
 from typing import Any, Final
 
 #: A key or a value. Text is stored as UTF-8.
@@ -55,11 +57,22 @@ def to_bytes(data: Data, name: str) -> bytes:
 def to_value(value: Value) -> bytes:
     if not isinstance(value, (dict, list)):
         return to_bytes(value, "value")
+    # `json` cannot write given digits, so they pass as a string between marks that no value has.
+    mark = uuid.uuid4().hex
+
+    def digits(part: object) -> str:
+        if isinstance(part, Decimal) and part.is_finite():
+            return f"{mark}{part}{mark}"
+        what = repr(part) if isinstance(part, Decimal) else f"a {type(part).__name__}"
+        raise TypeError(f"it contains {what}")
+
     try:
-        text = json.dumps(value, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+        text = json.dumps(
+            value, separators=(",", ":"), ensure_ascii=False, allow_nan=False, default=digits
+        )
     except (TypeError, ValueError) as error:
         raise type(error)(f"The value is no JSON: {error}. Convert this part first.") from None
-    return text.encode()
+    return text.replace(f'"{mark}', "").replace(f'{mark}"', "").encode()
 
 
 def to_seconds(period: object, name: str) -> int:

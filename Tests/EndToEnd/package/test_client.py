@@ -58,6 +58,13 @@ def test_dictionaries_and_lists_are_json(db):
         db.get("c").json()
 
 
+def test_decimals_keep_their_digits_when_a_value_is_written_back(db):
+    text = '{"a":[0.12345678901234567890123,-10.50,1E+400],"b":"1.5"}'
+    db.put("a", text)
+    db.put("a", db.get("a").json(parse_float=Decimal))
+    assert db.get("a").text == text
+
+
 def test_a_period_may_be_a_timedelta(db):
     brief = db.with_timeout(timedelta(minutes=2))
     version = brief.put("a", "1", ttl=timedelta(days=1, milliseconds=1))
@@ -182,6 +189,7 @@ MISTAKES = [
     lambda db: db.scan("a", limit=-1),
     lambda db: db.get_many("a"),
     lambda db: db.put("a", [float("nan")]),
+    lambda db: db.put("a", [Decimal("nan")]),
     lambda db: db.put("a", {"a": {1}}),
     lambda db: db.put("a", "2", ttl=1.5),
     lambda db: db.put("a", "2", idempotency_key=""),
