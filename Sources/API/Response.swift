@@ -75,12 +75,14 @@ package struct Response: Hashable, Sendable {
 
     /// Lets the front ask for the response to a read again, when there is memory for it.
     package struct Repetition: Hashable, Sendable {
+        package var startedAt: Instant
         /// Until the deadline of the request.
         package var secondsLeft: UInt16
         /// This response is a refusal, because the gateway had no memory for the values.
         package var isNeeded: Bool
 
-        package init(within time: Duration, isNeeded: Bool = false) {
+        package init(startedAt: Instant, within time: Duration, isNeeded: Bool = false) {
+            self.startedAt = startedAt
             secondsLeft = UInt16(clamping: time.components.seconds)
             self.isNeeded = isNeeded
         }

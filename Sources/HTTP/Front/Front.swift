@@ -32,7 +32,7 @@ package final class Front {
     /// Bytes of the responses since the last flush.
     private var bytesHeld = 0
     private var paused: [Connection] = []
-    /// In the order of their first responses.
+    /// The oldest request first.
     var postponed: [PostponedRead] = []
     private var flushIsScheduled = false
     private var isTicking = false

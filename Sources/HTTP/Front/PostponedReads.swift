@@ -13,6 +13,7 @@ struct PostponedRead {
 
     let exchange: ExchangeID
     let requestID: Bytes?
+    let startedAt: Instant
     /// The tick in which it is refused.
     let lastTick: UInt32
     var byteCount = 0
@@ -40,12 +41,16 @@ extension Front {
             if let index { postponed.remove(at: index) }
             return false
         }
-        let lastTick = index.map { postponed[$0].lastTick }
-        let read = PostponedRead(
-            exchange: exchange, requestID: response.requestID,
-            lastTick: lastTick ?? state.tick + UInt32(repetition.secondsLeft),
-            byteCount: response.body.count, isPreferred: isPreferred)
-        if let index { postponed[index] = read } else { postponed.append(read) }
+        let place = index ?? postponed.partitionPoint { $0.startedAt <= repetition.startedAt }
+        if index == nil {
+            let read = PostponedRead(
+                exchange: exchange, requestID: response.requestID, startedAt: repetition.startedAt,
+                lastTick: state.tick + UInt32(repetition.secondsLeft))
+            postponed.insert(read, at: place)
+        }
+        postponed[place].byteCount = response.body.count
+        postponed[place].isPreferred = isPreferred
+        postponed[place].repeatedAt = nil
         connection.markDirty()
         return true
     }

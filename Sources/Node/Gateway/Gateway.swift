@@ -338,6 +338,7 @@ package struct Gateway {
             requestID: exchange.context.requestID)
         if max(byteCount, response.body.count) > HeldResponses.tiny, exchange.onlyReads {
             response.repetition = Response.Repetition(
+                startedAt: exchange.context.startedAt,
                 within: max(now.instant, exchange.deadline).since(now.instant),
                 isNeeded: outcomes.first?.refusal == .overloaded(resource: .largeAnswers))
         }

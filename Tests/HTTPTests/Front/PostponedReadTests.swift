@@ -2,6 +2,7 @@
 import API
 import Base
 import HTTP
+import NIOEmbedded
 import Testing
 
 @Suite struct PostponedReadTests {
@@ -27,8 +28,9 @@ import Testing
     private func respond(within seconds: Int = 30) throws {
         var response = Response(
             status: 200, contentType: .bytes, body: Bytes(repeating: 7, count: Limits.valueBytes))
-        response.repetition = Response.Repetition(within: .seconds(seconds))
-        harness.front.respond(try #require(harness.core.held.popLast()), response)
+        response.repetition = Response.Repetition(startedAt: .origin, within: .seconds(seconds))
+        try #require(!harness.core.held.isEmpty)
+        harness.front.respond(harness.core.held.removeLast(), response)
         harness.loop.run()
     }
 
@@ -72,7 +74,8 @@ import Testing
         let core = client.harness.core
         try client.send(Frames.get(1, "/hold"))
         var refusal = Response(status: 429, contentType: nil)
-        refusal.repetition = Response.Repetition(within: .seconds(30), isNeeded: true)
+        refusal.repetition = Response.Repetition(
+            startedAt: .origin, within: .seconds(30), isNeeded: true)
         core.front.respond(core.held[0], refusal)
         client.harness.loop.run()
         try #require(core.requests == [core.requests[0], core.requests[0]])

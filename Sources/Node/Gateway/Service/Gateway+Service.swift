@@ -60,7 +60,8 @@ extension Gateway {
         if response.body.count > HeldResponses.tiny, response.repetition == nil,
             context.method == .get
         {
-            response.repetition = Response.Repetition(within: Limits.requestTimeoutDefault)
+            response.repetition = Response.Repetition(
+                startedAt: context.startedAt, within: Limits.requestTimeoutDefault)
         }
         let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
         counters.count(context, response, nanoseconds: duration)
