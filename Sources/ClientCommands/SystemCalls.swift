@@ -21,7 +21,7 @@ package struct SystemError: Error, Hashable {
         case ENOTDIR: "a part of the path is not a directory"
         case EROFS: "the file system is read-only"
         case ENAMETOOLONG: "the path is too long"
-        case EFBIG: "it is larger than a configuration can be"
+        case EFBIG: "the file is too large"
         default: String(cString: strerror(number)).lowercased()
         }
     }
