@@ -78,13 +78,17 @@ package struct Response: Hashable, Sendable {
         package var startedAt: Instant
         /// Until the deadline of the request.
         package var secondsLeft: UInt16
-        /// This response is a refusal, because the gateway had no memory for the values.
-        package var isNeeded: Bool
+        /// Set if this response is a refusal of the gateway.
+        package var shortage: Shortage?
 
-        package init(startedAt: Instant, within time: Duration, isNeeded: Bool = false) {
+        package enum Shortage: Hashable, Sendable {
+            case memory, scans, backups
+        }
+
+        package init(startedAt: Instant, within time: Duration, shortage: Shortage? = nil) {
             self.startedAt = startedAt
             secondsLeft = UInt16(clamping: time.components.seconds)
-            self.isNeeded = isNeeded
+            self.shortage = shortage
         }
     }
 

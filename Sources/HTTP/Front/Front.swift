@@ -34,6 +34,8 @@ package final class Front {
     private var paused: [Connection] = []
     /// The oldest request first.
     var postponed: [PostponedRead] = []
+    /// The kinds of streams that were refused in this tick, and are not tried before the next.
+    var shortages: [Response.Repetition.Shortage] = []
     private var flushIsScheduled = false
     private var isTicking = false
     private var whenEmpty: (() -> Void)?
@@ -135,6 +137,7 @@ package final class Front {
     /// connection or stream has ended.
     package func stream(_ exchange: ExchangeID, _ step: StreamStep) {
         if case .part(let bytes) = step { bytesHeld += bytes.count }
+        if case .begin = step { _ = forgetRead(exchange) }
         connection(of: exchange)?.stream(exchange.stream, step)
         if !paused.isEmpty { resumePaused() }
     }

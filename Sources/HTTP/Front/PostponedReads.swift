@@ -1,4 +1,4 @@
-/// Lets a read wait while there is no memory for its response, until slow readers are dropped.
+/// Lets a read wait while slow readers hold the memory or the place for its response.
 ///
 /// The response is discarded, and the core gets the same request again when it would fit. The
 /// newest read goes first. History otherwise: (1) a thousand clients ask and never read, (2) they
@@ -18,6 +18,8 @@ struct PostponedRead {
     let lastTick: UInt32
     var byteCount = 0
     var isPreferred = false
+    /// The gateway's response, if it had no place for a stream.
+    var refusal: Response?
     /// The tick in which the core got it again; nil while it waits.
     var repeatedAt: UInt32?
 
@@ -34,7 +36,8 @@ extension Front {
         let exchange = connection.exchange(stream)
         let index = postponed.lastIndex { $0.exchange == exchange }
         guard let repetition = response.repetition,
-            repetition.isNeeded || !state.responses.admits(response.body, isPreferred: isPreferred),
+            repetition.shortage != nil
+                || !state.responses.admits(response.body, isPreferred: isPreferred),
             index.map({ !isOverdue(postponed[$0]) }) ?? (postponed.count < PostponedRead.countMax),
             !isDraining, connection.canRepeat(stream)
         else {
@@ -51,6 +54,11 @@ extension Front {
         postponed[place].byteCount = response.body.count
         postponed[place].isPreferred = isPreferred
         postponed[place].repeatedAt = nil
+        postponed[place].refusal = nil
+        if let shortage = repetition.shortage, shortage != .memory {
+            postponed[place].refusal = response
+            if !shortages.contains(shortage) { shortages.append(shortage) }
+        }
         connection.markDirty()
         return true
     }
@@ -65,7 +73,8 @@ extension Front {
         let (tick, held) = (state.tick, state.responses)
         guard !postponed.contains(where: { $0.repeatedAt == tick }) else { return }
         let next = postponed.lastIndex {
-            !$0.isAtCore && held.hasRoom(for: $0.byteCount, isPreferred: $0.isPreferred)
+            !$0.isAtCore && $0.refusal?.repetition?.shortage.map(shortages.contains) != true
+                && held.hasRoom(for: $0.byteCount, isPreferred: $0.isPreferred)
         }
         guard let next else { return }
         let exchange = postponed[next].exchange
@@ -77,8 +86,9 @@ extension Front {
     /// Called once per tick.
     func refuseOverdueReads() {
         for read in postponed.filter({ !$0.isAtCore && isOverdue($0) }) {
-            respond(read.exchange, state.shed(read.requestID, isRead: true))
+            respond(read.exchange, read.refusal ?? state.shed(read.requestID, isRead: true))
         }
+        shortages = []
         repeatRead()
     }
 

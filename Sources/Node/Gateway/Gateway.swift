@@ -246,7 +246,7 @@ package struct Gateway {
             if request.isStreamed, let scan = request.stream(timeout: routed.timeout),
                 let problem = openScan(scan, context, at: now, into: &effects)
             {
-                refuse(context, problem, at: now, into: &effects)
+                refuseStream(context, problem, timeout: routed.timeout, at: now, into: &effects)
                 return nil
             }
             return CommandQuestion(
@@ -337,10 +337,13 @@ package struct Gateway {
             to: exchange.request, with: outcomes, served: exchange.reads.served, known: known,
             requestID: exchange.context.requestID)
         if max(byteCount, response.body.count) > HeldResponses.tiny, exchange.onlyReads {
+            let isDropped =
+                byteCount >= Limits.sharedAnswerBytes
+                && outcomes.first?.refusal == .overloaded(resource: .largeAnswers)
             response.repetition = Response.Repetition(
                 startedAt: exchange.context.startedAt,
                 within: max(now.instant, exchange.deadline).since(now.instant),
-                isNeeded: outcomes.first?.refusal == .overloaded(resource: .largeAnswers))
+                shortage: isDropped ? .memory : nil)
         }
         let failure = outcomes.lazy.compactMap(\.failure).first
         answer(exchange.context, response, failure: failure, at: now, into: &effects)

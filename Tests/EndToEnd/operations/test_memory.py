@@ -109,7 +109,8 @@ def test_slow_readers_give_way(node, connect, kind):
         assert node.send("POST", "/v1/batch", batch).json()["results"][0]["found"]
         if kind in ("scan", "query", "backup"):
             path = "/v1/backup?prefix=z" if kind == "backup" else "/v1/scan?stream=true&prefix=z"
-            return node.send("GET", path).status == 200
+            assert node.send("GET", path).status == 200
+            return True
         return node.metric("martlet_http_timeouts_total", "write") > 0
 
     with reader:

@@ -69,15 +69,18 @@ import Testing
         #expect(harness.core.held.isEmpty && harness.core.cancelled.isEmpty)
     }
 
-    @Test func aReadThatTheGatewayCouldNotKeepIsRepeated() throws {
+    @Test(arguments: [Response.Repetition.Shortage.memory, .scans])
+    func aRefusalOfTheGatewayIsRepeated(shortage: Response.Repetition.Shortage) throws {
         let client = try EmbeddedHTTP2Client()
         let core = client.harness.core
         try client.send(Frames.get(1, "/hold"))
         var refusal = Response(status: 429, contentType: nil)
         refusal.repetition = Response.Repetition(
-            startedAt: .origin, within: .seconds(30), isNeeded: true)
+            startedAt: .origin, within: .seconds(30), shortage: shortage)
         core.front.respond(core.held[0], refusal)
         client.harness.loop.run()
+        #expect(core.requests.count == (shortage == .memory ? 2 : 1))
+        client.harness.pass(seconds: 1)
         try #require(core.requests == [core.requests[0], core.requests[0]])
         core.release([1])
         #expect(EmbeddedHTTP2Client.statuses(try client.take()) == ["200"])

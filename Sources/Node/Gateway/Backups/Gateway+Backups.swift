@@ -29,7 +29,7 @@ extension Gateway {
                 failJob(idle, .tooManyBackups, at: now, into: &effects)
             }
         } catch {
-            return refuse(context, error, at: now, into: &effects)
+            return refuseStream(context, error, timeout: timeout, at: now, into: &effects)
         }
         switch operation {
         case .backup:

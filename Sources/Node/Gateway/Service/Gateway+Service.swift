@@ -53,12 +53,11 @@ extension Gateway {
 
     mutating func answer(
         _ context: ExchangeContext, _ response: consuming Response, failure: String? = nil,
-        at now: Now,
-        into effects: inout Effects
+        isRepeatable: Bool = true, at now: Now, into effects: inout Effects
     ) {
         var response = consume response
         if response.body.count > HeldResponses.tiny, response.repetition == nil,
-            context.method == .get
+            context.method == .get, isRepeatable, response.problem == nil
         {
             response.repetition = Response.Repetition(
                 startedAt: context.startedAt, within: Limits.requestTimeoutDefault)

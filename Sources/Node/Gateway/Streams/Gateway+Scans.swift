@@ -27,6 +27,20 @@ extension Gateway {
         return nil
     }
 
+    /// If all places are taken, the front asks again until a slow client must have lost its own.
+    mutating func refuseStream(
+        _ context: ExchangeContext, _ problem: Problem, timeout: Duration, at now: Now,
+        into effects: inout Effects
+    ) {
+        var response = Response(problem, requestID: context.requestID)
+        if problem.code == .overloaded, context.route != .restore {
+            response.repetition = Response.Repetition(
+                startedAt: context.startedAt, within: min(timeout, Limits.streamIdleMax * 3),
+                shortage: context.route == .backup ? .backups : .scans)
+        }
+        answer(context, response, at: now, into: &effects)
+    }
+
     /// Tells region 1 of the last page of a scan, and of a first one that no region could report.
     mutating func reportPage(
         _ page: borrowing CommandExchange, at now: Now, into effects: inout Effects

@@ -162,7 +162,9 @@ extension Gateway {
             [], through: version, byteLimit: 0, requestID: watch.context.requestID)
         if let body { response.body = body }
         turn.spend(answerBytes: response.body.count)
-        answer(watch.context, response, at: now, into: &effects)
+        // Without `since`, a repetition would begin after these commits.
+        let isRepeatable = watch.request.since != nil
+        answer(watch.context, response, isRepeatable: isRepeatable, at: now, into: &effects)
     }
 
     /// Ends a watch or a request for changes with a problem. A stream that has begun gets its
