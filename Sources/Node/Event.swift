@@ -85,7 +85,7 @@ package enum Effect: Sendable {
     case ledBy(LeaderPlace)
     /// A write was refused because the disk is full, so the engine should reclaim space. Sent at
     /// most once per disk check.
-    case refusedForSpace
+    case refusedForSpace(awaitedBytes: Int)
     /// Run the read on a reader thread, on that view or on the newest state.
     case read(ReadToken, EngineRead, (any EngineView)?, ReadTime)
     /// The read was cancelled and may end early. Report `readFinished` nevertheless.

@@ -77,7 +77,8 @@ struct NodeParts {
             engine: engine, thread: threads.upkeep, peers: peers)
         let services = Core.Services(
             append: workers.append, apply: workers.apply, damaged: workers.fail,
-            applyAtOnce: workers.applyAtOnce, refusedForSpace: { engine.noteRefusal() },
+            applyAtOnce: workers.applyAtOnce,
+            refusedForSpace: { engine.noteRefusal(awaitedBytes: $0) },
             readers: ReaderPool(threads: threads, engine: engine, failpoints: failpoints),
             parserThread: threads.parser, coreCount: settings.cores, clock: clock,
             failpoints: failpoints, access: AccessLog(logger: logger, failpoints: failpoints),

@@ -127,6 +127,9 @@ package struct DiskGuard: Hashable, Sendable {
     private var freeFiles: UInt64?
     /// The part of `freeBytes` that lies beyond the quota.
     private var withheldBytes: UInt64 = 0
+    /// The size of entries from a leader that do not fit. History without it: (1) most followers
+    /// drop a large entry, (2) none counts as full, (3) all later writes wait, and nobody says why.
+    package var awaitedBytes = 0
     /// Free bytes below which no manual flush starts.
     package private(set) var flushFloor: UInt64 = 0
     /// Free bytes below which deletes are refused.
@@ -215,6 +218,8 @@ package struct DiskGuard: Hashable, Sendable {
         engineFloor =
             deleteFloor + needs.compactionBytes + Self.memtablesOfDeletes * needs.memtableBytes
         isFull = freeBytes < (isFull ? resumeMark : writeFloor) || !has(files: filesMark)
+        if fitsReplicated(awaitedBytes) { awaitedBytes = 0 }
+        if awaitedBytes > 0 { isFull = true }
     }
 
     /// Updates the free space only; the needs have not changed much since the last full check.
@@ -250,12 +255,17 @@ package struct DiskGuard: Hashable, Sendable {
     /// Accepts entries that another store has proposed as long as all accepted data can be flushed
     /// and compacted, and the quota is not exceeded, because they may contain deletes.
     package mutating func admitReplicated(_ byteCount: Int) -> Bool {
-        let taken = Self.bytesPerStoredByte * UInt64(byteCount)
-        let floor = max(deleteFloor, withheldBytes)
-        guard freeBytes >= floor + taken, has(files: Self.filesToDelete) else { return false }
-        freeBytes -= taken
+        guard fitsReplicated(byteCount) else { return false }
+        charge(byteCount)
         admittedBytes += byteCount
         return true
+    }
+
+    /// The copies that exist only for a while may exceed the quota.
+    private func fitsReplicated(_ byteCount: Int) -> Bool {
+        let size = UInt64(byteCount)
+        return freeBytes >= max(deleteFloor + Self.bytesPerStoredByte * size, withheldBytes + size)
+            && has(files: Self.filesToDelete)
     }
 
     /// Subtracts the needs of batches that were accepted earlier but were not on the disk at the

@@ -62,6 +62,13 @@ struct ClusterVerdict {
                 advice: command("stores", "again in a second"))
         }
         let absent = missing.isEmpty ? "" : "; missing: \(Self.list(missing))"
+        let behind = view.stores.filter { $0.isReachable && $0.regionsBehind > 0 }
+        if tolerated < 0, missing.isEmpty, !behind.isEmpty {
+            return Diagnosis(
+                .error, "no_leader",
+                "writes wait in regions without a majority; not caught up: \(Self.list(behind))",
+                advice: "wait; if they stay behind, read their logs and their /readyz")
+        }
         guard tolerated >= 0 else {
             return Diagnosis(
                 .error, "no_leader", "requests fail for regions without a majority" + absent,
@@ -74,7 +81,6 @@ struct ClusterVerdict {
                 advice: command("stores", "again in a few seconds; stop no node until then"))
         }
         var facts = missing.isEmpty ? [] : ["store \(view.own) cannot reach \(Self.list(missing))"]
-        let behind = view.stores.filter { $0.isReachable && $0.regionsBehind > 0 }
         if !behind.isEmpty { facts.append("not caught up: \(Self.list(behind))") }
         if view.isActive, view.regionsLackingReplicas > 0 {
             facts.append("\(counted(view.regionsLackingReplicas, "region")) with too few copies")

@@ -175,8 +175,8 @@ struct ShardState {
     }
 
     /// Lets the engine reclaim space, once per disk check.
-    mutating func reportShortage() {
-        if !hasReportedShortage { effects.append(.refusedForSpace) }
+    mutating func reportShortage(awaitedBytes: Int = 0) {
+        if !hasReportedShortage { effects.append(.refusedForSpace(awaitedBytes: awaitedBytes)) }
         hasReportedShortage = true
     }
 

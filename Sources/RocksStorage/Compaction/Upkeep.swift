@@ -16,7 +16,7 @@ extension RocksEngine {
     package func startFlushOfDeletions() -> Bool { space.startFlushOfDeletions() }
 
     /// A write was refused because of a lack of space: see `reclaim`.
-    package func noteRefusal() { space.noteRefusal() }
+    package func noteRefusal(awaitedBytes: Int) { space.noteRefusal(awaitedBytes: awaitedBytes) }
 
     /// Frees space on a full disk: flushes the memtables and compacts deleted ranges, and
     /// periodically everything. Otherwise no compaction would run, because compactions follow

@@ -74,7 +74,12 @@ package final class SpaceGate: Sendable {
     func startFlushOfDeletions() -> Bool { state.withLock { $0.reclaim.startFlush(at: now) } }
 
     /// A write was refused before it entered a log.
-    func noteRefusal() { state.withLock { $0.reclaim.noteRefusal() } }
+    func noteRefusal(awaitedBytes: Int) {
+        state.withLock { state in
+            state.reclaim.noteRefusal()
+            if awaitedBytes > 0 { state.disk.awaitedBytes = awaitedBytes }
+        }
+    }
 
     /// Whether a compaction that writes `byteCount` bytes may start; false if the disk does not
     /// respond.

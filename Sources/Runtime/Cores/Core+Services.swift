@@ -17,7 +17,7 @@ extension Core {
         /// Applies the batches at once, or returns false if that is not possible.
         var applyAtOnce: @Sendable ([LogApply]) -> Bool
         /// Reports that a write was refused because the disk is full.
-        var refusedForSpace: @Sendable () -> Void
+        var refusedForSpace: @Sendable (_ awaitedBytes: Int) -> Void
         var readers: ReaderPool
         var parserThread: NIOThreadPool
         var coreCount: Int

@@ -250,7 +250,7 @@ final class Core: Serving, @unchecked Sendable {
         case .outdone(let store, let index):
             services.peers.later { $0.keepOut(store, .otherHistory(store, index)) }
         case .ledBy(let place): services.peers.noteLeader(place)
-        case .refusedForSpace: services.refusedForSpace()
+        case .refusedForSpace(let awaited): services.refusedForSpace(awaited)
         case .read(let token, let read, let view, let time):
             let stop = StopFlag()
             stopFlags[token] = stop

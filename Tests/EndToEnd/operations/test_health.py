@@ -109,6 +109,19 @@ def test_a_store_with_a_hung_disk_is_not_ready_and_is_replaced(new_cluster):
     assert "disk_hung" in hung.log.read_text()
 
 
+def test_followers_without_room_for_an_entry_count_as_full(new_cluster):
+    cluster = new_cluster(1)
+    cluster.add(2, "--capacity", "64MiB")
+    await_health(cluster, "ok", 1)
+
+    def is_refused():
+        path, value = f"/v1/raw/kv/{random.random()}", random.randbytes(4 * MIB)
+        return cluster[0].send("PUT", path, value, {"Request-Timeout": "2"}).status == 507
+
+    cluster.until(is_refused, "the refusal")
+    cluster.until(lambda: is_refused() and "full" in cluster.run("stores").stderr, "the verdict")
+
+
 @pytest.mark.parametrize("replicas", [2, 3])
 def test_too_few_replicas_get_a_warning(new_cluster, replicas):
     result = new_cluster(1).run("settings", "--replicas", replicas)

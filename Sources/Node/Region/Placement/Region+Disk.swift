@@ -60,7 +60,7 @@ extension Region {
         let isBehind = backlog >= settings.unsyncedBytesLimit
         guard isBehind || shard.disk?.admitReplicated(byteCount) == false else { return true }
         shard.counters.appendsWithoutRoom += 1
-        if !isBehind { shard.reportShortage() }
+        if !isBehind { shard.reportShortage(awaitedBytes: byteCount) }
         return false
     }
 
