@@ -13,7 +13,8 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
     case logQueue, logTake, logCut, logSync, logSynced, logRead
     case dataQueue, dataWrite, dataApplied, storeFailed, flushBegin, flushDone, compactionBegin
     case compactionExpired, readQueue, readStop, readBegin, readEnd, viewOpen, viewClose
-    case diskLook, diskReclaim, diskFlushed, metricsCollect, startLock, startIdentity, startOpen
+    case diskLook, diskReclaim, diskFlushed, diskProbe
+    case metricsCollect, startLock, startIdentity, startOpen
     case startData, startEmpty, startMade, startRecover, startListen, startReady, drainBegin
     case drainQuiet, drainClose, drainEnd
     case snapshotWanted, snapshotRead, snapshotArrived, snapshotWhole, snapshotMarked
@@ -227,6 +228,7 @@ package enum Failpoint: UInt8, CaseIterable, Hashable, Sendable {
                 "disk.flushed", "before the persisted index of the data is read", .thread,
                 [.ioError, .corrupt]
             )
+        case .diskProbe: ("disk.probe", "before an idle disk is synced as a test", .thread, [])
         case .metricsCollect:
             ("metrics.collect", "before the store and the process are measured", .thread, [.lost])
         case .startLock:

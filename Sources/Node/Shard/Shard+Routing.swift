@@ -20,6 +20,9 @@ extension Shard {
         case .raft(let message) where envelope.to.skipsDirectory:
             slot = route(direct: message, from: envelope.from)
         case .raft(let message): slot = route(message, from: envelope.from, at: now)
+        case .hungDisk(let isHung):
+            state.syncPace.isProbeHung = isHung
+            return
         case .shard(let message): return receive(message.content, at: now)
         case .access(let message):
             guard let sender = envelope.from.store ?? ownStore else { return }

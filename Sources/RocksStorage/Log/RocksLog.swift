@@ -93,6 +93,9 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     /// Called periodically, from any thread.
     package func persistMark() throws(StorageError) { try mark?.persist() }
 
+    /// Returns when the disk has answered. Can be called from any thread.
+    package func probeDisk() throws(StorageError) { try mark?.touch() }
+
     /// Other stores know entries that this log has lost. From now on, every start refuses this log.
     package func noteLoss() throws(StorageError) {
         try writer.withLock { writer throws(StorageError) in

@@ -124,6 +124,15 @@ final class SyncedMark: Sendable {
         }
     }
 
+    /// Changes only the time of the file, which is enough to make a sync reach the disk.
+    func touch() throws(StorageError) {
+        try naming { () throws(SystemFailure) in
+            guard futimens(descriptor, nil) == 0, fsync(descriptor) == 0 else {
+                throw SystemFailure("fsync", path)
+            }
+        }
+    }
+
     /// Makes every start refuse this log.
     func noteLoss() throws(StorageError) {
         try note(Self.lost)

@@ -50,6 +50,7 @@ final class DiskWatch: Sendable {
     private let cores: [Core]
     private let upkeep: NIOThreadPool
     private let garbage: GarbageWatch
+    private let probe: DiskProbe
     private let logger: Logger
     private let workers: StoreWorkers
     private let failpoints: FailpointRegistry
@@ -67,18 +68,21 @@ final class DiskWatch: Sendable {
         self.upkeep = upkeep
         self.garbage = garbage
         self.logger = logger
+        probe = DiskProbe(store, workers: workers, core: cores.first, queue: queue, logger: logger)
     }
 
     /// Returns after the first check, so that all units know the state of the disk before the first
     /// request.
     func start() async {
         await onQueue { self.lookLater(after: self.look()) }
+        probe.start()
     }
 
     /// Returns when no check is running, or after a timeout: a file system that hangs must not keep
     /// a node from stopping.
     func stop() async {
         state.withLock { $0.isStopped = true }
+        probe.stop()
         await withCheckedContinuation { continuation in
             let isDone = Atomic<Bool>(false)
             let end: @Sendable () -> Void = {

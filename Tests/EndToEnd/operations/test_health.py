@@ -109,6 +109,17 @@ def test_a_store_with_a_hung_disk_is_not_ready_and_is_replaced(new_cluster):
     assert "disk_hung" in hung.log.read_text()
 
 
+def test_a_disk_that_hangs_while_nothing_is_written_does_not_count(new_cluster):
+    cluster = new_cluster(3, options=OPTIONS)
+    await_health(cluster, "ok", 1)
+    other, hung = (node for node in cluster if node is not cluster.leader())
+    hang(hung, "disk.probe")
+    cluster.until(lambda: "does not end" in hung.send("GET", "/readyz").text, "the hung disk")
+    assert cluster.run("stores", "--safe-to-stop", other.id).returncode == 1
+    hung.succeed("DELETE", "/v1/debug/failpoints")
+    cluster.command("stores", "--safe-to-stop", other.id, "--wait")
+
+
 def test_followers_without_room_for_an_entry_count_as_full(new_cluster):
     cluster = new_cluster(1)
     cluster.add(2, "--capacity", "64MiB")

@@ -65,7 +65,7 @@ import Testing
         #expect(try node.ask("GET", "/metrics")?.status == 200)
         node.program.send(SIGHUP)
         #expect(node.program.line(with: "certificate_kept") != nil)
-        for name in ["disk.reclaim", "disk.flushed", "core.deadline"] {
+        for name in ["disk.reclaim", "disk.flushed", "disk.probe", "core.deadline"] {
             try node.waitForHit(of: name)
         }
     }

@@ -21,11 +21,13 @@ package struct SyncPace: Hashable, Sendable {
 
     /// How often the current sync has been counted.
     private var overdueCount = 0
+    /// Whether the sync with which the host tests an idle disk does not end.
+    var isProbeHung = false
 
     package init() {}
 
     /// Whether the current sync does not end.
-    package var isHung: Bool { overdueCount >= Limits.slowSyncsOfHungDisk }
+    package var isHung: Bool { isProbeHung || overdueCount >= Limits.slowSyncsOfHungDisk }
 
     /// Whether every write that `began` has ended.
     var isIdle: Bool { since == nil && snapshot == nil }
