@@ -118,7 +118,7 @@ package enum Effect: Sendable {
     /// Run the command, then report `failpoints` with their states.
     case commandFailpoints(ScrapeToken, FailpointCommand)
     /// Run the command, then report `stores` with its result.
-    case commandStores(ScrapeToken, StoreCommand)
+    case commandStores(ScrapeToken, StoreCommand, timeout: Duration)
 }
 
 /// The fields of an access log line. It contains no keys and no values.

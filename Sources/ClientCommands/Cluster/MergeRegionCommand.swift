@@ -29,9 +29,13 @@ struct MergeRegionCommand: AsyncParsableCommand {
         let encoded = String(decoding: Base64.encode(try form.key(key).bytes), as: UTF8.self)
         let request = #"{"space":"\#(kv ? "kv" : "raw")","key_base64":"\#(encoded)"}"#
         let server = try connection.connect()
+        let seconds = max(1, min(server.timeout, Limits.requestTimeoutMax).components.seconds)
         let response = try await server.exchange(
             "POST", Bytes("/v1/regions/merge".utf8),
-            headers: [ClientHeader("content-type", "application/json")], body: Bytes(request.utf8),
+            headers: [
+                ClientHeader("content-type", "application/json"),
+                ClientHeader("request-timeout", "\(seconds)"),
+            ], body: Bytes(request.utf8),
             changes: .regions)
         let body = try server.success(response, changes: .regions, json: output.isJSON).body
         if output.isDocument { return try output.emitDocument(body) }

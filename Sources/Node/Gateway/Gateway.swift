@@ -268,7 +268,7 @@ package struct Gateway {
             let token = askHost(
                 .stores(pretty: pretty, changes: command.changes), context, within: routed.timeout,
                 at: now)
-            effects.append(.commandStores(token, command))
+            effects.append(.commandStores(token, command, timeout: routed.timeout))
         case .success(let operation):
             answer(
                 context, serviceResponse(operation, context, at: now), at: now, into: &effects)

@@ -47,8 +47,7 @@ final class StoreDirectory: @unchecked Sendable {
     private var firstStatus: GroupStatus? { switchboard.all.first?.groupStatus }
 
     /// Executes a command. Can be called from any core, but not within a step of its units.
-    func perform(_ command: StoreCommand, core: Int, _ token: ScrapeToken) {
-        let asker = Asker(core: core, token: token)
+    func perform(_ command: StoreCommand, for asker: StoreChanges.Asker) {
         peers.loop.execute {
             self.answerFailure(asker) { () throws(Problem) in try self.begin(command, asker) }
         }

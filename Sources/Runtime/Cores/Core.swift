@@ -210,8 +210,9 @@ final class Core: Serving, @unchecked Sendable {
         case .sendFromLog(let group, let message): outbox.send(group, message)
         case .changed(.automatic, let result): services.splits.changed(result)
         case .changed(let id, let result): services.stores.changed(id, result)
-        case .commandStores(let token, let command):
-            services.stores.perform(command, core: index, token)
+        case .commandStores(let token, let command, let timeout):
+            services.stores.perform(
+                command, for: StoreChanges.Asker(core: index, token: token, timeout: timeout))
         case .sendSnapshot(let group, let replica, let term, let beat, let index):
             let wanted = SnapshotRequest(
                 group: group, to: replica, term: term, beat: beat, atLeast: index)

@@ -178,7 +178,7 @@ final class SimCore {
                 "store \(store) has committed entry \(index), and this one leads")
         case .read(let token, let read, let view, let time):
             output.reads.append(Read(token: token, read: read, view: view, time: time))
-        case .commandStores(let token, .settings(_, let rest)):
+        case .commandStores(let token, .settings(_, let rest), _):
             queue.append((.gateway, .stores(token, .success(.settings(then: rest)))))
         case .commandFailpoints, .commandStores:
             invariant(false, "a simulated node takes its faults from the world")

@@ -198,7 +198,7 @@ struct TraceHash {
         case .changed(let id, _): mix(62, id.number)
         case .scrape(let token): mix(23, token)
         case .commandFailpoints(let token, _): mix(83, token)
-        case .commandStores(let token, _): mix(72, token)
+        case .commandStores(let token, _, _): mix(72, token)
         case .stopRead(let token): mix(25, token)
         case .stream(let exchange, let step, _):
             mix(91, UInt64(UInt32(bitPattern: exchange.stream)))

@@ -144,3 +144,16 @@ def test_a_released_command_sees_no_sign_of_an_activation(new_cluster):
     await_health(cluster, "ok", 0)
     bare = ["curl", "--silent", "--fail", "-H", "Accept:", cluster[0].url + "/v1/stores"]
     assert b"tolerated_failures" not in subprocess.check_output(bare, env=clean_environment())
+
+
+def test_a_merge_names_the_restore_that_blocks_it(new_cluster, tmp_path):
+    cluster = new_cluster(1, replicas=1)
+    for key in "xyz":
+        cluster.command("region", "split", "--kv", key)
+    cluster.command("backup", tmp_path / "file", "--prefix", "x")
+    cluster.command("restore", tmp_path / "file", "--more")
+    merge = [PROGRAM, "region", "merge", "--kv", "y", "--timeout", "4s", "--url", cluster[0].url]
+    cluster.until(
+        lambda: b"restore" in subprocess.run(merge, capture_output=True, check=False).stderr,
+        "the reason",
+    )

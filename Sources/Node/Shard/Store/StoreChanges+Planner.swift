@@ -30,7 +30,10 @@ extension StoreChanges {
             return call(.configure(change), wait: wait)
         case .move(let region, let from, let to):
             return call(.move(GroupID(region), from: from, to: to))
-        case .merge(let border): return call(.merge(border: border))
+        case .merge(let border):
+            // Only this answer says what a merge waits for, so it has to come in time.
+            let wait = max(asker.timeout / 2, asker.timeout - .seconds(1))
+            return call(.merge(border: border), wait: wait)
         case .split(let region, let key):
             guard let status = view.status else { return [.refer(asker, to: GroupID(region))] }
             return try split(status.region, at: key, asker, view)

@@ -15,8 +15,12 @@ package struct StoreChanges: Sendable {
     package struct Asker: Hashable, Sendable {
         package var core: Int
         package var token: ScrapeToken
+        package var timeout: Duration
 
-        package init(core: Int, token: ScrapeToken) {
+        package init(
+            core: Int, token: ScrapeToken, timeout: Duration = Limits.requestTimeoutDefault
+        ) {
+            self.timeout = timeout
             self.core = core
             self.token = token
         }
