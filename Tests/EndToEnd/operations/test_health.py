@@ -120,10 +120,12 @@ def test_a_disk_that_hangs_while_nothing_is_written_does_not_count(new_cluster):
     cluster.command("stores", "--safe-to-stop", other.id, "--wait")
 
 
-def test_followers_without_room_for_an_entry_count_as_full(new_cluster):
+def test_followers_without_room_for_an_entry_count_as_full(new_cluster, tmp_path):
     cluster = new_cluster(1)
     cluster.add(2, "--capacity", "64MiB")
     await_health(cluster, "ok", 1)
+    cluster.command("backup", tmp_path / "file", "--prefix", "a")
+    cluster[0].succeed("PUT", "/v1/kv/a", b"1")
 
     def is_refused():
         path, value = f"/v1/raw/kv/{random.random()}", random.randbytes(4 * MIB)
@@ -131,6 +133,8 @@ def test_followers_without_room_for_an_entry_count_as_full(new_cluster):
 
     cluster.until(is_refused, "the refusal")
     cluster.until(lambda: is_refused() and "full" in cluster.run("stores").stderr, "the verdict")
+    restore = cluster.run("restore", tmp_path / "file", "--replace", through=cluster[0])
+    assert restore.returncode == 0 or "stays closed" not in restore.stderr
 
 
 @pytest.mark.parametrize("replicas", [2, 3])

@@ -201,6 +201,10 @@ extension Region {
         {
             return abandon(write, .notUnderstood(obstacle), at: now, on: &shard)
         }
+        // It would close keys that can still be read, and then fail.
+        if change.action == .begin, found == nil, let shortageOfOthers {
+            return abandon(write, .diskFull(shortageOfOthers), at: now, on: &shard)
+        }
         let version = time.issueCommit(at: now.wall)
         do throws(RestoreRejection) {
             let changed = try table.apply(rules.checked(change, after: found), at: version)
