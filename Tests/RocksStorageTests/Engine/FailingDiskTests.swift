@@ -99,7 +99,7 @@ private final class SmallDisk: Sendable {
         guard tableBytes() > 9_000_000 else { return false }
         try disk.empty()
         _ = try engine.lookAtDisk()
-        engine.noteRefusal()
+        engine.noteRefusal(awaitedBytes: 0)
         let deadline = ContinuousClock.now + Patience.scaled(.seconds(60))
         while try !engine.reclaim() {
             try #require(.now < deadline, "what was left out is never tried again")
