@@ -128,7 +128,7 @@ package struct DiskGuard: Hashable, Sendable {
     /// The part of `freeBytes` that lies beyond the quota.
     private var withheldBytes: UInt64 = 0
     /// The size of entries from a leader that do not fit. History without it: (1) most followers
-    /// drop a large entry, (2) none counts as full, (3) all later writes wait, and nobody says why.
+    /// drop a large entry, (2) none counts as full, (3) all later writes wait without a reason.
     package var awaitedBytes = 0
     /// Free bytes below which no manual flush starts.
     package private(set) var flushFloor: UInt64 = 0
