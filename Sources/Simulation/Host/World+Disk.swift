@@ -60,7 +60,11 @@ extension World {
         case .data:
             let items = node.disk.dataQueue.underWay
             node.disk.writeData()
-            if node.disk.failure == nil { checkApplied(items, node) }
+            if node.disk.failure == nil {
+                checkApplied(items, node)
+            } else {
+                noteFailedInstalls(in: items, node)
+            }
         }
         events.schedule(
             .reports(part, node: node.id, incarnation: node.incarnation),

@@ -23,6 +23,8 @@ final class ReplicaWatch {
     var firstLogged: LogIndex = .max
     /// The last flushed index reported to the node.
     var flushed: LogIndex = 0
+    /// The index of a snapshot whose installation has reported a failure, until the next start.
+    var doubtfulSnapshot: LogIndex?
 
     init(of group: GroupID) { self.group = group }
 
@@ -31,6 +33,9 @@ final class ReplicaWatch {
     func read(_ found: RecoveredLog, from log: MemoryLog) throws(StorageError) {
         let first = found.base.index + 1
         entries = entries.filter { $0.key < first }
+        // The snapshot is in place after all, so the entries that it replaces are never applied.
+        if doubtfulSnapshot == found.base.index { entries = [:] }
+        doubtfulSnapshot = nil
         let records = try log.entries(of: group, in: first..<found.lastIndex + 1, byteLimit: .max)
         for (index, record) in zip(first..., records) { entries[index] = record }
     }

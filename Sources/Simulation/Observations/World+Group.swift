@@ -50,6 +50,14 @@ extension World {
         if recorder.isRecording { recorder.costs.noteCommitted(batch) }
     }
 
+    /// A write that reports a failure may still have reached the disk. The next start shows it.
+    func noteFailedInstalls(in items: [SimDisk.DataItem], _ node: SimNode) {
+        for case .install(let stage, _, _) in items {
+            let replica = node[stage.arrival.region.route.region]
+            replica.doubtfulSnapshot = stage.snapshot.position.index
+        }
+    }
+
     /// Forgets the log entries that an installed snapshot replaces.
     private func noteInstalled(_ stage: SnapshotStage, _ node: SimNode) {
         let index = stage.snapshot.position.index
