@@ -36,6 +36,19 @@ import Testing
         #expect(try RecoveredStore(log: log, data: data).unfinished.isEmpty)
     }
 
+    @Test func aStartRepeatsTheDestructionOfAReplicaThatHasAppliedNothing() throws {
+        var batch = WriteBatch()
+        batch.delete(.meta, AppliedRecord.key(of: .first))
+        let table: Bytes = [8, 2]
+        batch.put(.meta, StoreTable.key, table)
+        try data.write(batch, sync: true)
+        let destruction = ReplicaDestruction(own, of: .first)
+        try log.write(destruction.tombstone)
+        #expect(try RecoveredStore(log: log, data: data).unfinished == [.first])
+        try data.write(destruction.metadata, sync: true)
+        #expect(try RecoveredStore(log: log, data: data).unfinished.isEmpty)
+    }
+
     @Test func theNextGenerationOfRegion1BeginsWithoutKeysAndWithoutAVote() throws {
         let destruction = ReplicaDestruction(own, of: .first)
         try log.write(destruction.tombstone)

@@ -75,7 +75,14 @@ package struct RecoveredStore: Sendable {
         while var next = pending.popLast() {
             let group = next.region.route.region
             guard tombstones[group] == nil else {
-                if next.applied != nil { unfinished.append(group) }
+                if next.applied != nil {
+                    unfinished.append(group)
+                } else if group == .first,
+                    case .found = try data.get(.meta, StoreTable.key, tier: .disk)
+                {
+                    // The table can be there before the replica has applied any entry.
+                    unfinished.append(group)
+                }
                 continue
             }
             let found = logs.removeValue(forKey: group) ?? next.missingLog(on: first.replica.store)
