@@ -45,6 +45,8 @@ package struct RestoreCall: Sendable {
     /// Whether another file follows.
     package var hasMore = false
     package var ignoresClock = false
+    /// The response counts no restored and no deleted key.
+    package var wroteNothing = false
     package var answeredAt = Instant.distantFuture
     /// The version at which it has succeeded.
     package var version: UInt64?

@@ -43,7 +43,9 @@ package struct RestoredState {
     private func fault(of restore: RestoreCall, _ commits: [UInt64]) -> String? {
         guard let end = restore.version else { return nil }
         if restore.isCut { return "a file without its end was restored" }
-        guard end >= restore.fileVersion || restore.ignoresClock else {
+        // If more files follow, `end` is only the newest commit. Without a write it has any age.
+        let isUndated = restore.hasMore && restore.wroteNothing
+        guard end >= restore.fileVersion || restore.ignoresClock || isUndated else {
             return "a file of version \(restore.fileVersion) was restored at \(end)"
         }
         // Clients may write as soon as the range is open, and a restore may have nothing to write.

@@ -154,6 +154,8 @@ struct BackupClients {
             restores[call].answeredAt = now
             if response.status == 200 {
                 restores[call].version = upload.call.hasMore ? newest : try object.version()
+                restores[call].wroteNothing =
+                    object.numbers["restored"] == 0 && object.numbers["deleted"] == 0
                 restoredCount = min(restoredCount + 1, inherited.count)
                 let counts = ["restored", "deleted"].map { "\(object.numbers[$0] ?? 0) \($0)" }
                 return counts.joined(separator: ", ")

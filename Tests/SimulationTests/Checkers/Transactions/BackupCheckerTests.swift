@@ -62,6 +62,12 @@ import Testing
         #expect(faults { ($0.fileVersion, $0.ignoresClock) = (26, true) } == [])
     }
 
+    @Test func onlyAnEarlierFileWithoutWritesIsUndated() {
+        #expect(faults { ($0.fileVersion, $0.hasMore, $0.wroteNothing) = (26, true, true) } == [])
+        #expect(faults { ($0.fileVersion, $0.hasMore) = (26, true) }.count == 1)
+        #expect(faults { ($0.fileVersion, $0.wroteNothing) = (26, true) }.count == 1)
+    }
+
     @Test func onlyClientsWriteAfterARestore() {
         let write = Write(Self.a, version: 30, Self.two)
         let put = call(.put(Self.a, Self.two, seconds: nil), at: 30)
