@@ -93,6 +93,8 @@ package struct BackupRun: Sendable {
             let advice = "A restore also ends it. Begin a new backup, without at and cursor."
             throw .historyDeleted(before: oldest, advice)
         case .refused(.versionUnknown): throw Self.notIssued(hasVersion ? .cursor : .at)
+        // A backup asks for no replica, so the usual advice to choose another does not apply.
+        case .refused(.replicaTooStale): throw Problem(Refusal.noLeader)
         case .refused(let refusal): throw Problem(refusal)
         default: throw .unexpectedOutcome
         }

@@ -176,6 +176,17 @@ private func lines(_ file: Bytes) -> [Bytes] { file.split(separator: 0x0A).map {
         }
     }
 
+    @Test func aStaleReplicaCountsAsNoLeader() throws {
+        var run = try BackupRun(BackupRequest(), cluster: "c")
+        var problem: Problem?
+        do throws(Problem) {
+            try run.receive(.refused(.replicaTooStale("late")))
+        } catch {
+            problem = error
+        }
+        #expect(problem?.code == .noLeader)
+    }
+
     @Test func keysOutOfOrderAreRefusedWhateverTheChecksum() throws {
         let source = Source(entries: [([0x62], []), ([0x61], [])])
         #expect(refusal(try source.file()) == "Line 4 has a key that is out of order.")

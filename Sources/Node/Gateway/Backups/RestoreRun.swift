@@ -352,7 +352,7 @@ extension Problem {
     /// The usual texts say that nothing was written, or advise to read the key.
     package init(ofRestore refusal: Refusal) {
         switch refusal {
-        case .noLeader, .staleRoute, .outcomeUnknown:
+        case .noLeader, .staleRoute, .outcomeUnknown, .replicaTooStale:
             self.init(.noLeader, "A region has no leader; GET /v1/stores shows the stores.")
         case .deadlineExceeded, .locked:
             self.init(.deadlineExceeded, "A region has not answered within the request timeout.")
