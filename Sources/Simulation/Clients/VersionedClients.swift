@@ -83,6 +83,7 @@ struct VersionedClients {
         if request.name != nil { lastNamed = request }
         clients[client].call = calls.count
         calls.append(VersionedCall(request, from: instant))
+        if given == nil, scan != nil { calls[calls.count - 1].cursorOwner = client }
         return (request, given == nil ? scan?.cursor : nil)
     }
 

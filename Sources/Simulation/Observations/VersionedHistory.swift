@@ -149,6 +149,8 @@ package struct VersionedCall: Sendable {
     package var reply: VersionedReply?
     /// Whether the response had `Martlet-Replayed`.
     package var isReplayed = false
+    /// The client, if it has sent the cursor of its scan instead of the version.
+    package var cursorOwner: Int?
 
     package init(
         _ request: VersionedRequest, from askedAt: Instant, to answeredAt: Instant = .distantFuture,

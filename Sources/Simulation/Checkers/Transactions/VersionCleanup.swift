@@ -64,6 +64,23 @@ package struct VersionCleanup {
     private static let share = (4, 5)
     /// Half a day: an older version is no longer held, and a group's time may jump when it begins.
     private static let heldMilliseconds: UInt64 = 43_200_000
+    /// The inverse of the share of a hold that is left after the last page of its scan.
+    private static let releasedShare = 20
+
+    /// Whether the scan of this page may have ended, which shortens the holds of all its pages.
+    private func isReleased(_ page: VersionedCall, at now: Instant, after rest: Duration) -> Bool {
+        guard let owner = page.cursorOwner else { return false }
+        return history.calls.contains { last in
+            guard last.cursorOwner == owner, last.request.version == page.request.version,
+                page.answeredAt <= last.askedAt, last.askedAt + rest <= now
+            else { return false }
+            if case .refused? = last.reply { return false }
+            // A page whose response was lost may have been the last one.
+            guard case .done(_, _, let results)? = last.reply else { return true }
+            if case .page(_, goesOn: false)? = results.first { return true }
+            return false
+        }
+    }
 
     private func refusedTooEarly() -> [Violation] {
         let kept = historyKept * Self.share.0 / Self.share.1
@@ -84,6 +101,7 @@ package struct VersionCleanup {
                     return false
                 }
                 return use.answeredAt <= call.askedAt && call.answeredAt < use.askedAt + kept
+                    && !isReleased(use, at: call.answeredAt, after: kept / Self.releasedShare)
             }
             guard isHeld else { return nil }
             return violation(
