@@ -48,6 +48,8 @@ package struct TimeObserver {
     /// The replicas of each node.
     private var replicas: [[GroupID: Replica]]
     private var recorded: [GroupID: Recorded] = [:]
+    /// The milliseconds of the allowed jumps of each group since its last committed entry.
+    private var jumps: [GroupID: UInt64] = [:]
 
     package init(nodeCount: Int) { replicas = Array(repeating: [:], count: nodeCount) }
 
@@ -57,6 +59,7 @@ package struct TimeObserver {
 
     /// Records the time in a committed entry.
     package mutating func apply(_ batch: WriteBatch, of group: GroupID) -> Violation? {
+        jumps[group] = nil
         let key = TimeRecord.key(of: group)
         for operation in batch.operations where operation.kind == .put {
             guard key.bytes.elementsEqual(batch.arena[operation.key]) else { continue }
@@ -118,6 +121,19 @@ package struct TimeObserver {
         replicas[node][group] = new
     }
 
+    /// The milliseconds by which a first leader has jumped to the wall clocks since the last entry.
+    /// Its followers hear of that only with its next message.
+    func unheardJump(to time: WallTime, of group: GroupID, on node: Int, at now: Instant) -> UInt64
+    {
+        let earlier = jumps[group] ?? 0
+        guard let before = replicas[node][group]?.sample, now <= before.isOwnUntil else {
+            return earlier
+        }
+        let sample = TimeSample(at: now, time: time, isLeaders: true, isOwnUntil: before.isOwnUntil)
+        let jump: Int64 = sample.jump(since: before) ?? 0
+        return earlier + UInt64(clamping: jump)
+    }
+
     /// Compares the time of a leader with its last sample, and that of a new leader with the log.
     /// - Parameter isLatestLeader: whether no replica leads in a later term.
     package mutating func check(
@@ -135,6 +151,10 @@ package struct TimeObserver {
         let sample = TimeSample(
             at: reading.instant, time: reading.time, isLeaders: leads && hasLed,
             isOwnUntil: before?.isOwnUntil ?? first)
+        if leads {
+            let jump = unheardJump(to: reading.time, of: group, on: node, at: reading.instant)
+            if jump > 0 { jumps[group] = jump }
+        }
         replicas[node][group, default: Replica()].sample = sample
         replicas[node][group]?.hasLed = leads
         guard leads else { return [] }

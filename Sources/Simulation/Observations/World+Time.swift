@@ -59,6 +59,14 @@ extension World {
         }
     }
 
+    /// Zero in a scenario, which has waited for a heartbeat.
+    private func unheardJump(in group: GroupID) -> UInt64 {
+        guard options.script == nil, let node = leader(of: group) else { return 0 }
+        let now = node.clock.now(at: events.now)
+        guard let known = node.core(of: group)?.time(of: group, at: now) else { return 0 }
+        return time.unheardJump(to: known, of: group, on: node.id, at: now.instant)
+    }
+
     private func checkTimesAgree(of members: [SimNode], in group: GroupID) {
         let times = members.compactMap { node -> UInt64? in
             let now = node.clock.now(at: events.now)
@@ -69,9 +77,8 @@ extension World {
             if known != nil, known == then { return nil }
             return (known ?? (options.script == nil ? nil : now.wall))?.milliseconds
         }
-        guard let low = times.min(), let high = times.max(), high - low > TimeSample.slack else {
-            return
-        }
+        let allowed = TimeSample.slack + unheardJump(in: group)
+        guard let low = times.min(), let high = times.max(), high - low > allowed else { return }
         violate(.expiry, "the group's time differs by \(high - low) ms between nodes")
     }
 }
