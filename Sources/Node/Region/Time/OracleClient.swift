@@ -88,7 +88,10 @@ package struct OracleClient: Sendable {
     /// A scan continues in regions that it has not visited yet, so one safe point covers them all.
     package mutating func hold(_ use: VersionUse) {
         guard holds.count < Limits.timestampsPerGrant else { return }
-        holds.insert(use)
+        // Two scans must not count as one, or the end of the first would release both.
+        if !holds.insert(use).inserted, use.kind == .scanBegins {
+            holds.insert(VersionUse(.named, of: use.version))
+        }
         if next.isEmpty { next.append(.hold) }
     }
 
