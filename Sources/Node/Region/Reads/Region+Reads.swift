@@ -124,6 +124,8 @@ extension Region {
         guard case .transaction(let read) = command, range.sharesVersionedKeys,
             let key = read.pointRead, rules.latestReadsWaitForWrites
         else { return false }
+        // A failed store has released the keys of writes that may still commit.
+        if shard.failure != nil { return true }
         return admission.isBeingWritten(key, on: shard.work)
     }
 

@@ -15,6 +15,11 @@ extension Region {
         guard hasLeadership else {
             return refuse(request.commands, of: handle, .noLeader, on: &shard)
         }
+        // History: (1) the store fails while a commit at 10 is in flight, which settles its entry,
+        // (2) a read at 12 misses the commit, (3) a restart finds it in the log and applies it.
+        if let failure = shard.failure {
+            return refuse(request.commands, of: handle, Refusal(failure), on: &shard)
+        }
         switch request.commands[0] {
         case .feed(.poll(let poll)): return begin(poll, handle, at: now, on: &shard)
         case .feed(.changes(let query)):

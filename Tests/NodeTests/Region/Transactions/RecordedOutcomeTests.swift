@@ -57,6 +57,23 @@ import Transactions
         #expect(host.shard.counters.replays == 1)
     }
 
+    /// The withdrawal may be in the log, below the version that the read would get.
+    @Test func aFailedStoreServesNoSnapshot() {
+        var host = ShardHost()
+        _ = host.run(Self.withdraw("earlier"))
+        _ = host.send(Self.withdraw())
+        host.endTurn()
+        host.step(.storeFailed(.failed("sync: input/output error")))
+        host.endTurn()
+        let both = Transaction(then: [.get(Self.account), .get(Key(utf8: "other"))])
+        let read = host.send(Command.transaction(both))
+        host.endTurn()
+        guard case .refused(.storageFailed)? = host.replies[read]?.first else {
+            Issue.record("\(String(describing: host.replies[read]))")
+            return
+        }
+    }
+
     /// The second one arrives while the entry of the first one is on its way.
     @Test func twoAtTheSameTimeHaveOneEffect() throws {
         var host = ShardHost()
