@@ -68,6 +68,7 @@ package struct TwoPhaseCommit: Sendable {
     private var attempt = CommitAttempt()
     private var branch = CommitPlan.Branch.then
     private var isInKeyOrder = false
+    private var hasMetAlias = false
     /// When the next heartbeat is due, or the wait for a rollback ends.
     package private(set) var nextDeadline: Instant?
     package private(set) var restartCount = 0
@@ -200,7 +201,10 @@ package struct TwoPhaseCommit: Sendable {
         }
         if attempt.revision == nil { attempt.locked.removeAll { $0 == part } }
         if case .commitStep(.recorded(let recorded)) = outcome {
-            answer(.transaction(recorded), &effects)
+            // An alias counts only if the primary has no record afterwards. History: (1) the
+            // primary lock expires, (2) a copy of the request commits, (3) part 1 finds its alias.
+            if part == 0 || hasMetAlias { answer(.transaction(recorded), &effects) }
+            hasMetAlias = true
         } else if let refusal = outcome.definiteRefusal {
             answer(.refused(refusal), &effects)
         }
