@@ -35,12 +35,21 @@ extension RaftGroup {
 
     // MARK: Messages to followers
 
+    /// A numbered group contacts a new learner only after its addition is committed. History
+    /// otherwise: (1) a message creates the replica, (2) the next leader replaces the entry, (3) no
+    /// committed membership reaches the number that proves the removal, so the replica stays.
+    private func mayContact(_ member: ReplicaID) -> Bool {
+        commit >= trail.membershipIndex || membership.number == 0 || membership.isVoter(member)
+            || trail.membership(at: commit).contains(member)
+    }
+
     /// Sends each follower as many entries as its window allows.
     mutating func replicate(at now: Instant, into effects: inout RaftEffects) {
         // Moved out while it changes, so that Swift does not copy its arrays.
         guard var leadership = leadership.take() else { return }
         let beat = Beat(round: leadership.round, sentAt: now)
         for place in leadership.followers.indices {
+            guard mayContact(leadership.followers[place].id) else { continue }
             sendAppends(to: &leadership.followers[place], beat, into: &effects)
         }
         self.leadership = leadership
@@ -84,6 +93,7 @@ extension RaftGroup {
         let isSure = isSureToLead(at: now)
         if isSure { effects.append(.viewed(commit, asOf: now)) }
         for place in leadership!.followers.indices {
+            guard mayContact(leadership!.followers[place].id) else { continue }
             let known = knownCommit(of: leadership!.followers[place])
             leadership!.followers[place].sentCommit = known
             let heard = isSure ? leadership!.followers[place].mark : nil
