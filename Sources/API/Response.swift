@@ -80,6 +80,9 @@ package struct Response: Hashable, Sendable {
         package var secondsLeft: UInt16
         /// Set if this response is a refusal of the gateway.
         package var shortage: Shortage?
+        /// The version at which a long poll without `since` began; otherwise 0. A repetition has to
+        /// name it, or it would begin after the commits of this response.
+        package var since: UInt64 = 0
 
         package enum Shortage: Hashable, Sendable {
             case memory, scans, backups

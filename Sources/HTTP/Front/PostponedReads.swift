@@ -16,6 +16,8 @@ struct PostponedRead {
     let startedAt: Instant
     /// The tick in which it is refused.
     let lastTick: UInt32
+    /// That of the first response (`Response.Repetition`).
+    let since: UInt64
     var byteCount = 0
     var isPreferred = false
     /// The gateway's response, if it had no place for a stream.
@@ -48,7 +50,7 @@ extension Front {
         if index == nil {
             let read = PostponedRead(
                 exchange: exchange, requestID: response.requestID, startedAt: repetition.startedAt,
-                lastTick: state.tick + UInt32(repetition.secondsLeft))
+                lastTick: state.tick + UInt32(repetition.secondsLeft), since: repetition.since)
             postponed.insert(read, at: place)
         }
         postponed[place].byteCount = response.body.count
@@ -75,10 +77,11 @@ extension Front {
         let next = postponed.lastIndex {
             !$0.isAtCore && $0.refusal?.repetition?.shortage.map(shortages.contains) != true
                 && held.hasRoom(for: $0.byteCount, isPreferred: $0.isPreferred)
+                && connection(of: $0.exchange)?.isNextInLine($0.exchange.stream) == true
         }
         guard let next else { return }
         let exchange = postponed[next].exchange
-        if connection(of: exchange)?.repeatRequest(exchange.stream) == true {
+        if connection(of: exchange)?.repeatRequest(postponed[next]) == true {
             postponed[next].repeatedAt = tick
         }
     }
@@ -98,26 +101,34 @@ extension Front {
 }
 
 extension Connection {
-    /// Not in a pipeline, where later responses would keep the memory for which this one waits.
+    /// Not if a later response of its pipeline keeps the memory for which this one would wait.
     fileprivate func canRepeat(_ stream: Int32) -> Bool {
         switch mode {
         case .http1(let session):
-            session.exchanges.count == 1 && session.exchanges[0].sequence == stream
-                && session.exchanges[0].request != nil
-        case .http2(let session): session.request(on: stream) != nil
-        case .sniffing, .ending: false
+            let rest = session.exchanges.drop { $0.sequence != stream }
+            return rest.first?.request != nil
+                && rest.allSatisfy { $0.bodyLength <= Limits.smallAnswerBytes }
+        case .http2(let session): return session.request(on: stream) != nil
+        case .sniffing, .ending: return false
         }
     }
 
+    /// Whether the response could be sent at once.
+    fileprivate func isNextInLine(_ stream: Int32) -> Bool {
+        guard case .http1(let session) = mode else { return true }
+        return session.exchanges.first?.sequence == stream
+    }
+
     /// Returns false if the stream has ended, and its cancellation is on the way.
-    fileprivate func repeatRequest(_ stream: Int32) -> Bool {
+    fileprivate func repeatRequest(_ read: PostponedRead) -> Bool {
+        let stream = read.exchange.stream
         switch mode {
         case .http1(let session):
             guard let request = session.exchanges.first?.request else { return false }
-            session.events.append(.request(request, stream: stream))
+            session.events.append(.request(request.naming(since: read.since), stream: stream))
         case .http2(let session):
             guard let request = session.request(on: stream) else { return false }
-            session.events.append(.request(request, stream: stream))
+            session.events.append(.request(request.naming(since: read.since), stream: stream))
         case .sniffing, .ending: return false
         }
         markDirty()
@@ -134,4 +145,11 @@ extension HTTP2Session {
 extension Request {
     /// Whether it may be a read with a large response.
     var mayRead: Bool { method == .get || method == .post }
+
+    fileprivate func naming(since: UInt64) -> Request {
+        guard since > 0 else { return self }
+        var request = self
+        request.target += "\(target.contains(UInt8(ascii: "?")) ? "&" : "?")since=\(since)".utf8
+        return request
+    }
 }

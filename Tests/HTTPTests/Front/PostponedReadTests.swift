@@ -25,10 +25,11 @@ import Testing
         return client
     }
 
-    private func respond(within seconds: Int = 30) throws {
+    private func respond(within seconds: Int = 30, since: UInt64 = 0) throws {
         var response = Response(
             status: 200, contentType: .bytes, body: Bytes(repeating: 7, count: Limits.valueBytes))
         response.repetition = Response.Repetition(startedAt: .origin, within: .seconds(seconds))
+        response.repetition?.since = since
         try #require(!harness.core.held.isEmpty)
         harness.front.respond(harness.core.held.removeLast(), response)
         harness.loop.run()
@@ -57,6 +58,23 @@ import Testing
         harness.pass(seconds: 1)
         #expect(try status(client) == 429)
         #expect(harness.front.counters.requestsInFlight == 0)
+    }
+
+    @Test func aPipelineIsRepeatedInOrderAndALongPollFromItsBeginning() throws {
+        let client = try harness.connect()
+        client.record = nil
+        try client.send(
+            String(repeating: "GET /hold HTTP/1.1\r\nHost: localhost\r\n\r\n", count: 2))
+        try respond(since: 7)
+        try respond()
+        for reader in slow { try reader.vanish() }
+        harness.pass(seconds: 1)
+        #expect(harness.core.requests.last?.target == Bytes("/hold".utf8))
+        try respond()
+        #expect(try status(client) == 200)
+        harness.pass(seconds: 1)
+        #expect(harness.core.requests.last?.target == Bytes("/hold?since=7".utf8))
+        #expect(harness.front.counters.answersShed == 0)
     }
 
     @Test func aClientThatLeavesIsForgotten() throws {

@@ -135,6 +135,16 @@ private final class Watching {
         #expect(gateway.isIdle)
     }
 
+    @Test func aRepeatedRequestForChangesFindsTheSameCommit() throws {
+        let gateway = try ClusterGateway.divided { $0.historyKept = .seconds(60) }
+        try gateway.ask(.get, "/v1/changes?key=a")
+        let value = String(repeating: "x", count: HeldResponses.tiny)
+        try gateway.run(.put, "/v1/kv/a", value)
+        let since = try #require(gateway.responses.compactMap(\.repetition).first).since
+        let again = try gateway.run(.get, "/v1/changes?key=a&since=\(since)")
+        #expect(again.text.contains(value) && again.repetition?.since == 0)
+    }
+
     @Test func anEarlierProgramTurnsTheIndexOff() throws {
         let watch = try Watching("?prefix=a")
         try watch.put("a")

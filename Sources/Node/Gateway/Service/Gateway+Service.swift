@@ -53,14 +53,15 @@ extension Gateway {
 
     mutating func answer(
         _ context: ExchangeContext, _ response: consuming Response, failure: String? = nil,
-        isRepeatable: Bool = true, at now: Now, into effects: inout Effects
+        since: UInt64 = 0, at now: Now, into effects: inout Effects
     ) {
         var response = consume response
         if response.body.count > HeldResponses.tiny, response.repetition == nil,
-            context.method == .get, isRepeatable, response.problem == nil
+            context.method == .get, response.problem == nil
         {
             response.repetition = Response.Repetition(
                 startedAt: context.startedAt, within: Limits.requestTimeoutDefault)
+            response.repetition?.since = since
         }
         let duration = now.instant.nanoseconds - context.startedAt.nanoseconds
         counters.count(context, response, nanoseconds: duration)

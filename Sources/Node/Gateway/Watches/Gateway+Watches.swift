@@ -157,14 +157,14 @@ extension Gateway {
         _ exchange: ExchangeID, with body: Bytes?, through version: Timestamp, at now: Now,
         into effects: inout Effects
     ) {
+        let begun = watches[exchange]?.version
         guard let watch = removeWatch(exchange, at: now, into: &effects) else { return }
         var response = watch.request.format.answer(
             [], through: version, byteLimit: 0, requestID: watch.context.requestID)
         if let body { response.body = body }
         turn.spend(answerBytes: response.body.count)
-        // Without `since`, a repetition would begin after these commits.
-        let isRepeatable = watch.request.since != nil
-        answer(watch.context, response, isRepeatable: isRepeatable, at: now, into: &effects)
+        let since = watch.request.since == nil ? begun?.rawValue : nil
+        answer(watch.context, response, since: since ?? 0, at: now, into: &effects)
     }
 
     /// Ends a watch or a request for changes with a problem. A stream that has begun gets its
