@@ -7,7 +7,7 @@
 //   lead 1                    the same, and 20 ms in which it is elected; not told
 //   run 300                   that many milliseconds pass (`run 300us`: microseconds)
 //   propose 1 [BYTES [COUNT]] / read 1 / transfer 1 2 / wake 1 / priority 1 5
-//   change 1 +4 -2 ~3         adds a voter, removes, adds or makes a learner
+//   change 1 +4 -2 ~3         adds a voter, removes, adds or makes a learner; `numbers` begins them
 //   cut 1 2 / cut 1 > 2       nothing gets through, in one direction only; `heal` mends all
 //   hold 1 > 2 WORD           keeps messages back that begin with WORD; `open` keeps no more
 //                             back, `release` lets go what was kept
@@ -155,6 +155,7 @@ struct Script {
         case "unreachable": cluster.step(id, .unreachable(self.id(words[0])))
         case "change":
             let changes = words.map { word -> MembershipChange in
+                if word == "numbers" { return .beginNumbers }
                 let member = self.id(String(word.dropFirst()))
                 if word.hasPrefix("+") { return .addVoter(member) }
                 return word.hasPrefix("-") ? .remove(member) : .addLearner(member)
