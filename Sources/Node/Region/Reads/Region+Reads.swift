@@ -259,7 +259,9 @@ extension Region {
             complete(place, .expiryUnrecorded, on: &shard)
         case (.answer(let place, let command), .success(var outcome)):
             if case .feed(.page(var page)) = outcome, let scan = page.scan.take() {
-                if page.next != nil {
+                // History: (1) a read waits for a lock, (2) a split takes the lock away, and the
+                // read is refused after its scan, (3) the child serves pages without that commit.
+                if page.next != nil, range.accepts(command, by: descriptor.route) {
                     shard.scans.keep(scan, limits: settings.feed, at: now.instant)
                 }
                 outcome = .feed(.page(page))
