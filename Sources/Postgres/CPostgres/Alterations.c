@@ -1,6 +1,6 @@
 // ALTER TABLE. Its actions run one after the other: each changes the foreign table, then the
 // description, and then fills or validates the rows.
-#include "extension.h"
+#include "references.h"
 
 #include "parser/parse_coerce.h"
 #include "parser/parse_collate.h"
@@ -13,6 +13,9 @@ typedef struct {
     const Command *command;
     AlterTableStmt *statement;
     Oid relation;
+    // As in PostgreSQL, foreign keys see the result of all other actions. These are the new keys,
+    // and the numbers of the columns with new types and with new values.
+    List *foreign_keys, *retyped, *rewritten;
 } Alteration;
 
 static void run_action(const Alteration *alteration, AlterTableCmd *action) {
@@ -26,7 +29,14 @@ static void change_columns(const Alteration *alteration, AlterTableCmd *action) 
     adopt_columns(alteration->relation, NULL, NULL);
 }
 
-static void add_column(const Alteration *alteration, AlterTableCmd *action) {
+static void add_key(Alteration *alteration, Constraint *key) {
+    if (key->contype == CONSTR_FOREIGN)
+        alteration->foreign_keys = lappend(alteration->foreign_keys, key);
+    else
+        add_constraint(alteration->relation, key);
+}
+
+static void add_column(Alteration *alteration, AlterTableCmd *action) {
     ColumnDef *column = castNode(ColumnDef, action->def);
     List *constraints = take_column_constraints(column);
     if (get_attnum(alteration->relation, column->colname) != InvalidAttrNumber) {
@@ -43,7 +53,11 @@ static void add_column(const Alteration *alteration, AlterTableCmd *action) {
     table_close(relation, NoLock);
     if (!is_plain) revisit_rows(alteration->relation, number);
     ListCell *cell;
-    foreach (cell, constraints) add_constraint(alteration->relation, lfirst(cell));
+    foreach (cell, constraints) {
+        // A plain column has only NULLs.
+        lfirst_node(Constraint, cell)->skip_validation = is_plain;
+        add_key(alteration, lfirst(cell));
+    }
 }
 
 static void require_not_null(const Alteration *alteration, List *columns) {
@@ -60,7 +74,7 @@ static void require_not_null(const Alteration *alteration, List *columns) {
     if (is_changed) revisit_rows(alteration->relation, InvalidAttrNumber);
 }
 
-static void add_table_constraint(const Alteration *alteration, AlterTableCmd *action) {
+static void add_table_constraint(Alteration *alteration, AlterTableCmd *action) {
     Constraint *constraint = castNode(Constraint, action->def);
     if (constraint->contype == CONSTR_CHECK) {
         if (constraint->skip_validation)
@@ -70,7 +84,7 @@ static void add_table_constraint(const Alteration *alteration, AlterTableCmd *ac
         return;
     }
     if (constraint->contype == CONSTR_PRIMARY) require_not_null(alteration, constraint->keys);
-    add_constraint(alteration->relation, constraint);
+    add_key(alteration, constraint);
 }
 
 // The new value of a column, as an expression on the old row.
@@ -122,7 +136,7 @@ static bool keeps_values(Oid relation, AttrNumber number, AlterTableCmd *action)
             encoding == AS_PADDED);
 }
 
-static void change_type(const Alteration *alteration, AlterTableCmd *action) {
+static void change_type(Alteration *alteration, AlterTableCmd *action) {
     Oid relation = alteration->relation;
     AttrNumber number = get_attnum(relation, action->name);
     Tuplestorestate *rows = NULL;
@@ -134,7 +148,9 @@ static void change_type(const Alteration *alteration, AlterTableCmd *action) {
         if (!is_plain_cast(action) && get_attgenerated(relation, number))
             refuse("USING for a generated column", "Omit USING.");
         rows = take_rows(relation, number, conversion(alteration, action));
+        alteration->rewritten = lappend_int(alteration->rewritten, number);
     }
+    alteration->retyped = lappend_int(alteration->retyped, number);
     castNode(ColumnDef, action->def)->raw_default = NULL;
     drop_obstructing_keys(relation, list_make1(action));
     change_columns(alteration, action);
@@ -145,16 +161,18 @@ static void change_type(const Alteration *alteration, AlterTableCmd *action) {
         revisit_rows(relation, InvalidAttrNumber);
 }
 
-static void perform(const Alteration *alteration, AlterTableCmd *action) {
+static void perform(Alteration *alteration, AlterTableCmd *action) {
     switch (action->subtype) {
     case AT_AddColumn: add_column(alteration, action); break;
     case AT_AddConstraint: add_table_constraint(alteration, action); break;
     case AT_SetNotNull: require_not_null(alteration, list_make1(makeString(action->name))); break;
     case AT_AlterColumnType: change_type(alteration, action); break;
     case AT_DropConstraint:
-        if (!drop_constraint(alteration->relation, action->name))
+        if (!drop_constraint(alteration->relation, action->name, action->behavior))
             change_columns(alteration, action);
         break;
+    case AT_ValidateConstraint:
+    case AT_AlterConstraint: break;
     case AT_DropColumn:
     case AT_ColumnDefault:
     case AT_DropNotNull:
@@ -179,6 +197,25 @@ static void perform(const Alteration *alteration, AlterTableCmd *action) {
     }
 }
 
+static void finish_foreign_keys(const Alteration *alteration) {
+    Oid relation = alteration->relation;
+    if (alteration->retyped) follow_new_types(relation, alteration->retyped, alteration->rewritten);
+    ListCell *cell;
+    foreach (cell, alteration->foreign_keys) {
+        Constraint *key = lfirst(cell);
+        // USING may have filled a new column.
+        if (alteration->rewritten) key->skip_validation = !key->initially_valid;
+        add_foreign_key(relation, key);
+    }
+    foreach (cell, alteration->statement->cmds) {
+        AlterTableCmd *action = lfirst(cell);
+        if (action->subtype == AT_AlterConstraint) alter_foreign_key(relation, action->def);
+        if (action->subtype == AT_ValidateConstraint &&
+            !validate_foreign_key(relation, action->name))
+            run_action(alteration, action);
+    }
+}
+
 // A local table must not become the parent or the child of one in Martlet.
 static void refuse_inheritance(AlterTableStmt *statement) {
     ListCell *cell;
@@ -194,16 +231,23 @@ static void refuse_inheritance(AlterTableStmt *statement) {
 }
 
 bool handle_alter_table(const Command *command, AlterTableStmt *statement) {
+    // VALIDATE CONSTRAINT takes the exclusive lock only after it has read the rows.
+    bool only_validates =
+        list_length(statement->cmds) == 1 &&
+        linitial_node(AlterTableCmd, statement->cmds)->subtype == AT_ValidateConstraint;
+    LOCKMODE mode = only_validates ? ShareUpdateExclusiveLock : AccessExclusiveLock;
     Alteration alteration = {command, statement,
-                             lock_martlet_table(statement->relation, AccessExclusiveLock)};
+                             .relation = lock_martlet_table(statement->relation, mode)};
     if (!OidIsValid(alteration.relation)) {
         refuse_inheritance(statement);
         return false;
     }
+    require_no_pending_checks(alteration.relation, "ALTER TABLE");
     // A later action must not fail after an earlier one has committed.
     if (list_length(statement->cmds) > 1) may_commit = false;
     ListCell *cell;
     foreach (cell, statement->cmds) perform(&alteration, lfirst(cell));
+    finish_foreign_keys(&alteration);
     return true;
 }
 
@@ -215,7 +259,9 @@ bool handle_rename(const Command *command, RenameStmt *statement) {
         return (kind == OBJECT_INDEX || kind == OBJECT_TABLE) &&
                rename_index(statement->relation, statement->newname);
     const char *name = statement->subname, *new_name = statement->newname;
-    if (kind == OBJECT_TABCONSTRAINT && rename_key(relation, name, new_name)) return true;
+    if (kind == OBJECT_TABCONSTRAINT &&
+        (rename_foreign_key(relation, name, new_name) || rename_key(relation, name, new_name)))
+        return true;
     if (!name) require_new_name(relation, new_name);
     run_locally(command, statement);
     if (!name) change_table(relation, (MartletChange){.kind = CHANGE_RENAME, .name = new_name});

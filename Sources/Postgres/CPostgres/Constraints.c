@@ -3,7 +3,7 @@
 //
 // These rows are only copies of the description, and have no index. PostgreSQL looks for one when
 // it prints such a constraint or changes the type of its column, so both cases are handled here.
-#include "extension.h"
+#include "references.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -125,6 +125,7 @@ static bool is_obstacle(const KeyConstraint *key, const AlterTableCmd *action) {
 
 void drop_obstructing_keys(Oid relation, List *actions) {
     ListCell *action, *cell;
+    foreach (action, actions) drop_obstructing_foreign_keys(relation, lfirst(action));
     foreach (action, actions)
         foreach (cell, copies_of(relation))
             if (is_obstacle(lfirst(cell), lfirst(action))) drop_copy(lfirst(cell));

@@ -1,6 +1,6 @@
 // CREATE, DROP and TRUNCATE TABLE. PostgreSQL first runs the statement on a foreign table, without
 // the constraints that it refuses there. The description then takes its columns from the catalog.
-#include "extension.h"
+#include "references.h"
 
 #include "executor/spi.h"
 #include "utils/snapmgr.h"
@@ -13,10 +13,15 @@ static const char *send_change(const Table *table, MartletChange change) {
     return text;
 }
 
+void change_description(const Table *table, MartletChange change) {
+    const char *text = send_change(table, change);
+    if (strcmp(text, table->text) != 0) store_description(table->oid, text);
+}
+
 void change_table(Oid relation, MartletChange change) {
     Table *table = read_table(relation);
-    const char *text = send_change(table, change);
-    if (strcmp(text, table->text) != 0) store_description(relation, text);
+    change_description(table, change);
+    share_foreign_keys(table);
 }
 
 const char *catalog_of(Oid relation) {
@@ -54,20 +59,41 @@ static void make_not_null(ColumnDef *column) {
     column->constraints = lappend(column->constraints, constraint);
 }
 
+// Applies a clause such as DEFERRABLE to the key before it. `seen` has a bit for each earlier one.
+static void set_attribute(Constraint *key, ConstrType type, int *seen) {
+    bool is_timing = type == CONSTR_ATTR_DEFERRED || type == CONSTR_ATTR_IMMEDIATE;
+    int pair = is_timing ? 1 << CONSTR_ATTR_DEFERRED | 1 << CONSTR_ATTR_IMMEDIATE
+                         : 1 << CONSTR_ATTR_DEFERRABLE | 1 << CONSTR_ATTR_NOT_DEFERRABLE;
+    if (*seen & pair)
+        ereport(ERROR, errcode(ERRCODE_SYNTAX_ERROR),
+                errmsg("multiple %s clauses not allowed",
+                       is_timing ? "INITIALLY IMMEDIATE/DEFERRED" : "DEFERRABLE/NOT DEFERRABLE"),
+                errhint("Omit one of them."));
+    *seen |= 1 << type;
+    key->initdeferred |= type == CONSTR_ATTR_DEFERRED;
+    key->deferrable |= type == CONSTR_ATTR_DEFERRABLE || key->initdeferred;
+    if (key->initdeferred && *seen & 1 << CONSTR_ATTR_NOT_DEFERRABLE)
+        ereport(ERROR, errcode(ERRCODE_SYNTAX_ERROR),
+                errmsg("constraint declared INITIALLY DEFERRED must be DEFERRABLE"),
+                errhint("Omit NOT DEFERRABLE."));
+}
+
 // Removes the keys from a column, and returns them in the form of table constraints.
 List *take_column_constraints(ColumnDef *column) {
     List *all = column->constraints, *taken = NIL;
     Constraint *previous = NULL;
+    int attributes = 0;
     ListCell *cell;
     column->constraints = NIL;
     foreach (cell, all) {
         Constraint *constraint = lfirst(cell);
         ConstrType type = constraint->contype;
         if (previous && type >= CONSTR_ATTR_DEFERRABLE) {
-            previous->deferrable |= type == CONSTR_ATTR_DEFERRABLE || type == CONSTR_ATTR_DEFERRED;
+            set_attribute(previous, type, &attributes);
         } else if (is_kept_by_martlet(constraint)) {
             constraint->keys = constraint->fk_attrs = list_make1(makeString(column->colname));
             taken = lappend(taken, previous = constraint);
+            attributes = 0;
             if (type == CONSTR_PRIMARY) make_not_null(column);
         } else {
             column->constraints = lappend(column->constraints, constraint);
@@ -77,9 +103,10 @@ List *take_column_constraints(ColumnDef *column) {
     return taken;
 }
 
-// Returns the primary key first, so that it finds the table without indexes.
+// Returns the primary key first, so that it finds the table without indexes. Foreign keys are
+// last, because they may refer to the other keys.
 static List *take_constraints(CreateStmt *statement) {
-    List *taken = NIL, *sorted = NIL;
+    List *taken = NIL, *sorted = NIL, *foreign = NIL;
     ListCell *cell, *other;
     foreach (cell, statement->tableElts) {
         Node *element = lfirst(cell);
@@ -93,6 +120,11 @@ static List *take_constraints(CreateStmt *statement) {
     }
     foreach (cell, taken) {
         Constraint *constraint = lfirst(cell);
+        if (constraint->contype == CONSTR_FOREIGN) {
+            constraint->initially_valid = constraint->skip_validation = true;
+            foreign = lappend(foreign, constraint);
+            continue;
+        }
         bool is_primary = constraint->contype == CONSTR_PRIMARY;
         sorted = is_primary ? lcons(constraint, sorted) : lappend(sorted, constraint);
         foreach (other, statement->tableElts) {
@@ -102,7 +134,7 @@ static List *take_constraints(CreateStmt *statement) {
                 make_not_null(column);
         }
     }
-    return sorted;
+    return list_concat(sorted, foreign);
 }
 
 bool handle_create_table(const Command *command, CreateStmt *statement) {
@@ -151,6 +183,7 @@ bool handle_drop_table(const Command *command, DropStmt *statement) {
         Oid relation =
             lock_martlet_table(makeRangeVarFromNameList(lfirst(cell)), AccessExclusiveLock);
         if (!OidIsValid(relation)) continue;
+        require_no_pending_checks(relation, "DROP TABLE");
         if (!list_member_oid(seen, relation)) tables = lappend(tables, read_table(relation));
         seen = lappend_oid(seen, relation);
         foreign->objects = lappend(foreign->objects, lfirst(cell));
@@ -167,5 +200,12 @@ void truncate_tables(List *relations, DropBehavior behavior UNUSED, bool restart
     MartletChange change = {
         .kind = restarts_sequences ? CHANGE_TRUNCATE_AND_RESTART : CHANGE_TRUNCATE};
     ListCell *cell;
-    foreach (cell, relations) change_table(RelationGetRelid((Relation)lfirst(cell)), change);
+    foreach (cell, relations) {
+        Oid relation = RelationGetRelid((Relation)lfirst(cell));
+        require_no_pending_checks(relation, "TRUNCATE");
+        change_table(relation, change);
+        // CASCADE adds tables that the statement does not name.
+        if (effects && restarts_sequences)
+            effects->restarted = lappend_oid(effects->restarted, relation);
+    }
 }

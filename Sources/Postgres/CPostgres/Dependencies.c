@@ -1,7 +1,7 @@
 // Changes of local objects on which tables in Martlet depend: types, functions, collations and the
 // like. PostgreSQL assumes that a foreign table stores nothing, and lets all of them pass. Here
 // each is refused, or carried out on the descriptions and rows when its statement ends.
-#include "extension.h"
+#include "references.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -100,6 +100,12 @@ static void note_access(ObjectAccessType access, Oid class, Oid oid, int column,
         (access != OAT_POST_ALTER || changes_a_type(statement)))
         require_unused(get_rel_type_id(oid));
     if (access == OAT_DROP) note_drop(object);
+    // An internal deletion only replaces the copy of a key.
+    if (access == OAT_DROP && class == ConstraintRelationId &&
+        !(((ObjectAccessDrop *)argument)->dropflags & PERFORM_DELETION_INTERNAL)) {
+        Link *link = link_of_copy(oid);
+        if (link) effects->dropped_keys = lappend(effects->dropped_keys, link);
+    }
     if (access == OAT_POST_ALTER && IsA(statement, AlterEnumStmt) &&
         ((AlterEnumStmt *)statement)->oldVal)
         require_unused(oid);
@@ -127,6 +133,13 @@ void apply_effects(const Effects *noted, Oid handled) {
     if (IsA(noted->statement, AlterDomainStmt))
         validate_domain((AlterDomainStmt *)noted->statement);
     ListCell *cell;
+    if (noted->dropped_keys || noted->restarted) CommandCounterIncrement();
+    foreach (cell, noted->restarted) restart_sequences(lfirst_oid(cell));
+    foreach (cell, noted->dropped_keys) {
+        const Link *link = lfirst(cell);
+        Oid survivor = is_martlet_table(link->child->oid) ? link->child->oid : link->parent->oid;
+        if (is_martlet_table(survivor)) drop_foreign_key(survivor, link->key);
+    }
     foreach (cell, noted->dropped_sequences) {
         MartletSequence *sequence = lfirst(cell);
         // DROP SERVER and DROP EXTENSION only detach a schema.

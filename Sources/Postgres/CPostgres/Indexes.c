@@ -1,5 +1,5 @@
-// Indexes, and the constraints that only a description knows: primary, unique and foreign keys.
-#include "extension.h"
+// Indexes, and the constraints that only a description knows: primary and unique keys.
+#include "references.h"
 
 #include "catalog/pg_constraint.h"
 #include "commands/defrem.h"
@@ -17,12 +17,6 @@ const MartletPath *path_named(const Table *table, const char *name) {
     return NULL;
 }
 
-static bool has_foreign_key(const Table *table, const char *name) {
-    for (int i = 0; i < table->description.foreign_key_count; i++)
-        if (strcmp(table->description.foreign_keys[i], name) == 0) return true;
-    return false;
-}
-
 static NamedIndex index_in_schema(Oid schema, const char *name) {
     ListCell *cell;
     foreach (cell, tables_in_schema(schema)) {
@@ -32,7 +26,7 @@ static NamedIndex index_in_schema(Oid schema, const char *name) {
     return (NamedIndex){0};
 }
 
-static List *schemas_for(RangeVar *name) {
+List *schemas_for(RangeVar *name) {
     if (!name->schemaname) return fetch_search_path(true);
     return list_make1_oid(LookupExplicitNamespace(name->schemaname, true));
 }
@@ -60,7 +54,7 @@ static NamedIndex lock_index(RangeVar *name) {
 static bool is_taken(Oid relation, const char *name) {
     Oid schema = get_rel_namespace(relation);
     return OidIsValid(get_relname_relid(name, schema)) || index_in_schema(schema, name).path ||
-           has_foreign_key(read_table(relation), name) ||
+           has_unenforced_key(read_table(relation), name) ||
            ConstraintNameIsUsed(CONSTRAINT_RELATION, relation, name);
 }
 
@@ -108,19 +102,6 @@ static void add_index(Oid relation, const char *name, List *columns, bool is_uni
     if (!path_named(read_table(relation), name)->is_ready) build_in_steps(relation, name, true);
 }
 
-static void add_foreign_key(Oid relation, Constraint *constraint) {
-    const char *name = constraint->conname ? constraint->conname
-                                           : choose_name(relation, constraint->fk_attrs, "fkey");
-    // Reports a table that does not exist.
-    RangeVarGetRelid(constraint->pktable, NoLock, false);
-    // Only the name is stored, so it remains when its column is dropped, and may be used again.
-    if (!has_foreign_key(read_table(relation), name))
-        change_table(relation, (MartletChange){.kind = CHANGE_ADD_FOREIGN_KEY, .name = name});
-    ereport(WARNING, errcode(ERRCODE_WARNING), errmsg("foreign key \"%s\" is not enforced", name),
-            errhint("Martlet neither checks references nor cascades changes. The application has "
-                    "to do both."));
-}
-
 void add_constraint(Oid relation, Constraint *constraint) {
     if (constraint->contype == CONSTR_FOREIGN) {
         add_foreign_key(relation, constraint);
@@ -135,20 +116,28 @@ void add_constraint(Oid relation, Constraint *constraint) {
               constraint->contype == CONSTR_PRIMARY ? FOR_PRIMARY_KEY : FOR_UNIQUE, false);
 }
 
-bool drop_constraint(Oid relation, const char *name) {
+bool drop_constraint(Oid relation, const char *name, DropBehavior behavior) {
     Table *table = read_table(relation);
+    const MartletForeignKey *key = foreign_key_named(table, name);
+    if (key) {
+        Oid parent = other_table(table, key);
+        require_no_pending_checks(parent, "ALTER TABLE");
+        drop_foreign_key(relation, key);
+        return true;
+    }
     const MartletPath *path = path_named(table, name);
     bool is_index = path && path->constraint != FOR_NO_CONSTRAINT;
-    if (!is_index && !has_foreign_key(table, name)) return false;
+    if (!is_index && !has_unenforced_key(table, name)) return false;
+    if (is_index) drop_dependent_keys(relation, path, behavior);
     change_table(relation, (MartletChange){
-                               .kind = is_index ? CHANGE_DROP_INDEX : CHANGE_DROP_FOREIGN_KEY,
+                               .kind = is_index ? CHANGE_DROP_INDEX : CHANGE_DROP_UNENFORCED,
                                .name = name});
     return true;
 }
 
 bool rename_key(Oid relation, const char *name, const char *new_name) {
     Table *table = read_table(relation);
-    if (!path_named(table, name) && !has_foreign_key(table, name)) return false;
+    if (!path_named(table, name) && !has_unenforced_key(table, name)) return false;
     require_new_name(relation, new_name);
     lock_when_idle(relation);
     // A view may rely on the copy in pg_constraint.
@@ -183,6 +172,7 @@ static List *columns_of(IndexStmt *statement) {
 bool handle_create_index(IndexStmt *statement) {
     Oid relation = lock_table(statement->relation);
     if (!OidIsValid(relation)) return false;
+    require_no_pending_checks(relation, "CREATE INDEX");
     if (statement->concurrent) PreventInTransactionBlock(may_commit, "CREATE INDEX CONCURRENTLY");
     if (strcmp(statement->accessMethod, "btree") != 0 && strcmp(statement->accessMethod,
         "hash") != 0)
@@ -211,6 +201,7 @@ bool handle_drop_index(const Command *command, DropStmt *statement) {
                         index.path->name),
                     errhint("Use ALTER TABLE ... DROP CONSTRAINT."));
         lock_when_idle(index.relation);
+        drop_dependent_keys(index.relation, index.path, statement->behavior);
         change_table(index.relation,
                      (MartletChange){.kind = CHANGE_DROP_INDEX, .name = index.path->name});
         statement->objects = foreach_delete_current(statement->objects, cell);
@@ -240,25 +231,6 @@ bool handle_reindex(ReindexStmt *statement) {
     for (int i = 1; i < table->path_count; i++)
         if (!name || strcmp(name, table->paths[i].name) == 0)
             build_in_steps(index.relation, table->paths[i].name, false);
-    return true;
-}
-
-static bool is_foreign_key(RangeVar *name) {
-    ListCell *schema, *table;
-    foreach (schema, schemas_for(name))
-        foreach (table, tables_in_schema(lfirst_oid(schema)))
-            if (has_foreign_key(read_table(lfirst_oid(table)), name->relname)) return true;
-    return false;
-}
-
-// A foreign key that is not enforced has no time of checking.
-bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement) {
-    if (statement->constraints == NIL) return false;
-    ListCell *cell;
-    foreach (cell, statement->constraints)
-        if (is_foreign_key(lfirst(cell)))
-            statement->constraints = foreach_delete_current(statement->constraints, cell);
-    if (statement->constraints != NIL) run_locally(command, statement);
     return true;
 }
 

@@ -90,16 +90,20 @@ Datum martlet_require_hooks(PG_FUNCTION_ARGS UNUSED) {
     PG_RETURN_VOID();
 }
 
-static bool may_select(MartletTexts names) {
-    Oid table = get_relname_relid(names.texts[1], get_namespace_oid(names.texts[0], true));
-    if (!OidIsValid(table)) return false;
+bool may_select_columns(Oid table, MartletTexts names) {
     if (pg_class_aclcheck(table, GetUserId(), ACL_SELECT) == ACLCHECK_OK) return true;
-    for (int i = 2; i < names.count; i++) {
+    for (int i = 0; i < names.count; i++) {
         AttrNumber column = get_attnum(table, names.texts[i]);
         if (!column || pg_attribute_aclcheck(table, column, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
             return false;
     }
     return true;
+}
+
+static bool may_select(MartletTexts names) {
+    Oid table = get_relname_relid(names.texts[1], get_namespace_oid(names.texts[0], true));
+    return OidIsValid(table) &&
+           may_select_columns(table, (MartletTexts){names.texts + 2, names.count - 2});
 }
 
 void require(bool succeeded) {

@@ -14,8 +14,7 @@
 static needs_fmgr_hook_type next_needs_hook;
 static const char *const sequence_functions[] = {"nextval", "currval", "lastval", "setval"};
 
-// InvalidOid while the extension is being created or dropped.
-static Oid own_function(const char *name, const Oid *types, int count) {
+Oid own_function(const char *name, const Oid *types, int count) {
     return GetSysCacheOid3(PROCNAMEARGSNSP, Anum_pg_proc_oid, CStringGetDatum(name),
                            PointerGetDatum(buildoidvector(types, count)),
                            ObjectIdGetDatum(get_namespace_oid("martlet", true)));
@@ -32,7 +31,7 @@ static FuncExpr *private_call(Oid function, Oid sequence) {
 }
 
 void require_update(void) {
-    if (!OidIsValid(own_function("sequence_row", private_types, 2)))
+    if (!OidIsValid(own_function("enforce_foreign_keys", NULL, 0)))
         ereport(ERROR, errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
                 errmsg("the extension martlet is older than its library"),
                 errhint("Run ALTER EXTENSION martlet UPDATE."));

@@ -2,7 +2,7 @@
 //
 // A transaction that finds an outdated table fails, and would roll back its own repair. So it
 // starts a background worker, which is next in line for the table's lock.
-#include "extension.h"
+#include "references.h"
 
 #include "access/genam.h"
 #include "access/xlog.h"
@@ -25,9 +25,7 @@
 
 bool is_importing;
 
-static Oid owner_of(Oid relation) {
-    return GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(relation));
-}
+static void refresh(Oid schema, Oid only);
 
 // Changes only the local catalog. It does so as the owner of a relation, if there is one, because a
 // description contains expressions.
@@ -66,18 +64,22 @@ static void require_free_name(Oid relation, bool is_shared) {
                 errhint("Rename the local relation."));
 }
 
-// Creates or changes a local table.
-static void import_table(Oid schema, const char *name, const char *text) {
+// Creates or changes a local table. A new one gets the owner of `user`, a table that needs it.
+static Oid import_table(Oid schema, const MartletDescription *new, const char *text, Oid user) {
+    const char *name = new->name;
     Oid relation = get_relname_relid(name, schema);
     require_free_name(relation, is_martlet_table(relation));
     if (OidIsValid(relation)) LockRelationOid(relation, AccessExclusiveLock);
-    run_import(relation, psprintf("SELECT martlet.import(%s, %s, %s)",
-                                  quote_literal_cstr(get_namespace_name(schema)),
-                                  quote_literal_cstr(name), quote_literal_cstr(text)));
+    drop_obsolete_copies(relation, new);
+    run_import(OidIsValid(relation) ? relation : user,
+               psprintf("SELECT martlet.import(%s, %s, %s)",
+                        quote_literal_cstr(get_namespace_name(schema)), quote_literal_cstr(name),
+                        quote_literal_cstr(text)));
     relation = get_relname_relid(name, schema);
     store_description(relation, text);
     ListCell *cell;
     foreach (cell, getOwnedSequences(relation)) exhaust_local_sequence(lfirst_oid(cell));
+    return relation;
 }
 
 // Drops local tables or sequences together, because one may use the sequence of another.
@@ -86,6 +88,7 @@ static void forget(List *relations) {
     ListCell *cell;
     foreach (cell, relations) {
         LockRelationOid(lfirst_oid(cell), AccessExclusiveLock);
+        drop_obstructing_foreign_keys(lfirst_oid(cell), NULL);
         if (get_rel_name(lfirst_oid(cell)))
             add_exact_object_address(&(ObjectAddress){RelationRelationId, lfirst_oid(cell), 0},
                                      objects);
@@ -158,7 +161,7 @@ void share_catalog(Oid relation) {
         if (strcmp(table.name, get_rel_name(relation)) != 0 || !describes(texts.texts[i], relation))
             continue;
         // Another server has already made the same change.
-        import_table(schema, table.name, texts.texts[i]);
+        refresh(schema, relation);
         return;
     }
     adopt_columns(relation, NULL, NULL);
@@ -188,7 +191,7 @@ static Oid follow_rename(Oid schema, const MartletDescription *tables, int count
     return InvalidOid;
 }
 
-// Refreshes one table, or all if `only` is InvalidOid.
+// Refreshes one table with those that it needs, or all if `only` is InvalidOid.
 static void refresh(Oid schema, Oid only) {
     const MartletCluster *cluster = schema_cluster(schema);
     const char *schema_name = get_namespace_name(schema);
@@ -196,20 +199,24 @@ static void refresh(Oid schema, Oid only) {
         ereport(ERROR, errcode(ERRCODE_INVALID_SCHEMA_NAME),
                 errmsg("schema \"%s\" is not attached", schema_name),
                 errhint("Run CALL martlet.attach(schema, url)."));
-    List *missing = OidIsValid(only) ? list_make1_oid(only) : tables_in_schema(schema);
+    List *missing = tables_in_schema(schema);
     List *obsolete = OidIsValid(only) ? NIL : sequences_in_schema(schema);
     MartletTexts texts;
     require(martlet_list_tables(cluster, schema_name, &texts));
     MartletDescription *tables = palloc(sizeof(MartletDescription) * texts.count);
     for (int i = 0; i < texts.count; i++)
         require(martlet_describe(cluster, schema_name, texts.texts[i], &tables[i]));
-    List *wanted = list_make1_oid(only);
+    List *roots = OidIsValid(only) ? list_make1_oid(only) : NIL;
     for (Oid renamed; OidIsValid(renamed = follow_rename(schema, tables, texts.count));)
-        wanted = lappend_oid(wanted, renamed);
+        roots = lappend_oid(roots, renamed);
+    List *wanted = names_to_reload(schema, roots, tables, texts.count);
+    ListCell *cell;
+    foreach (cell, missing)
+        if (OidIsValid(only) && !has_name(wanted, get_rel_name(lfirst_oid(cell))))
+            missing = foreach_delete_current(missing, cell);
     for (int i = 0; i < texts.count; i++)
         missing = list_delete_oid(missing, get_relname_relid(tables[i].name, schema));
     // The default of another table may use such a sequence until that table has been imported.
-    ListCell *cell;
     foreach (cell, obsolete)
         if (list_member_oid(missing, table_of_sequence(lfirst_oid(cell))))
             deleteDependencyRecordsForClass(RelationRelationId, lfirst_oid(cell),
@@ -221,16 +228,18 @@ static void refresh(Oid schema, Oid only) {
     require(martlet_list_sequences(cluster, schema_name, &sequences, &count));
     for (int i = 0; i < count && !OidIsValid(only); i++)
         import_sequence(schema, &sequences[i], InvalidOid);
+    List *imported = NIL;
     for (int i = 0; i < texts.count; i++) {
         Oid relation = get_relname_relid(tables[i].name, schema);
-        if ((OidIsValid(only) && !list_member_oid(wanted, relation)) ||
+        if ((OidIsValid(only) && !has_name(wanted, tables[i].name)) ||
             is_current(relation, texts.texts[i]))
             continue;
         for (int j = 0; j < count && OidIsValid(only); j++)
             if (mentions(texts.texts[i], sequences[j].name))
                 import_sequence(schema, &sequences[j], only);
-        import_table(schema, tables[i].name, texts.texts[i]);
+        imported = lappend_oid(imported, import_table(schema, &tables[i], texts.texts[i], only));
     }
+    foreach (cell, imported) copy_foreign_keys(lfirst_oid(cell));
     for (int i = 0; i < count; i++)
         obsolete = list_delete_oid(obsolete, get_relname_relid(sequences[i].name, schema));
     foreach (cell, obsolete)

@@ -1,7 +1,7 @@
 // The local catalog. An attached schema has a foreign server of the same name. Each table is a
 // foreign table whose options have a copy of its description, which is thereby as transactional
 // as its columns.
-#include "extension.h"
+#include "references.h"
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -62,6 +62,10 @@ List *tables_in_schema(Oid schema) {
     return tables;
 }
 
+Oid owner_of(Oid relation) {
+    return GetSysCacheOid1(RELOID, Anum_pg_class_relowner, ObjectIdGetDatum(relation));
+}
+
 const char *stored_description(Oid relation) {
     return option_named(GetForeignTable(relation)->options, "description");
 }
@@ -97,6 +101,7 @@ void store_problem(Oid relation, const char *problem) {
 void store_description(Oid relation, const char *text) {
     store_options(relation, text, "");
     copy_key_constraints(relation);
+    update_reference_triggers(relation);
 }
 
 static pg_attribute_noreturn() void report_mismatch(Oid relation) {

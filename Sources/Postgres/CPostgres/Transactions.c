@@ -1,6 +1,6 @@
 // Ties Martlet's transaction to PostgreSQL's: the commit, savepoints, the version that a statement
 // reads, and the locks on keys.
-#include "extension.h"
+#include "references.h"
 
 #include "access/parallel.h"
 #include "catalog/catalog.h"
@@ -72,10 +72,8 @@ static LOCKTAG tag_of(uint64 hash) {
     return tag;
 }
 
-KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits) {
+static KeyLock take_lock(uint64 hash, LOCKMODE mode, bool is_write, bool waits) {
     LOCKTAG tag = tag_of(hash);
-    bool is_write = clause == LCS_NONE;
-    LOCKMODE mode = is_write || clause > LCS_FORSHARE ? ExclusiveLock : ShareLock;
     if (LockHeldByMe(&tag, mode)) return KEY_LOCKED;
     if (!key_locks)
         key_locks = MemoryContextAlloc(TopMemoryContext, sizeof(HeldLock) * KEY_LOCKS_MAX);
@@ -95,6 +93,16 @@ KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits) {
     key_locks[key_lock_count++] =
         (HeldLock){hash, mode, GetCurrentSubTransactionId(), writes + is_write};
     return KEY_LOCKED;
+}
+
+KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits) {
+    bool is_write = clause == LCS_NONE;
+    return take_lock(hash, is_write || clause > LCS_FORSHARE ? ExclusiveLock : ShareLock, is_write,
+                     waits);
+}
+
+void lock_reference(uint64 hash, bool is_shared) {
+    take_lock(hash, is_shared ? ShareLock : ExclusiveLock, true, true);
 }
 
 uint64 lock_key_early(uint64 hash) {
@@ -198,6 +206,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     case XACT_EVENT_PRE_COMMIT:
         if (!martlet_has_writes()) break;
         refuse_after_local_write();
+        run_pending_checks(0, true);
         require(martlet_commit());
         if (!martlet_empty_marked_tables())
             warn_of_leftovers("the transaction has committed, but a table is still being emptied",
@@ -212,6 +221,7 @@ static void end_transaction(XactEvent event, void *argument UNUSED) {
     case XACT_EVENT_PARALLEL_PRE_COMMIT: break;
     default:
         martlet_end_transaction();
+        forget_pending_checks();
         key_lock_count = 0;
         has_run_query = has_imported_snapshot = false;
         first_local_write = InvalidSubTransactionId;
@@ -224,6 +234,7 @@ static void end_subtransaction(SubXactEvent event, SubTransactionId id,
                                SubTransactionId parent UNUSED, void *argument UNUSED) {
     if (event != SUBXACT_EVENT_ABORT_SUB) return;
     martlet_roll_back_subtransaction(id);
+    roll_back_pending_checks(id);
     while (key_lock_count > 0 && key_locks[key_lock_count - 1].subtransaction >= id)
         key_lock_count--;
     if (first_local_write >= id) first_local_write = InvalidSubTransactionId;

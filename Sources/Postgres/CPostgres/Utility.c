@@ -1,6 +1,6 @@
 // The hook for all statements that are not queries. It passes those that concern an attached schema
 // to their handlers, and refuses those that would leave local objects in place of shared ones.
-#include "extension.h"
+#include "references.h"
 
 #include "commands/defrem.h"
 #include "commands/tablecmds.h"
@@ -154,10 +154,6 @@ static void handle_truncate(const Command *command, TruncateStmt *statement) {
         if (OidIsValid(relation)) note_local_write(relation);
     }
     run_locally(command, statement);
-    foreach (cell, statement->relations) {
-        Oid relation = martlet_table_named(lfirst(cell));
-        if (statement->restart_seqs && OidIsValid(relation)) restart_sequences(relation);
-    }
 }
 
 static bool handle_comment(const Command *command, CommentStmt *statement) {

@@ -131,6 +131,19 @@ MartletCell *cells_of(const Table *table, TupleTableSlot *slot) {
     return cells;
 }
 
+MartletCell *copy_cells(const MartletCell *cells, int count) {
+    size_t size = sizeof(MartletCell) * count;
+    for (int i = 0; i < count; i++) size += cells[i].length + 1;
+    MartletCell *copies = palloc0(size);
+    char *next = (char *)(copies + count);
+    for (int i = 0; i < count; i++) {
+        copies[i] = cells[i];
+        if (cells[i].bytes) copies[i].bytes = memcpy(next, cells[i].bytes, cells[i].length);
+        next += cells[i].length + 1;
+    }
+    return copies;
+}
+
 static void require_fit(bool fits, int code) {
     if (!fits) ereport(ERROR, errcode(code), errmsg("the value is out of range"));
 }

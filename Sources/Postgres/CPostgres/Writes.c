@@ -3,7 +3,7 @@
 // A row is locked in PostgreSQL and then read again, so the sessions of one server wait for each
 // other as with a local table. If it has changed, PostgreSQL's own recheck (EvalPlanQual) evaluates
 // the statement on the new row. The ctid of a row is its handle in the statement.
-#include "extension.h"
+#include "references.h"
 
 #include "access/sysattr.h"
 #include "commands/trigger.h"
@@ -28,6 +28,11 @@ typedef struct {
     int *arbiters, arbiter_count;
     // The rows after which COPY commits, and how many it has written.
     int64 batch_size, copied;
+    // Whether such a COPY checks references in place of their trigger, and its first pending check.
+    bool checks_references;
+    int first_check;
+    // Whether the insert trigger was turned off for a row that ON CONFLICT has updated.
+    bool has_hidden_trigger;
 } Writer;
 
 // The offset of a ctid must not be 0, so it has room for 15 bits.
@@ -140,12 +145,21 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
     check_row(target, slot, estate);
     if (!is_still_writable(writer, handle)) return NULL;
     write_row(target, slot, handle);
+    // The only row triggers here are those of foreign keys.
+    TriggerDesc *triggers = target->ri_TrigDesc;
+    if (triggers && triggers->trig_update_after_row) {
+        ExecARUpdateTriggers(estate, target, NULL, NULL, NULL,
+                             ExecCopySlotHeapTuple(action->oc_Existing), slot, NIL, NULL, false);
+        writer->has_hidden_trigger |= triggers->trig_insert_after_row;
+        triggers->trig_insert_after_row = false;
+    }
     return slot;
 }
 
 static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *estate,
                               TupleTableSlot *slot) {
     int earlier_locks = count_key_locks();
+    if (writer->has_hidden_trigger) target->ri_TrigDesc->trig_insert_after_row = true;
     for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {
         int64_t handle;
         prepare(writer, slot, NO_HANDLE);
@@ -173,6 +187,13 @@ static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *est
             errhint("Repeat the transaction."));
 }
 
+static void commit_part(Writer *writer) {
+    refuse_after_local_write();
+    require(martlet_writer_finish(writer->ref, false));
+    run_pending_checks(writer->first_check, true);
+    require(martlet_writer_finish(writer->ref, true));
+}
+
 static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTableSlot *slot,
                                   TupleTableSlot *plan_slot UNUSED) {
     Writer *writer = target->ri_FdwState;
@@ -185,10 +206,8 @@ static TupleTableSlot *insert_row(EState *estate, ResultRelInfo *target, TupleTa
     } else {
         write_row(target, slot, NO_HANDLE);
     }
-    if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) {
-        refuse_after_local_write();
-        require(martlet_writer_finish(writer->ref, true));
-    }
+    if (writer->checks_references) postpone_references(writer->table, slot);
+    if (writer->batch_size > 0 && ++writer->copied % writer->batch_size == 0) commit_part(writer);
     MemoryContextSwitchTo(outer);
     return slot;
 }
@@ -279,10 +298,11 @@ static void begin_modify(ModifyTableState *node, ResultRelInfo *target, List *ar
     writer->arbiters = palloc(sizeof(int) * list_length(arbiters));
     ListCell *cell;
     foreach (cell, arbiters) writer->arbiters[writer->arbiter_count++] = lfirst_int(cell);
-    TriggerDesc *triggers = target->ri_TrigDesc;
-    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE && triggers &&
-        (triggers->trig_insert_after_row || triggers->trig_update_before_row ||
-         triggers->trig_update_after_row))
+    Relation relation = target->ri_RelationDesc;
+    if (((ModifyTable *)node->ps.plan)->onConflictAction == ONCONFLICT_UPDATE &&
+        (has_user_trigger(relation, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_INSERT) ||
+         has_user_trigger(relation, TRIGGER_TYPE_BEFORE, TRIGGER_TYPE_UPDATE) ||
+         has_user_trigger(relation, TRIGGER_TYPE_AFTER, TRIGGER_TYPE_UPDATE)))
         refuse("ON CONFLICT DO UPDATE on a table with row triggers",
                "Use UPDATE, and INSERT if it has changed no row.");
 }
@@ -295,13 +315,17 @@ static void begin_copy(ModifyTableState *node, ResultRelInfo *target) {
         GetCurrentCommandId(true));
     target->ri_FdwState = writer;
     writer->batch_size = batch_rows;
+    writer->checks_references = batch_rows > 0 && replace_child_trigger(target->ri_TrigDesc);
+    writer->first_check = count_pending_checks();
 }
 
 static void end_modify(EState *estate UNUSED, ResultRelInfo *target) {
     Writer *writer = target->ri_FdwState;
     if (!writer) return;
     // The last part is committed too, so that a further COPY does not depend on it.
-    require(martlet_writer_finish(writer->ref, writer->copied > writer->batch_size));
+    if (writer->copied > writer->batch_size) commit_part(writer);
+    require(martlet_writer_finish(writer->ref, false));
+    if (writer->checks_references) run_pending_checks(writer->first_check, false);
     martlet_close(writer->ref);
 }
 

@@ -8,6 +8,9 @@ CREATE FUNCTION martlet.sequence_row(regclass, internal,
     OUT last_value bigint, OUT log_cnt bigint, OUT is_called boolean)
     LANGUAGE c AS 'MODULE_PATHNAME', 'martlet_sequence_row';
 
+CREATE FUNCTION martlet.enforce_foreign_keys() RETURNS trigger
+    LANGUAGE c AS 'MODULE_PATHNAME', 'martlet_enforce_foreign_keys';
+
 -- Makes an existing column what its description says. `old` describes it as it is.
 CREATE OR REPLACE FUNCTION martlet.import_column(schema text, target text, old jsonb, new jsonb)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$

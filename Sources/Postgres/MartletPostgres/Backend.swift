@@ -36,6 +36,8 @@ final class Backend {
     var lastError: SQLError?
     var sequences = Sequences()
     var statements: [Int64: Statement] = [:]
+    /// The foreign keys in use, by the numbers of their child and parent, and by their ids.
+    var links: [[Int64]: [Bytes: TableLink]] = [:]
     private(set) var current: (access: ClusterAccess, transaction: SQLTransaction)?
     /// A transaction that has only its snapshot. The session may still choose another cluster.
     var early: (access: ClusterAccess, transaction: SQLTransaction)?
@@ -138,7 +140,7 @@ final class Backend {
     func endTransaction() {
         ended = current?.transaction
         (current, early, statements, lastError) = (nil, nil, [:], nil)
-        if tables.count > Self.cachedTablesMax { (tables, tableNumbers) = ([:], [:]) }
+        if tables.count > Self.cachedTablesMax { (tables, tableNumbers, links) = ([:], [:], [:]) }
     }
 
     private static func found<Object>(_ object: Object?) throws(SQLError) -> Object {

@@ -107,15 +107,12 @@ func exported(_ table: Table, number: Int64) throws(SQLError) -> MartletDescript
             constraint: constraint.map { $0 == .primary ? FOR_PRIMARY_KEY : FOR_UNIQUE }
                 ?? FOR_NO_CONSTRAINT)
     }
-    let foreignKeys = try exported(description.foreignKeys) {
-        name throws(SQLError) -> UnsafePointer<CChar>? in try exported(name)
-    }
     return MartletDescription(
         id: number, name: try exported(description.name),
         generation: try exported(description.generation),
         column_count: Int32(description.columns.count), path_count: Int32(table.paths.count),
         foreign_key_count: Int32(description.foreignKeys.count), columns: columns, paths: paths,
-        foreign_keys: foreignKeys)
+        unenforced_keys: try exported(description.unenforcedKeys))
 }
 
 func positions(_ values: UnsafePointer<Int32>, count: Int32) -> [Int] {

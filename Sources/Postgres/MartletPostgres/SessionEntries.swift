@@ -145,8 +145,10 @@ extension SchemaChange {
         case CHANGE_FINISH_INDEX: return try finish(name ?? [], of: table)
         case CHANGE_DROP_INDEX: return try dropIndex(name ?? [], from: table)
         case CHANGE_REINDEX: return try reindex(name, of: table)
-        case CHANGE_ADD_FOREIGN_KEY: return try addForeignKey(name ?? [], to: table)
-        case CHANGE_DROP_FOREIGN_KEY: return try dropForeignKey(name ?? [], from: table)
+        case CHANGE_PUT_FOREIGN_KEY: return try put(try ForeignKey(request.key), in: table)
+        case CHANGE_DROP_FOREIGN_KEY:
+            return try dropForeignKey(id: try ForeignKey(request.key).id, from: table)
+        case CHANGE_DROP_UNENFORCED: return try dropUnenforcedKey(name ?? [], from: table)
         case CHANGE_TRUNCATE: return try truncate(table, restartsSequences: false)
         case CHANGE_TRUNCATE_AND_RESTART: return try truncate(table, restartsSequences: true)
         case CHANGE_RENAME_KEY:

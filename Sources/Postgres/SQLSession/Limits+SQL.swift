@@ -34,6 +34,14 @@ extension Limits {
     static let sqlKeysClearedAtOnce = keysPerRangeDelete / 5
     /// Keys in a batch that empties a larger table. Even the longest keys fit into one request.
     static let sqlKeysPerClearBatch = keyBytesPerRangeDelete / keyBytes / 2
+    /// Columns of a foreign key: the most that PostgreSQL's catalog takes.
+    static let sqlForeignKeyColumns = 32
+    /// Parents, and ranges of children, that a commit names as read: half of what its other reads
+    /// leave free. Beyond that it names their whole tables.
+    static let sqlReferencesPerCommit = operationsPerBatch / 4
+    /// Attempts of a commit whose parents or children other transactions keep writing. Each one
+    /// searches for children again, so more would mainly delay the error.
+    static let sqlReferenceAttempts = 10
     /// Guards of a table, and so the commits of it that can share a sync. This number is frozen.
     static let sqlGuardsPerTable = 32
     /// Numbers that a session takes from a sequence at once. It begins with one and doubles, so

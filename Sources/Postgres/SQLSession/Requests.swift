@@ -51,6 +51,7 @@ struct Comparison: Hashable {
         json.key(key)
         switch expectation {
         case .absent: json.member("exists", false)
+        case .present: json.member("exists", true)
         case .version(let version): json.member("version", "\(version)")
         case .value(let value): json.twin("value", "value_base64", value)
         }

@@ -2,7 +2,8 @@
 ///
 /// READ COMMITTED reads at many versions, so it sends `/v1/txn` and compares each key with what it
 /// has read. The other levels send `/v1/commit` with their snapshot. READ COMMITTED does so too if
-/// it depends on a whole range, which a comparison cannot express.
+/// it depends on a whole range, which a comparison cannot express. A commit with checks of
+/// foreign keys prefers comparisons at every level, because only they can ask for mere existence.
 internal import Base
 
 private struct CommitBody {
@@ -11,6 +12,8 @@ private struct CommitBody {
     var comparisons: [Comparison] = []
     /// The version from which each prefix has to be unchanged.
     var watched: [Key: UInt64] = [:]
+    /// Further keys and ranges that have to be unchanged since the read version.
+    var reads: (keys: [Key], ranges: Set<KeyRange>) = ([], [])
 
     init(_ buffer: WriteBuffer) {
         writes = buffer.changes(in: .all, before: .max)
@@ -18,9 +21,10 @@ private struct CommitBody {
         var (held, prefixes) = (Set<Key>(), Set<Key>())
         for entry in buffer.entries {
             switch entry {
-            case .write, .expect, .purge: break
+            case .write, .expect, .purge, .parent, .removal: break
             case .clear(let prefix): prefixes.insert(prefix)
-            case .watch(let prefix, let version): watched[prefix] = watched[prefix] ?? version
+            case .watch(let prefix, let version):
+                watched[prefix] = min(watched[prefix] ?? version, version)
             case .hold(let key, let value):
                 guard buffer.change(of: key) == nil, held.insert(key).inserted else { continue }
                 writes.append((key, value))
@@ -32,6 +36,8 @@ private struct CommitBody {
         }
         writes.removeAll { $0.value == nil && buffer.isCleared($0.key) }
     }
+
+    var fitsComparisons: Bool { watched.isEmpty && comparisons.count <= Limits.operationsPerBatch }
 
     /// A write after a `clear` is in `writes` with its value, so the ranges are deleted first.
     func writeOperations(_ name: StaticString, to json: inout JSONWriter) {
@@ -49,6 +55,7 @@ extension SQLTransaction {
     /// Commits the buffer. The transaction then continues as a new one.
     package func commit() throws(SQLError) {
         if buffer.hasWrites {
+            let references = try ReferenceChecks(of: self)
             try markLargeTables()
             let plan = CommitBody(buffer)
             guard plan.clears.count + plan.writes.count <= Limits.sqlKeysPerTransaction else {
@@ -56,12 +63,12 @@ extension SQLTransaction {
             }
             let guards = GuardChoice(
                 tables.values.filter { !hasDefined($0) }, seed: cluster.transport.uniqueName())
-            if isolation == .readCommitted, plan.watched.isEmpty,
-                plan.comparisons.count <= Limits.operationsPerBatch
-            {
+            if !references.isEmpty {
+                try commit(plan, checking: references, guards)
+            } else if isolation == .readCommitted, plan.fitsComparisons {
                 try commitByComparison(plan, guards)
             } else if isolation == .readCommitted {
-                try commitAtNewVersion(plan, guards)
+                try commit(plan, at: try advance(plan, to: ReadView(), guards), guards)
             } else {
                 try commitAtSnapshot(plan, guards)
             }
@@ -71,7 +78,10 @@ extension SQLTransaction {
 
     /// Commits the entries from a position of the buffer on, and keeps the earlier ones.
     func commitEntries(from start: Int) throws(SQLError) {
-        let part = try buffer.filter { position, _ in position >= start }
+        let part = try buffer.filter { position, entry in
+            // A parent is noted only for its first child.
+            if case .parent = entry { true } else { position >= start }
+        }
         var earlier = try buffer.filter { position, _ in position < start }
         let refusal = SQLError(
             .featureNotSupported,
@@ -80,6 +90,14 @@ extension SQLTransaction {
         for table in tables.values where part.hasWrites(under: table.rowPrefix) {
             guard !hasDefined(table), !earlier.hasWrites(under: table.rowPrefix) else {
                 throw refusal
+            }
+            for key in table.description.foreignKeys where key.parent != table.description.name {
+                guard let parent = tables[Table.descriptionKey(table.schema, key.parent)] else {
+                    continue
+                }
+                guard !hasDefined(parent), !earlier.hasWrites(under: parent.rowPrefix),
+                    !earlier.isCleared(parent.rowPrefix)
+                else { throw refusal }
             }
             // Loaders such as pgbench truncate a table that is empty, which changes nothing.
             for prefix in [table.rowPrefix, table.indexesPrefix] where earlier.isCleared(prefix) {
@@ -92,7 +110,7 @@ extension SQLTransaction {
         let written = part.changes(in: .all, before: .max)
         guard written.allSatisfy({ earlier.change(of: $0.key) == nil }) else { throw refusal }
         buffer = part
-        defer { buffer = earlier }
+        defer { (buffer, links) = (earlier, LinkMemory()) }
         try commit()
     }
 
@@ -112,20 +130,63 @@ extension SQLTransaction {
         try commitByComparison(plan, GuardChoice())
     }
 
+    /// A parent that is named as read also conflicts with an update of its other columns, and a
+    /// range with a child of another parent. So such a commit is repeated, and only the checks
+    /// before it report a conflict.
+    private func commit(
+        _ plan: CommitBody, checking references: ReferenceChecks, _ guards: GuardChoice
+    ) throws(SQLError) {
+        var direct = plan
+        direct.comparisons += references.parents
+        if !references.hasRemovals, reads.isEmpty, direct.fitsComparisons {
+            return try commitByComparison(direct, guards)
+        }
+        let triesSnapshot =
+            isolation != .readCommitted && !references.hasRemovals
+            && references.parents.count <= Limits.sqlReferencesPerCommit
+        var failure = SQLError.conflict(on: nil)
+        for attempt in 0..<Limits.sqlReferenceAttempts {
+            var (checked, version) = (plan, UInt64?.none)
+            if attempt > 0 || !triesSnapshot {
+                let view = ReadView()
+                version = try advance(plan, to: view, guards)
+                checked.reads = try references.confirm(in: view)
+            }
+            do throws(SQLError) {
+                guard let version else { return try commitAtSnapshot(direct, guards) }
+                return try commit(checked, at: version, guards)
+            } catch  where error.state == .serializationFailure && error.staleTable == nil {
+                failure = error
+            }
+        }
+        failure.hint = references.hint ?? failure.hint
+        throw failure
+    }
+
     /// A commit has one read version, and an early one would turn writes that the transaction has
-    /// seen into conflicts. So everything is first confirmed up to a new version.
-    private func commitAtNewVersion(_ plan: CommitBody, _ guards: GuardChoice) throws(SQLError) {
-        let version = try fix(view())
+    /// seen into conflicts. So everything is first confirmed up to the version of a new view.
+    private func advance(
+        _ plan: CommitBody, to newest: ReadView, _ guards: GuardChoice
+    ) throws(SQLError) -> UInt64 {
+        let version = try fix(newest)
         try confirm(plan.comparisons)
         for (prefix, start) in plan.watched.sorted(by: { $0.key < $1.key }) {
-            // Only a commit checks a range, and it needs a write: that of a key that never exists.
-            var probe = CommitBody(WriteBuffer())
-            let schema = Bytes(prefix.bytes.prefix { $0 != ascii("/") })
-            probe.writes = [(Key(schema + "/.probes/".utf8 + cluster.transport.uniqueName()), nil)]
+            var probe = probe(inSchemaOf: prefix)
             probe.watched = [prefix: start]
             try commit(probe, at: start, guards)
         }
-        try commit(plan, at: version, guards)
+        if !reads.isEmpty, let key = plan.writes.first?.key ?? plan.clears.first {
+            try commit(probe(inSchemaOf: key), at: try fix(view()), guards)
+        }
+        return version
+    }
+
+    /// Only a commit checks a range, and it needs a write: that of a key that never exists.
+    private func probe(inSchemaOf key: Key) -> CommitBody {
+        var probe = CommitBody(WriteBuffer())
+        let schema = Bytes(key.bytes.prefix { $0 != ascii("/") })
+        probe.writes = [(Key(schema + "/.probes/".utf8 + cluster.transport.uniqueName()), nil)]
+        return probe
     }
 
     private func commitAtSnapshot(_ original: CommitBody, _ guards: GuardChoice) throws(SQLError) {
@@ -152,8 +213,9 @@ extension SQLTransaction {
         _ plan: CommitBody, at version: UInt64, _ guards: GuardChoice
     ) throws(SQLError) {
         let keys = reads.keys.union(plan.comparisons.map { guards.replace($0).key })
-            .subtracting(plan.writes.map(\.key))
-        let ranges = reads.ranges.union(plan.watched.keys.map { KeyRange(prefix: $0) }).sorted {
+            .union(plan.reads.keys).subtracting(plan.writes.map(\.key))
+        let watched = plan.watched.keys.map { KeyRange(prefix: $0) }
+        let ranges = reads.ranges.union(watched).union(plan.reads.ranges).sorted {
             ($0.start, $0.end ?? .least) < ($1.start, $1.end ?? .least)
         }
         let reply = try sendOnce("/v1/commit") { json in

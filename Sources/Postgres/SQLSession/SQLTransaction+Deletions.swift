@@ -33,6 +33,8 @@ extension SQLTransaction {
             let final = try Table(schema: old.schema, text: text ?? old.text)
             var description = final.description
             description.isClearing = true
+            // The other tables have already lost the keys of a dropped one.
+            if text == nil { description.foreignKeys = [] }
             let marked = try Table(schema: old.schema, text: description.text)
             buffer = try buffer.filter { _, entry in
                 guard case .clear(let prefix) = entry else { return true }

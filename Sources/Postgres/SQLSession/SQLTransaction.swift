@@ -30,6 +30,7 @@ package final class SQLTransaction {
     /// The counters of sequences that were changed at once, outside the buffer.
     var changedCounters: Set<Key> = []
     var deletions = Deletions()
+    var links = LinkMemory()
     private var snapshot = ReadView()
 
     package init(cluster: Cluster, isolation: Isolation) {
@@ -43,7 +44,7 @@ package final class SQLTransaction {
     /// Forgets everything, after a commit.
     func reset() {
         (buffer, reads, snapshot) = (WriteBuffer(), ReadSet(), ReadView())
-        (confirmed, changedCounters) = ([], [])
+        (confirmed, changedCounters, links) = ([], [], LinkMemory())
     }
 
     /// Makes the commit depend on the description of a table, so that a server with an old one
@@ -242,6 +243,8 @@ struct ReadSet {
 
     /// Leaves room in a commit for descriptions and whole tables.
     private static let capacity = Limits.operationsPerBatch / 2
+
+    var isEmpty: Bool { keys.isEmpty && ranges.isEmpty }
 
     mutating func insert(_ read: Read, of table: Table) {
         switch read {

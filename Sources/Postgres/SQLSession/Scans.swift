@@ -183,6 +183,11 @@ package final class RowScan {
         return try query.groups(outputs, of: ranges[0], in: transaction, view: view)
     }
 
+    /// The keys of the path that `select` has chosen, until the first row is read.
+    var selectedRanges: Set<KeyRange> {
+        Set(ranges + keys.map { KeyRange(start: $0, end: $0.nextStorable) })
+    }
+
     /// The key, if the scan is a lookup of one row by its key.
     package var onlyRowKey: Key? { !isIndex && ranges.isEmpty && keys.count == 1 ? keys[0] : nil }
 

@@ -48,6 +48,9 @@ package struct SchemaChange {
         if let (from, to) = rename {
             func renamed(_ names: [Bytes]) -> [Bytes] { names.map { $0 == from ? to : $0 } }
             new.key = renamed(new.key)
+            for at in new.foreignKeys.indices {
+                new.foreignKeys[at].renameColumns(of: new.name, with: renamed)
+            }
             for at in new.indexes.indices {
                 new.indexes[at].columns = renamed(new.indexes[at].columns)
             }
@@ -74,25 +77,17 @@ package struct SchemaChange {
         return result
     }
 
-    package func addForeignKey(_ name: Bytes, to table: Table) throws(SQLError) -> Table {
-        var new = table.description
-        new.foreignKeys.append(name)
-        return try publish(new, replacing: table)
-    }
-
-    package func dropForeignKey(_ name: Bytes, from table: Table) throws(SQLError) -> Table {
-        var new = table.description
-        new.foreignKeys.removeAll { $0 == name }
-        return try publish(new, replacing: table)
-    }
-
     /// Renames an index or a key. Its entries stay where they are.
     package func renameKey(_ name: Bytes, to newName: Bytes, in table: Table) throws(SQLError)
         -> Table
     {
         var new = table.description
         if new.keyName == name { new.keyName = newName }
-        new.foreignKeys = new.foreignKeys.map { $0 == name ? newName : $0 }
+        new.unenforcedKeys = new.unenforcedKeys.map { $0 == name ? newName : $0 }
+        for (number, key) in new.foreignKeys.enumerated()
+        where key.parent == new.name && key.parentKey == name {
+            new.foreignKeys[number].parentKey = newName
+        }
         for number in new.indexes.indices where new.indexes[number].name == name {
             new.indexes[number].name = newName
         }
@@ -104,6 +99,9 @@ package struct SchemaChange {
         try prepareRewrite(of: old)
         var description = old.description
         description.name = name
+        for number in description.foreignKeys.indices {
+            description.foreignKeys[number].renameTable(old.description.name, to: name)
+        }
         let table = try create(description, in: old.schema)
         try transaction.forEach(under: old.rowPrefix, of: old, in: transaction.view()) {
             page throws(SQLError) in

@@ -62,8 +62,11 @@ package final class Table: Sendable {
         self.description = description
         self.positions = positions
         self.paths = paths
-        descriptionKey = Key(
-            Self.descriptionsPrefix(schema).bytes + Encoding.segment(name: description.name))
+        descriptionKey = Self.descriptionKey(schema, description.name)
+    }
+
+    static func descriptionKey(_ schema: Bytes, _ name: Bytes) -> Key {
+        Key(descriptionsPrefix(schema).bytes + Encoding.segment(name: name))
     }
 
     static func descriptionsPrefix(_ schema: Bytes) -> Key {

@@ -15,7 +15,7 @@ package struct TableDescription: Sendable {
 
         fileprivate init?(_ json: JSON) {
             guard let object = json.object, let name = object["name"]?.string,
-                let encoding: Encoding = object["encoding"].flatMap(word)
+                let encoding: Encoding = object["encoding"]?.word()
             else { return nil }
             self.name = name
             self.encoding = encoding
@@ -60,7 +60,7 @@ package struct TableDescription: Sendable {
             else { return nil }
             self.init(
                 name: name, columns: columns, isUnique: isUnique,
-                constraint: object["constraint"].flatMap(word))
+                constraint: object["constraint"]?.word())
             self.segment = segment
             isReady = object["state"]?.string == Bytes("ready".utf8)
         }
@@ -91,8 +91,11 @@ package struct TableDescription: Sendable {
     var key: [Bytes] = []
     package var keyName: Bytes?
     package var indexes: [Index] = []
-    /// The names of the foreign keys, which are not enforced.
-    package var foreignKeys: [Bytes] = []
+    /// The foreign keys from and to this table, in the order in which they were added.
+    package var foreignKeys: [ForeignKey] = []
+    /// The names of foreign keys that version 1.0 of the extension has accepted with a warning.
+    /// Both kinds share one stored list, so that version cannot read a table with an enforced key.
+    package var unenforcedKeys: [Bytes] = []
     /// The names of dropped columns, whose members may remain in old rows.
     var dropped: [Bytes] = []
 
@@ -106,17 +109,20 @@ package struct TableDescription: Sendable {
             object["format"].flatMap({ $0.integer }) == Int64(Self.format),
             let name = object["name"]?.string, let generation = object["generation"]?.string,
             let key = object["key"]?.strings, let indexes = object["indexes"]?.array,
-            let foreignKeys = object["foreign_keys"]?.strings,
+            let foreignKeys = object["foreign_keys"]?.array,
             let dropped = object["dropped"]?.strings
         else { return nil }
         self.init(name: name, generation: generation)
         self.key = key
         self.indexes = indexes.compactMap(Index.init)
-        self.foreignKeys = foreignKeys
+        self.foreignKeys = foreignKeys.compactMap(ForeignKey.init)
+        unenforcedKeys = foreignKeys.compactMap(\.string)
         self.dropped = dropped
         keyName = object["key_name"]?.string
         isClearing = object["state"]?.string != Bytes("ready".utf8)
-        guard self.indexes.count == indexes.count, adopt(catalog: text) else { return nil }
+        guard self.indexes.count == indexes.count, adopt(catalog: text),
+            self.foreignKeys.count + unenforcedKeys.count == foreignKeys.count
+        else { return nil }
     }
 
     /// Takes the members `columns` and `checks` of a JSON object. Returns false if they
@@ -141,12 +147,15 @@ package struct TableDescription: Sendable {
         object.add("key", JSON(strings: key))
         if let keyName { object.add("key_name", JSON(string: keyName)) }
         object.add("indexes", JSON(array: indexes.map(\.json)))
-        object.add("foreign_keys", JSON(strings: foreignKeys))
+        let names = unenforcedKeys.map { JSON(string: $0) }
+        object.add("foreign_keys", JSON(array: names + foreignKeys.map(\.json)))
         object.add("dropped", JSON(strings: dropped))
         return Bytes(object.json.text)
     }
 }
 
-private func word<Word: RawRepresentable<String>>(_ json: JSON) -> Word? {
-    json.string.flatMap { Word(rawValue: String(decoding: $0, as: UTF8.self)) }
+extension JSON {
+    func word<Word: RawRepresentable<String>>() -> Word? {
+        string.flatMap { Word(rawValue: String(decoding: $0, as: UTF8.self)) }
+    }
 }

@@ -141,13 +141,12 @@ package final class TableWriter {
     /// Asks the cluster about the new unique keys. Every command ends with this.
     package func checkUniqueness() throws(SQLError) {
         guard !unchecked.isEmpty else { return }
-        let checks = unchecked
-        unchecked = []
-        let comparisons = checks.map { Comparison(key: $0.key, expectation: .absent) }
+        let comparisons = unchecked.map { Comparison(key: $0.key, expectation: .absent) }
         guard let failure = try transaction.askNewest(comparisons, [], of: table).failure else {
+            unchecked = []
             return
         }
-        let (key, path, cells) = checks[failure]
+        let (key, path, cells) = unchecked[failure]
         // History: (1) two servers lock a counter and read the same number; (2) one commits a row
         // with that key; (3) the other reports a duplicate, which its client does not repeat.
         try transaction.confirm(

@@ -18,6 +18,7 @@ package struct Stamp: Sendable {
 /// The state that a key must still have in the cluster when the transaction commits.
 package enum KeyDemand: Hashable, Sendable {
     case absent
+    case present
     case version(UInt64)
     case value(Bytes)
 }
@@ -36,6 +37,10 @@ package struct WriteBuffer: Sendable {
         case hold(Key, Bytes)
         /// Requires that no key with a prefix has changed since a version.
         case watch(Key, since: UInt64)
+        /// Requires that the key of a parent still exists.
+        case parent(TableLink, Key)
+        /// Requires that no child has these values. The version precedes the search for them.
+        case removal(TableLink, [SQLCell], since: UInt64)
     }
 
     /// The last change of a key by this transaction.
@@ -50,6 +55,10 @@ package struct WriteBuffer: Sendable {
     private var sortedKeys: [Key] = []
     private var clears: [(prefix: Key, position: Int)] = []
     private var bytes = 0
+    /// The keys of the `parent` entries.
+    private(set) var parents: Set<Key> = []
+    /// Grows whenever the written values may have changed.
+    private(set) var revision = 0
 
     package init() {}
 
@@ -78,8 +87,12 @@ package struct WriteBuffer: Sendable {
                 sortedKeys.insert(key, at: firstIndex(notBefore: key))
             }
             writes[key, default: []].append(log.count)
-        case .clear(let prefix): clears.append((prefix, log.count))
-        case .expect, .hold, .watch, .purge: break
+            revision += 1
+        case .clear(let prefix):
+            clears.append((prefix, log.count))
+            revision += 1
+        case .parent(_, let key): parents.insert(key)
+        case .expect, .hold, .watch, .purge, .removal: break
         }
         bytes += Self.size(of: entry)
         log.append((entry, stamp))
@@ -89,6 +102,7 @@ package struct WriteBuffer: Sendable {
     package mutating func rollBack(subtransaction: UInt32) {
         while let last = log.last, last.stamp.subtransaction >= subtransaction {
             log.removeLast()
+            revision += 1
             bytes -= Self.size(of: last.entry)
             switch last.entry {
             case .write(let key, _):
@@ -97,7 +111,8 @@ package struct WriteBuffer: Sendable {
                 writes[key] = nil
                 sortedKeys.remove(at: firstIndex(notBefore: key))
             case .clear: clears.removeLast()
-            case .expect, .hold, .watch, .purge: break
+            case .parent(_, let key): parents.remove(key)
+            case .expect, .hold, .watch, .purge, .removal: break
             }
         }
     }
@@ -163,8 +178,10 @@ package struct WriteBuffer: Sendable {
             .expect(let key, .value(let value)):
             Limits.sqlBytesPerEntry + key.bytes.count + value.count
         case .write(let key, nil), .clear(let key), .purge(let key), .watch(let key, _),
-            .expect(let key, _):
+            .expect(let key, _), .parent(_, let key):
             Limits.sqlBytesPerEntry + key.bytes.count
+        case .removal(let link, let values, _):
+            Limits.sqlBytesPerEntry + link.parentKey(values).bytes.count
         }
     }
 

@@ -16,7 +16,8 @@ CREATE SEQUENCE tickets START 7 INCREMENT 3;
 CREATE TABLE users (id serial PRIMARY KEY, "it's ""x"" é" text UNIQUE DEFAULT 'FOREIGN TABLE \',
     mood mood, ticket int DEFAULT nextval('tickets') CHECK (ticket > 0));
 CREATE TABLE notes (body text, id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    twice int GENERATED ALWAYS AS (id * 2) STORED);
+    twice int GENERATED ALWAYS AS (id * 2) STORED,
+    author int DEFAULT 1 REFERENCES users ON DELETE CASCADE DEFERRABLE);
 CREATE INDEX ON users (mood, ticket);
 CREATE VIEW moods AS SELECT id, mood FROM users GROUP BY id;
 CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';

@@ -21,6 +21,10 @@ UNSUPPORTED = [
     "ALTER TABLE t ADD CHECK (v > 0) NOT VALID",
     "ALTER TABLE t DROP CONSTRAINT t_pkey",
     "ALTER TABLE t DROP id",
+    "ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES public.local (id)",
+    "CREATE TABLE n (a numeric PRIMARY KEY, b int REFERENCES n)",
+    "CREATE TABLE n (a timestamptz PRIMARY KEY, b timestamp REFERENCES n)",
+    "CREATE TABLE n (a int REFERENCES t); ALTER TABLE t ALTER id TYPE numeric",
     "CREATE INDEX ON t (v) WHERE v > 0",
     "CREATE INDEX ON t ((v + 1))",
     "CREATE INDEX ON t (list)",
@@ -79,6 +83,13 @@ def test_refusal_with_a_hint(sql, table, statement):
     [
         ("MERGE INTO t USING (SELECT 1) s ON true WHEN MATCHED THEN DELETE", "0A000"),
         ("INSERT INTO t (id) SELECT generate_series(2, 10002)", "54000"),
+        ("CREATE TABLE public.n (a int REFERENCES t)", "42809"),
+        ("CREATE TABLE n (a int REFERENCES t NOT DEFERRABLE INITIALLY DEFERRED)", "42601"),
+        ("CREATE TABLE n (a int REFERENCES t DEFERRABLE NOT DEFERRABLE)", "42601"),
+        (
+            "CREATE TABLE n (a int GENERATED ALWAYS AS (1) STORED REFERENCES t ON UPDATE CASCADE)",
+            "42601",
+        ),
     ],
 )
 def test_other_refusal(sql, table, statement, state):
@@ -113,10 +124,3 @@ def test_two_lists_of_urls_count_as_two_clusters(sql, schema, table):
 def test_local_tables_can_be_read_and_temporary_ones_written(sql, table):
     sql.run("BEGIN; CREATE TEMP TABLE kept AS TABLE t; DELETE FROM t; TABLE public.local")
     sql.run("UPDATE kept SET v = 1; INSERT INTO t TABLE kept; COMMIT")
-
-
-def test_foreign_key_warns_and_is_not_enforced(sql, table):
-    sql.run("CREATE TABLE child (parent int REFERENCES t)")
-    assert 'WARNING:  foreign key "child_parent_fkey" is not enforced' in sql.notices[-1]
-    assert sql.value("INSERT INTO child VALUES (99) RETURNING parent") == "99"
-    sql.run("ALTER TABLE child DROP CONSTRAINT child_parent_fkey")

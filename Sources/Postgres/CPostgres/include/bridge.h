@@ -73,8 +73,31 @@ typedef struct {
     int column_count, path_count, foreign_key_count;
     const MartletColumn *columns;
     const MartletPath *paths;
-    const char *const NULLABLE *NONNULL foreign_keys;
+    MartletTexts unenforced_keys;
 } MartletDescription;
+
+// See ForeignKey. A new key has an empty id.
+typedef struct {
+    const char *id, *name, *child, *parent, *parent_key;
+    MartletTexts columns, parent_columns, set_columns;
+    char on_update, on_delete;
+    bool is_full, is_deferrable, is_deferred, is_valid;
+} MartletForeignKey;
+
+// A foreign key with the ids of its tables.
+typedef struct {
+    const MartletForeignKey *key;
+    int64_t child, parent;
+} MartletLink;
+
+// The first concerns a value that a child has got, and the others one that a parent has lost.
+typedef enum {
+    CHECK_PARENT,
+    CHECK_BEFORE_ACTION,
+    CHECK_AFTER_ACTION,
+    CHECK_NO_ACTION,
+    CHECK_RESTRICT,
+} MartletReferenceCheck;
 
 // A scan or a writer. It ends with its statement at the latest.
 typedef struct {
@@ -134,8 +157,9 @@ typedef enum {
     CHANGE_FINISH_INDEX,     // name
     CHANGE_DROP_INDEX,       // name
     CHANGE_REINDEX,          // name, or none for all
-    CHANGE_ADD_FOREIGN_KEY,  // name
-    CHANGE_DROP_FOREIGN_KEY, // name
+    CHANGE_PUT_FOREIGN_KEY,  // key
+    CHANGE_DROP_FOREIGN_KEY, // key
+    CHANGE_DROP_UNENFORCED,  // name
     CHANGE_RENAME_KEY,       // name, new_name
     CHANGE_RENAME,           // name
     CHANGE_PREPARE_REWRITE,
@@ -152,6 +176,7 @@ typedef struct {
     int column_count;
     bool is_unique, allows_steps, is_concurrent;
     MartletConstraint constraint;
+    const MartletForeignKey *NULLABLE key;
 } MartletChange;
 
 // See SequenceDefinition and Sequences. The last two members are the state that is read or written.
@@ -210,6 +235,17 @@ bool martlet_change_table(int64_t table, const MartletChange *change, uint32_t c
 bool martlet_estimate_rows(int64_t table, int64_t *rows);
 // Returns a key and a problem for each difference.
 bool martlet_check_table(int64_t table, MartletTexts *differences);
+
+// Foreign keys; see TableLink. A reference has one cell for each column of its key.
+bool martlet_list_foreign_keys(int64_t table, MartletForeignKey *NULLABLE *NONNULL keys);
+bool martlet_has_foreign_key(int64_t table, const MartletForeignKey *key, bool *has_equal_key);
+bool martlet_reference_hash(const MartletLink *link, const MartletCell *values, uint64_t *hash);
+bool martlet_check_reference(const MartletLink *link, const MartletCell *values,
+                             MartletReferenceCheck check, bool *holds);
+bool martlet_find_orphan(const MartletLink *link, bool is_rewritten,
+                         MartletCell *NULLABLE *NONNULL values);
+// Makes the newest writer of a table report its duplicates now.
+bool martlet_check_new_keys(int64_t table);
 
 // Sequences.
 bool martlet_use_sequence(MartletSequence *sequence, MartletSequenceUse use, uint32_t command);

@@ -38,6 +38,7 @@ extern bool pushes_down;
 // Raises the error of a function of the bridge that has returned false.
 void require(bool succeeded);
 pg_attribute_noreturn() void refuse(const char *what, const char *hint);
+bool may_select_columns(Oid table, MartletTexts columns);
 // Runs a function in a subtransaction, and returns its error or NULL.
 ErrorData *try_step(void (*step)(void *), void *argument);
 
@@ -82,6 +83,8 @@ MartletCell cell_of(const Column *column, Datum value, bool is_null);
 MartletCell condition_cell(Oid type, Datum value, bool is_null);
 Datum datum_of(const Column *column, const MartletCell *cell);
 MartletCell *cells_of(const Table *table, TupleTableSlot *slot);
+// The copy is one allocation. Its bytes are followed by a zero, as `datum_of` needs them.
+MartletCell *copy_cells(const MartletCell *cells, int count);
 void fill_slot(const Table *table, const MartletRow *row, TupleTableSlot *slot);
 
 // Tables.c
@@ -90,6 +93,7 @@ const MartletCluster *schema_cluster(Oid schema);
 bool is_martlet_server(const char *name);
 bool is_martlet_table(Oid relation);
 List *tables_in_schema(Oid schema);
+Oid owner_of(Oid relation);
 const char *stored_description(Oid relation);
 void store_description(Oid relation, const char *text);
 // Why the newest description could not be loaded, or an empty text. A new description resets it.
@@ -122,6 +126,8 @@ Statement *statement_of(EState *estate);
 KeyLock lock_key(uint64 hash, LockClauseStrength clause, bool waits);
 // Returns the hash if the lock is new and needed no wait, and otherwise 0.
 uint64 lock_key_early(uint64 hash);
+// Locks a referenced value, like a write. Its children share the lock, and its removal does not.
+void lock_reference(uint64 hash, bool is_shared);
 int count_key_locks(void);
 // Releases all locks on keys but the oldest ones.
 void keep_key_locks(int count);
@@ -160,6 +166,8 @@ void drop_obstructing_keys(Oid relation, List *actions);
 void install_query_hooks(void);
 // Raises an error if the SQL objects of the extension are older than its library.
 void require_update(void);
+// A function in the schema martlet, or InvalidOid while the extension is created or dropped.
+Oid own_function(const char *name, const Oid *types, int count);
 // Makes an expression or a query use the sequences and constraints in Martlet.
 Node *redirect_functions(Node *node);
 // The same in place, for expressions that have not been analyzed.
@@ -200,15 +208,15 @@ void truncate_tables(List *relations, DropBehavior behavior, bool restarts_seque
 bool handle_alter_table(const Command *command, AlterTableStmt *statement);
 bool handle_rename(const Command *command, RenameStmt *statement);
 void add_constraint(Oid relation, Constraint *constraint);
-bool drop_constraint(Oid relation, const char *name);
+bool drop_constraint(Oid relation, const char *name, DropBehavior behavior);
 void require_new_name(Oid relation, const char *name);
 bool rename_key(Oid relation, const char *name, const char *new_name);
 bool rename_index(RangeVar *name, const char *new_name);
 bool handle_create_index(IndexStmt *statement);
 bool handle_drop_index(const Command *command, DropStmt *statement);
 bool handle_reindex(ReindexStmt *statement);
-bool handle_set_constraints(const Command *command, ConstraintsSetStmt *statement);
 bool handle_copy(const Command *command, CopyStmt *statement);
+List *schemas_for(RangeVar *name);
 const MartletPath *path_named(const Table *table, const char *name);
 
 // Statistics.c
@@ -238,7 +246,7 @@ bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement);
 typedef struct {
     Node *statement;
     MemoryContext memory;
-    List *tables, *dropped_sequences;
+    List *tables, *dropped_sequences, *dropped_keys, *restarted;
 } Effects;
 
 // The effects of the running utility statement, or NULL.
