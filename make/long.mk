@@ -2,7 +2,7 @@
 
 .PHONY: build-sim sim sim-fixed mutants fuzz endurance test-scaling test-watch-long \
     test-access-long test-backup-long test-engines test-python-engines test-postgres-engines \
-    test-dist
+    test-dist test-postgres-versions test-postgres-version
 
 SIM := .build/release/martlet-sim
 # Runs a script of the Python suites.
@@ -60,3 +60,23 @@ test-postgres-engines: setup-tools .build/sql/installed $(TPCH_DATA)/queries.jso
     $(BUILT_PROGRAM) postgres
 	@make/packages libpostgresql-jdbc-java
 	TPCH_DATA=$(TPCH_DATA) $(IN_SANDBOX) $(call pytest,.build/sql,postgres,long) -rs
+
+# Each server is in a temporary folder, because the user postgres may not reach the checkout. Its
+# headers name an xlocale.h, which glibc has merged into locale.h.
+test-postgres-versions: setup-test setup-postgres $(BUILT_PROGRAM) ## SQL on PostgreSQL 17 and 18
+	@command -v micromamba >/dev/null || \
+	    { echo "Skipped. Install micromamba to test with conda-forge's PostgreSQL."; exit 0; }; \
+	set -e; folder=$$(mktemp -d); trap 'rm -rf "$$folder"' EXIT; trap 'exit 1' HUP INT TERM; \
+	umask 022; chmod 755 "$$folder"; \
+	for version in $(or $(VERSIONS),17 18); do \
+	    server=$$folder/$$version; \
+	    micromamba create --quiet --yes --prefix "$$server" --override-channels \
+	        --channel conda-forge postgresql=$$version; \
+	    touch "$$server/include/xlocale.h"; \
+	    cp $(EXTENSION_SCRIPTS) "$$("$$server/bin/pg_config" --sharedir)/extension"; \
+	    $(MAKE) --no-print-directory test-postgres-version PG_CONFIG="$$server/bin/pg_config"; \
+	done
+
+test-postgres-version: $(EXTENSION)
+	$(IN_SANDBOX) $(call pytest,.venv,postgres,not long)
+	$(IN_SANDBOX) .venv/bin/pytest --quiet --tb=short $(SUITES)/postgres/test_dumps.py -m long

@@ -3,20 +3,30 @@
 
 .PHONY: setup-postgres postgres install-postgres deb-postgres sql
 
-POSTGRES_VERSION := 15
+# The default is the version of Debian 12 or 13. POSTGRES_VERSION=18 selects other packages, and
+# PG_CONFIG=PATH a server that was installed in another way.
+DEBIAN_POSTGRES := $(if $(filter 13.%,$(file </etc/debian_version)),17,15)
+ifeq ($(origin PG_CONFIG),command line)
+POSTGRES_VERSION := $(shell $(PG_CONFIG) --version | sed -E 's/[^0-9]*([0-9]+).*/\1/')
+else
+POSTGRES_VERSION := $(DEBIAN_POSTGRES)
 POSTGRES_PACKAGES := postgresql-$(POSTGRES_VERSION) postgresql-server-dev-$(POSTGRES_VERSION)
 PG_CONFIG := /usr/lib/postgresql/$(POSTGRES_VERSION)/bin/pg_config
+endif
 
 GLUE := Sources/Postgres/CPostgres
-SANDBOX := Sources/Postgres/sandbox $(PROGRAM) $(PG_CONFIG)
+# All versions share the Swift objects. Each but the default has a folder for the rest.
 EXTENSION_BUILD := .build/postgres
-EXTENSION := $(EXTENSION_BUILD)/martlet.so
+GLUE_BUILD := $(EXTENSION_BUILD)$(filter-out /$(DEBIAN_POSTGRES),/$(POSTGRES_VERSION))
+EXTENSION := $(GLUE_BUILD)/martlet.so
+SANDBOX := MARTLET_EXTENSION=$(EXTENSION) Sources/Postgres/sandbox $(PROGRAM) $(PG_CONFIG)
 EXTENSION_SCRIPTS := $(GLUE)/martlet.control $(wildcard $(GLUE)/martlet--*.sql)
 EXTENSION_HEADERS := $(wildcard $(GLUE)/include/*)
 EXTENSION_OBJECTS := \
-    $(patsubst $(GLUE)/%.c,$(EXTENSION_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c)) \
+    $(patsubst $(GLUE)/%.c,$(GLUE_BUILD)/c/%.o,$(wildcard $(GLUE)/*.c)) \
     $(patsubst %,$(EXTENSION_BUILD)/%.o,Base Rows SQLSession MartletPostgres)
-POSTGRES_CFLAGS := -D_GNU_SOURCE -isystem /usr/include/postgresql/$(POSTGRES_VERSION)/server
+POSTGRES_CFLAGS = -D_GNU_SOURCE -isystem $(shell $(PG_CONFIG) --includedir-server) \
+    -idirafter $(shell $(PG_CONFIG) --includedir)
 EXTENSION_OPTIMISATION := -O
 # The language settings are those of Package.swift.
 EXTENSION_SWIFTC = swiftc $(EXTENSION_OPTIMISATION) -swift-version 6 -warnings-as-errors \
@@ -48,7 +58,7 @@ $(EXTENSION_BUILD)/MartletPostgres.o: $(wildcard Sources/Postgres/MartletPostgre
 	@echo Compiling $(@F) && $(EXTENSION_SWIFTC)
 
 # PostgreSQL's own code needs -fwrapv and -fno-strict-aliasing, and so do its inline functions.
-$(EXTENSION_BUILD)/c/%.o: $(GLUE)/%.c $(EXTENSION_HEADERS)
+$(GLUE_BUILD)/c/%.o: $(GLUE)/%.c $(EXTENSION_HEADERS)
 	@mkdir -p $(@D) && echo Compiling $(@F)
 	@$(CC) -std=gnu11 -O2 -Wall -Wextra -Werror -fPIC -fwrapv -fno-strict-aliasing \
 	    -fstack-protector-strong $(POSTGRES_CFLAGS) -I $(GLUE)/include -c -o $@ $<

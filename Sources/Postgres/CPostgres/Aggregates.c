@@ -75,8 +75,10 @@ static bool only_counts_rows(const Access *access) {
 static bool is_plain_aggregation(PlannerInfo *root, RelOptInfo *input) {
     if (input->reloptkind != RELOPT_BASEREL || !input->fdw_private || IS_DUMMY_REL(input) ||
         input->lateral_relids || root->parse->groupingSets || root->hasPseudoConstantQuals ||
-        !grouping_is_hashable(root->parse->groupClause))
+        !grouping_is_hashable(grouping_of(root)))
         return false;
+    // A grouping by constants alone still returns no row for an empty table.
+    if (root->parse->groupClause && !grouping_of(root)) return false;
     // The recheck of a changed row would take a scan without a table for a join.
     for (PlannerInfo *level = root; level; level = level->parent_root)
         if (level->parse->commandType != CMD_SELECT || level->parse->rowMarks) return false;
@@ -89,7 +91,7 @@ static Path *local_aggregation(PlannerInfo *root, RelOptInfo *input, RelOptInfo 
     add_new_columns_to_pathtarget(target, access->results);
     AggClauseCosts costs = {0};
     get_agg_clause_costs(root, AGGSPLIT_SIMPLE, &costs);
-    List *grouping = root->parse->groupClause;
+    List *grouping = grouping_of(root);
     return (Path *)create_agg_path(root, output, input->cheapest_total_path, target,
                                    grouping ? AGG_HASHED : AGG_PLAIN, AGGSPLIT_SIMPLE, grouping,
                                    NIL, &costs, groups);
@@ -101,7 +103,7 @@ void add_aggregate_path(PlannerInfo *root, UpperRelationKind stage, RelOptInfo *
     List *clauses = input->baserestrictinfo;
     Access *access = choose_access(root, input, 0, clauses);
     if (!access) return;
-    List *groups = get_sortgrouplist_exprs(root->parse->groupClause, root->processed_tlist);
+    List *groups = get_sortgrouplist_exprs(grouping_of(root), root->processed_tlist);
     access->having = (List *)((GroupPathExtraData *)extra)->havingQual;
     List *used = pull_var_clause((Node *)list_concat_copy(output->reltarget->exprs, access->having),
                                  PVC_INCLUDE_AGGREGATES | PVC_INCLUDE_WINDOWFUNCS |

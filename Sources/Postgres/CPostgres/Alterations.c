@@ -76,7 +76,8 @@ static void require_not_null(const Alteration *alteration, List *columns) {
 
 static void add_table_constraint(Alteration *alteration, AlterTableCmd *action) {
     Constraint *constraint = castNode(Constraint, action->def);
-    if (constraint->contype == CONSTR_CHECK) {
+    refuse_newer_clauses(constraint);
+    if (constraint->contype == CONSTR_CHECK || constraint->contype == CONSTR_NOTNULL) {
         if (constraint->skip_validation)
             refuse("NOT VALID", "Correct the rows first, then add the constraint.");
         change_columns(alteration, action);

@@ -93,10 +93,10 @@ static void create_copy(Oid relation, const KeyConstraint *key) {
     if (ConstraintNameIsUsed(CONSTRAINT_RELATION, relation, key->name))
         ereport(ERROR, errcode(ERRCODE_DUPLICATE_OBJECT),
                 errmsg("constraint \"%s\" already exists", key->name));
-    CreateConstraintEntry(key->name, get_rel_namespace(relation), key->type, false, false, true,
-                          InvalidOid, relation, numbers, count, count, InvalidOid, InvalidOid,
-                          InvalidOid, NULL, NULL, NULL, NULL, 0, ' ', ' ', NULL, 0, ' ', NULL, NULL,
-                          NULL, true, 0, true, true);
+    create_internal_constraint(key->name, get_rel_namespace(relation), key->type, false, false,
+                               true, InvalidOid, relation, numbers, count, count, InvalidOid,
+                               InvalidOid, InvalidOid, NULL, NULL, NULL, NULL, 0, ' ', ' ', NULL, 0,
+                               ' ');
     CommandCounterIncrement();
 }
 

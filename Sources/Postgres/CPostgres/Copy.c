@@ -34,20 +34,31 @@ static void check_privileges(ParseState *parser, CopyStmt *statement, Relation r
                 errmsg("permission denied to COPY from a file or program"),
                 errhint("Use COPY FROM STDIN, or psql's \\copy."));
     PreventCommandIfReadOnly("COPY FROM");
-    RangeTblEntry *entry =
-        addRangeTableEntryForRelation(parser, relation, RowExclusiveLock, NULL, false,
-            false)->p_rte;
-    entry->requiredPerms = ACL_INSERT;
+    ParseNamespaceItem *item =
+        addRangeTableEntryForRelation(parser, relation, RowExclusiveLock, NULL, false, false);
+    Bitmapset *columns = NULL;
     ListCell *cell;
     foreach (cell, CopyGetAttnums(RelationGetDescr(relation), relation, statement->attlist))
-        entry->insertedCols = bms_add_member(entry->insertedCols,
-                                             lfirst_int(cell) - FirstLowInvalidHeapAttributeNumber);
+        columns = bms_add_member(columns, lfirst_int(cell) - FirstLowInvalidHeapAttributeNumber);
+#if PG_MAJORVERSION_NUM >= 17
+    item->p_perminfo->requiredPerms = ACL_INSERT;
+    item->p_perminfo->insertedCols = columns;
+    ExecCheckPermissions(parser->p_rtable, parser->p_rteperminfos, true);
+#else
+    item->p_rte->requiredPerms = ACL_INSERT;
+    item->p_rte->insertedCols = columns;
     ExecCheckRTPerms(parser->p_rtable, true);
+#endif
 }
 
 static bool omits_a_sequence(CopyStmt *statement, Relation relation) {
     TupleDesc columns = RelationGetDescr(relation);
     List *listed = CopyGetAttnums(columns, relation, statement->attlist);
+    ListCell *cell;
+    // With this option, a row may ask for the default of any column.
+    foreach (cell, statement->options)
+        if (statement->is_from && strcmp(lfirst_node(DefElem, cell)->defname, "default") == 0)
+            listed = NIL;
     for (int number = 1; number <= columns->natts; number++) {
         if (list_member_int(listed, number) || TupleDescAttr(columns, number - 1)->attisdropped)
             continue;
@@ -68,9 +79,15 @@ static void copy_with_sequences(const Command *command, CopyStmt *statement, Rel
     CopyFromState copy = BeginCopyFrom(parser, relation, NULL, statement->filename,
                                        statement->is_program, NULL, statement->attlist,
                                        statement->options);
-    for (int i = 0; i < copy->num_defaults; i++)
+    int count =
+        PG_MAJORVERSION_NUM >= 17 ? RelationGetNumberOfAttributes(relation) : copy->num_defaults;
+    for (int i = 0; i < count; i++) {
+        if (PG_MAJORVERSION_NUM >= 17 &&
+            (TupleDescAttr(RelationGetDescr(relation), i)->attisdropped || !copy->defexprs[i]))
+            continue;
         copy->defexprs[i] =
             ExecInitExpr((Expr *)redirect_functions((Node *)copy->defexprs[i]->expr), NULL);
+    }
     uint64 rows = CopyFrom(copy);
     EndCopyFrom(copy);
     if (command->completion) SetQueryCompletion(command->completion, CMDTAG_COPY, rows);

@@ -47,6 +47,19 @@ void adopt_columns(Oid relation, const char *old_name, const char *new_name) {
                                            .new_name = new_name});
 }
 
+void refuse_newer_clauses(const Constraint *constraint UNUSED) {
+#if PG_MAJORVERSION_NUM >= 18
+    ConstrType type = constraint->contype;
+    if (type == CONSTR_ATTR_NOT_ENFORCED ||
+        ((type == CONSTR_CHECK || type == CONSTR_FOREIGN) && !constraint->is_enforced))
+        refuse("NOT ENFORCED", "Omit the clause or the constraint.");
+    if (constraint->without_overlaps || constraint->fk_with_period || constraint->pk_with_period)
+        refuse("WITHOUT OVERLAPS and PERIOD", "Check the condition in a SERIALIZABLE transaction.");
+    if (type == CONSTR_GENERATED && constraint->generated_kind != ATTRIBUTE_GENERATED_STORED)
+        refuse("virtual generated columns", "Add STORED.");
+#endif
+}
+
 static bool is_kept_by_martlet(const Constraint *constraint) {
     return constraint->contype == CONSTR_PRIMARY || constraint->contype == CONSTR_UNIQUE ||
            constraint->contype == CONSTR_FOREIGN || constraint->contype == CONSTR_EXCLUSION;
@@ -56,11 +69,15 @@ static void make_not_null(ColumnDef *column) {
     Constraint *constraint = makeNode(Constraint);
     constraint->contype = CONSTR_NOTNULL;
     constraint->location = -1;
+    constraint->initially_valid = true;
     column->constraints = lappend(column->constraints, constraint);
 }
 
 // Applies a clause such as DEFERRABLE to the key before it. `seen` has a bit for each earlier one.
 static void set_attribute(Constraint *key, ConstrType type, int *seen) {
+#if PG_MAJORVERSION_NUM >= 18
+    if (type == CONSTR_ATTR_ENFORCED) return;
+#endif
     bool is_timing = type == CONSTR_ATTR_DEFERRED || type == CONSTR_ATTR_IMMEDIATE;
     int pair = is_timing ? 1 << CONSTR_ATTR_DEFERRED | 1 << CONSTR_ATTR_IMMEDIATE
                          : 1 << CONSTR_ATTR_DEFERRABLE | 1 << CONSTR_ATTR_NOT_DEFERRABLE;
@@ -88,6 +105,7 @@ List *take_column_constraints(ColumnDef *column) {
     foreach (cell, all) {
         Constraint *constraint = lfirst(cell);
         ConstrType type = constraint->contype;
+        refuse_newer_clauses(constraint);
         if (previous && type >= CONSTR_ATTR_DEFERRABLE) {
             set_attribute(previous, type, &attributes);
         } else if (is_kept_by_martlet(constraint)) {
@@ -113,6 +131,7 @@ static List *take_constraints(CreateStmt *statement) {
         if (IsA(element, TableLikeClause)) refuse("CREATE TABLE LIKE", "List the columns.");
         if (IsA(element, ColumnDef))
             taken = list_concat(taken, take_column_constraints((ColumnDef *)element));
+        if (IsA(element, Constraint)) refuse_newer_clauses((Constraint *)element);
         if (IsA(element, Constraint) && is_kept_by_martlet((Constraint *)element)) {
             taken = lappend(taken, element);
             statement->tableElts = foreach_delete_current(statement->tableElts, cell);

@@ -92,13 +92,12 @@ static void create_copy(const Shape *shape, const MartletForeignKey *key) {
         if (!OidIsValid(mixed[i])) return;
     }
     bool is_valid = is_validated(shape->child, key);
-    CreateConstraintEntry(key->name, get_rel_namespace(shape->child), CONSTRAINT_FOREIGN,
-                          key->is_deferrable, key->is_deferred, is_valid, InvalidOid,
-                          shape->child, shape->columns, shape->count, shape->count, InvalidOid,
-                          InvalidOid, shape->parent, shape->parent_columns, mixed, of_parents,
-                          of_children, shape->count, shape->on_update, shape->on_delete,
-                          shape->set_columns, shape->set_count, shape->match, NULL, NULL, NULL,
-                          true, 0, true, true);
+    create_internal_constraint(key->name, get_rel_namespace(shape->child), CONSTRAINT_FOREIGN,
+                               key->is_deferrable, key->is_deferred, is_valid, InvalidOid,
+                               shape->child, shape->columns, shape->count, shape->count, InvalidOid,
+                               InvalidOid, shape->parent, shape->parent_columns, mixed, of_parents,
+                               of_children, shape->count, shape->on_update, shape->on_delete,
+                               shape->set_columns, shape->set_count, shape->match);
     CommandCounterIncrement();
 }
 

@@ -189,7 +189,13 @@ static MartletForeignKey *enforced_key(const Table *table, const char *name) {
 }
 
 void alter_foreign_key(Oid relation, Node *definition) {
+#if PG_MAJORVERSION_NUM >= 18
+    ATAlterConstraint *change = castNode(ATAlterConstraint, definition);
+    if (change->alterEnforceability || !change->alterDeferrability)
+        refuse("this form of ALTER CONSTRAINT", "Drop the constraint, and add it again.");
+#else
     Constraint *change = castNode(Constraint, definition);
+#endif
     MartletForeignKey *key = enforced_key(read_table(relation), change->conname);
     if (!key) {
         bool exists = ConstraintNameIsUsed(CONSTRAINT_RELATION, relation, change->conname);

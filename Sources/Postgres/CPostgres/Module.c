@@ -165,7 +165,7 @@ bool martlet_host_allows_file(size_t size) {
 }
 
 bool martlet_host_is_interrupted(void) {
-    return (QueryCancelPending || ProcDiePending) &&
+    return (QueryCancelPending || ProcDiePending || TransactionTimeoutPending) &&
            (is_cleaning_up || INTERRUPTS_CAN_BE_PROCESSED());
 }
 

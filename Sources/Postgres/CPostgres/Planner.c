@@ -186,7 +186,8 @@ double estimate_access(PlannerInfo *root, RelOptInfo *rel, const Access *access,
     bool by_key = is_lookup(rel->fdw_private, access);
     double probes = access->list_position < 0
                         ? 1
-                        : estimate_array_length(list_nth(access->values, access->list_position));
+                        : estimate_list_length(root,
+                                               list_nth(access->values, access->list_position));
     Selectivity share = clauselist_selectivity(root, access->clauses, rel->relid, JOIN_INNER, NULL);
     double rows = clamp_row_est(by_key ? probes : rel->tuples * share);
     // A lookup also wins in a tiny table, because a scan causes more conflicts.

@@ -74,6 +74,9 @@ static Oid replacement_of(Node *node) {
     case F_SETVAL_REGCLASS_INT8: return own_function("setval", types, 2);
     case F_SETVAL_REGCLASS_INT8_BOOL: return own_function("setval", types, 3);
     case F_PG_SEQUENCE_LAST_VALUE: return own_function("pg_sequence_last_value", types, 1);
+#if PG_MAJORVERSION_NUM >= 18
+    case F_PG_GET_SEQUENCE_DATA: return own_function("pg_get_sequence_data", types, 1);
+#endif
     case F_PG_GET_CONSTRAINTDEF_OID: return own_function("pg_get_constraintdef", constraint, 1);
     case F_PG_GET_CONSTRAINTDEF_OID_BOOL:
         return own_function("pg_get_constraintdef", constraint, 2);
@@ -153,7 +156,8 @@ static bool prevents_inlining(Oid function) {
         TextDatumGetCString(SysCacheGetAttr(PROCOID, tuple, Anum_pg_proc_prosrc, &is_null));
     for (size_t i = 0; i < lengthof(sequence_functions); i++)
         if (strcasestr(source, sequence_functions[i])) return true;
-    return strcasestr(source, "last_value") || strcasestr(source, "pg_get_constraintdef");
+    return strcasestr(source, "last_value") || strcasestr(source, "pg_get_sequence_data") ||
+           strcasestr(source, "pg_get_constraintdef");
 }
 
 void install_inlining_hook(void) {

@@ -63,10 +63,17 @@ void report_orphan(const Link *link, const MartletCell *values) {
     pg_unreachable();
 }
 
-static void report_child(const Link *link, const MartletCell *values) {
+static void report_child(const Link *link, const MartletCell *values, bool is_restricted) {
     const MartletForeignKey *key = link->key;
     const char *described = describe_key(link->parent, key->parent_columns, values);
     Relation child = table_open(link->child->oid, NoLock);
+    if (is_restricted && PG_MAJORVERSION_NUM >= 18)
+        ereport(ERROR, errcode(ERRCODE_RESTRICT_VIOLATION),
+                errmsg("update or delete on table \"%s\" violates RESTRICT setting of foreign key "
+                       "constraint \"%s\" on table \"%s\"",
+                       key->parent, key->name, key->child),
+                errdetail("%s is referenced from table \"%s\".", described, key->child),
+                errtableconstraint(child, key->name));
     ereport(ERROR, errcode(ERRCODE_FOREIGN_KEY_VIOLATION),
             errmsg("update or delete on table \"%s\" violates foreign key constraint \"%s\" on "
                    "table \"%s\"",
@@ -87,7 +94,7 @@ void check_reference(const Link *link, const MartletCell *values, MartletReferen
     require(martlet_check_reference(&link->ids, values, check, &holds));
     if (holds) return;
     if (check == CHECK_PARENT) report_orphan(link, values);
-    report_child(link, values);
+    report_child(link, values, check == CHECK_RESTRICT);
 }
 
 static void check_child(const Table *table, TupleTableSlot *old, TupleTableSlot *new,

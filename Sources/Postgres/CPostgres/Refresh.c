@@ -313,8 +313,12 @@ void martlet_refresh_worker(Datum argument) {
 // Whether a worker has or awaits the table's lock. LockHasWaiters would crash on a fast-path lock.
 static bool is_awaited(Oid relation) {
     if (!ConditionalLockRelationOid(relation, ShareUpdateExclusiveLock)) return true;
+    // Since PostgreSQL 17, that request passes a waiter whom this session already blocks.
+    LOCKTAG tag;
+    SET_LOCKTAG_RELATION(tag, MyDatabaseId, relation);
+    bool has_waiters = LockHasWaiters(&tag, ShareUpdateExclusiveLock, false);
     UnlockRelationOid(relation, ShareUpdateExclusiveLock);
-    return false;
+    return has_waiters;
 }
 
 // Without a free worker the table stays outdated, and the next failure tries again.

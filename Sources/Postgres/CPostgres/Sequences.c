@@ -52,7 +52,7 @@ MartletSequence *open_sequence(Oid oid, AclMode privileges) {
     // Each change exhausts the local sequence again, which all sessions see in its page.
     Buffer buffer = ReadBuffer(relation, 0);
     LockBuffer(buffer, BUFFER_LOCK_SHARE);
-    sequence->epoch = BufferGetLSNAtomic(buffer) + relation->rd_node.relNode;
+    sequence->epoch = BufferGetLSNAtomic(buffer) + file_number_of(relation);
     UnlockReleaseBuffer(buffer);
     table_close(relation, NoLock);
     return sequence;
@@ -162,6 +162,10 @@ Datum martlet_setval(PG_FUNCTION_ARGS) {
 
 PG_FUNCTION_INFO_V1(martlet_sequence_last_value);
 Datum martlet_sequence_last_value(PG_FUNCTION_ARGS) {
+    // Since PostgreSQL 18, the view pg_sequences leaves this check to the function.
+    if (PG_MAJORVERSION_NUM >= 18 && is_martlet_sequence(PG_GETARG_OID(0)) &&
+        pg_class_aclcheck(PG_GETARG_OID(0), GetUserId(), ACL_SELECT | ACL_USAGE) != ACLCHECK_OK)
+        PG_RETURN_NULL();
     MartletSequence *sequence = open_sequence(PG_GETARG_OID(0), ACL_SELECT | ACL_USAGE);
     if (!sequence) return pg_sequence_last_value(fcinfo);
     use_sequence(sequence, SEQUENCE_READ);
@@ -247,6 +251,24 @@ bool handle_alter_sequence(const Command *command, AlterSeqStmt *statement) {
     share_owner(old_table);
     share_owner(table_of_sequence(oid));
     return true;
+}
+
+// pg_dump reads sequences with this function since PostgreSQL 18.
+PG_FUNCTION_INFO_V1(martlet_sequence_data);
+Datum martlet_sequence_data(PG_FUNCTION_ARGS UNUSED) {
+#if PG_MAJORVERSION_NUM >= 18
+    Oid oid = PG_GETARG_OID(0);
+    if (!is_martlet_sequence(oid) || pg_class_aclcheck(oid, GetUserId(), ACL_SELECT) != ACLCHECK_OK)
+        return pg_get_sequence_data(fcinfo);
+    MartletSequence *sequence = open_sequence(oid, ACL_SELECT);
+    use_sequence(sequence, SEQUENCE_READ);
+    TupleDesc columns;
+    get_call_result_type(fcinfo, NULL, &columns);
+    Datum values[] = {Int64GetDatum(sequence->value), BoolGetDatum(sequence->is_called)};
+    return HeapTupleGetDatum(heap_form_tuple(BlessTupleDesc(columns), values, (bool[2]){0}));
+#else
+    refuse("pg_get_sequence_data before PostgreSQL 18", "Select from the sequence.");
+#endif
 }
 
 void restart_sequences(Oid table) {

@@ -158,6 +158,12 @@ static TupleTableSlot *update_conflict(Writer *writer, ResultRelInfo *target, ES
 
 static TupleTableSlot *upsert(Writer *writer, ResultRelInfo *target, EState *estate,
                               TupleTableSlot *slot) {
+#if PG_MAJORVERSION_NUM >= 18
+    // PostgreSQL takes each row for an inserted one, whose old values are NULL.
+    if (target->ri_onConflict && target->ri_projectReturning &&
+        target->ri_projectReturning->pi_state.flags & EEO_FLAG_HAS_OLD)
+        refuse("RETURNING OLD with ON CONFLICT DO UPDATE", "Select the row FOR UPDATE first.");
+#endif
     int earlier_locks = count_key_locks();
     if (writer->has_hidden_trigger) target->ri_TrigDesc->trig_insert_after_row = true;
     for (int attempt = 0; attempt < UPSERT_ATTEMPTS; attempt++) {

@@ -4,6 +4,8 @@
 -- The planner calls these in place of reading a local sequence.
 CREATE FUNCTION martlet.pg_sequence_last_value(regclass) RETURNS bigint
     LANGUAGE c STRICT AS 'MODULE_PATHNAME', 'martlet_sequence_last_value';
+CREATE FUNCTION martlet.pg_get_sequence_data(regclass, OUT last_value bigint, OUT is_called boolean)
+    LANGUAGE c STRICT AS 'MODULE_PATHNAME', 'martlet_sequence_data';
 CREATE FUNCTION martlet.sequence_row(regclass, internal,
     OUT last_value bigint, OUT log_cnt bigint, OUT is_called boolean)
     LANGUAGE c AS 'MODULE_PATHNAME', 'martlet_sequence_row';

@@ -2,12 +2,16 @@
 
 import ctypes
 import os
+import re
 import select
+import subprocess
 
 from harness import patience, send, until
 
 # Seconds after which a wait counts as a hang. No passing test waits for them.
 PATIENCE = patience(600)
+# The major version of the servers.
+VERSION = int(re.search(rb"\d+", subprocess.check_output(["pg_config", "--version"]))[0])
 
 libpq = ctypes.CDLL("libpq.so.5")
 POINTER, TEXT, NUMBER = ctypes.c_void_p, ctypes.c_char_p, ctypes.c_int

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from harness import ROOT
 from servers import Server, private_folder
-from sessions import Session
+from sessions import VERSION, Session
 
 
 def output(*command, **options):
@@ -19,7 +19,7 @@ def output(*command, **options):
 def test_package(sql, schema, tmp_path):
     package, root = tmp_path / "martlet.deb", private_folder()
     output("make", "deb-postgres", f"EXTENSION_ROOT={tmp_path}/tree", f"EXTENSION_DEB={package}")
-    assert output("dpkg-deb", "--field", package, "Package") == "postgresql-15-martlet\n"
+    assert output("dpkg-deb", "--field", package, "Package") == f"postgresql-{VERSION}-martlet\n"
     assert "libssl3" in output("dpkg-deb", "--field", package, "Depends")
     output("dpkg-deb", "--extract", package, root)
     libraries = f"{root}{output('pg_config', '--pkglibdir').strip()}"

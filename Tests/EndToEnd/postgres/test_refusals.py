@@ -3,6 +3,7 @@
 import os
 
 import pytest
+from sessions import VERSION
 
 WRITE = "INSERT INTO t (id) VALUES (2)"
 UNSUPPORTED = [
@@ -55,6 +56,21 @@ UNSUPPORTED = [
     f"BEGIN; CREATE MATERIALIZED VIEW n AS TABLE t WITH NO DATA; {WRITE}; "
     "REFRESH MATERIALIZED VIEW n",
 ]
+if VERSION >= 17:
+    UNSUPPORTED += ["ALTER TABLE t ALTER v SET EXPRESSION AS (1)"]
+if VERSION >= 18:
+    UNSUPPORTED += [
+        "ALTER TABLE t ADD g int GENERATED ALWAYS AS (v + 1)",
+        "ALTER TABLE t ADD NOT NULL v NOT VALID",
+        "ALTER TABLE t ADD CHECK (v > 0) NOT ENFORCED",
+        "CREATE TABLE n (a int CHECK (a > 0) NOT ENFORCED)",
+        "CREATE TABLE n (a int REFERENCES t NOT ENFORCED)",
+        "CREATE TABLE n (a int, FOREIGN KEY (a) REFERENCES t NOT ENFORCED)",
+        "CREATE TABLE n (a int REFERENCES t); ALTER TABLE n ALTER CONSTRAINT n_a_fkey NOT ENFORCED",
+        "CREATE TABLE n (a int, b int, UNIQUE (a, b WITHOUT OVERLAPS))",
+        "CREATE TABLE n (a int, b int, FOREIGN KEY (a, PERIOD b) REFERENCES t)",
+        f"{WRITE} ON CONFLICT (id) DO UPDATE SET v = 2 RETURNING old.v",
+    ]
 
 
 @pytest.fixture
@@ -101,7 +117,8 @@ def test_function_in_a_parallel_worker_does_not_miss_writes(sql, table):
         "CREATE FUNCTION total() RETURNS bigint LANGUAGE plpgsql STABLE PARALLEL SAFE "
         "AS 'BEGIN RETURN (SELECT count(*) FROM t); END'"
     )
-    sql.run(f"BEGIN; {WRITE}; SET LOCAL force_parallel_mode = on")
+    setting = "force_parallel_mode" if VERSION == 15 else "debug_parallel_query"
+    sql.run(f"BEGIN; {WRITE}; SET LOCAL {setting} = on")
     assert sql.error("SELECT total()").state == "0A000"
 
 

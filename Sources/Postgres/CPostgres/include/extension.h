@@ -22,10 +22,7 @@
 #include "utils/rel.h"
 
 #include "bridge.h"
-
-#if PG_VERSION_NUM / 10000 != 15
-#error "The extension is written for PostgreSQL 15."
-#endif
+#include "versions.h"
 
 #define UNUSED __attribute__((unused))
 
@@ -200,6 +197,8 @@ Oid lock_martlet_table(RangeVar *name, LOCKMODE mode);
 void change_table(Oid relation, MartletChange change);
 const char *catalog_of(Oid relation);
 void adopt_columns(Oid relation, const char *old_name, const char *new_name);
+// Refuses the clauses that a description cannot store, because PostgreSQL 15 lacks them.
+void refuse_newer_clauses(const Constraint *constraint);
 List *take_column_constraints(ColumnDef *column);
 bool handle_create_table(const Command *command, CreateStmt *statement);
 bool handle_create_table_as(const Command *command, CreateTableAsStmt *statement);

@@ -1,0 +1,28 @@
+-- What PostgreSQL 17 and 18 have added.
+SELECT :SERVER_VERSION_NUM >= 170000 AS has_17, :SERVER_VERSION_NUM >= 180000 AS has_18 \gset
+CREATE TABLE t (gone int, id serial PRIMARY KEY, v int DEFAULT 5);
+ALTER TABLE t DROP gone;
+\if :has_17
+COPY t FROM STDIN (FORMAT csv, DEFAULT 'D', ON_ERROR ignore);
+D,1
+7,D
+8,wrong
+9,
+\.
+SELECT any_value(v) FROM t WHERE id = 7;
+\endif
+\if :has_18
+ALTER TABLE t ADD CONSTRAINT filled NOT NULL v;
+UPDATE t SET v = 1 WHERE id = 9 RETURNING old.*, new.*;
+ALTER TABLE t ADD CONSTRAINT filled NOT NULL v;
+INSERT INTO t VALUES (10, NULL);
+ALTER TABLE t DROP CONSTRAINT filled;
+ALTER TABLE t DROP CONSTRAINT t_id_not_null;
+INSERT INTO t VALUES (10, NULL) RETURNING old.id, new.id;
+DELETE FROM t WHERE id = 7 RETURNING old.v, new.v;
+SELECT * FROM pg_get_sequence_data('t_id_seq');
+CREATE TABLE c (t int REFERENCES t ENFORCED DEFERRABLE, NOT NULL t);
+INSERT INTO c VALUES (NULL);
+INSERT INTO c VALUES (7);
+\endif
+TABLE t ORDER BY id;
