@@ -1,35 +1,54 @@
-"""Django's migrations and its ORM, through psycopg, with no setting but the search path."""
+"""Django's migrations and its ORM, through psycopg.
 
+The default database has PostgreSQL's backend and no setting but the search path. The others compare
+Martlet's backend with PostgreSQL's.
+"""
+
+import io
 import os
 
 import django
 import pytest
 from django.conf import settings
+from django.contrib.postgres.indexes import BTreeIndex
 from django.core.management import call_command
-from django.db import IntegrityError, connection, migrations, models, transaction
+from django.db import IntegrityError, connection, connections, migrations, models, transaction
 from django.db.migrations.state import ProjectState
-from sessions import Session
+from sessions import Session, identifier
 
 pytestmark = pytest.mark.long
 APPS = ["admin", "auth", "contenttypes", "sessions", "sites", "flatpages", "redirects"]
+COMPARED = ("local", "attached")
+
+
+def database(engine, search_path, name="postgres"):
+    options = {"options": f"{os.environ.get('PGOPTIONS', '')} -c search_path={search_path}"}
+    return {"ENGINE": engine, "NAME": name, "OPTIONS": options}
 
 
 @pytest.fixture(scope="module", autouse=True)
 def project():
     with Session() as sql:
         sql.attach("django", os.environ["MARTLET_URL"])
-    options = {"options": f"{os.environ.get('PGOPTIONS', '')} -c search_path=django"}
-    database = {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres", "OPTIONS": options}
+        sql.attach("django_attached", os.environ["MARTLET_URL"])
+        sql.run("CREATE SCHEMA django_local")
     settings.configure(
-        DATABASES={"default": database},
+        DATABASES={
+            "default": database("django.db.backends.postgresql", "django"),
+            "local": database("django.db.backends.postgresql", "django_local"),
+            "attached": database("martlet.django", "django_attached"),
+            "mixed": database("martlet.django", "django_local,django_attached"),
+            "no_extension": database("martlet.django", "django_attached,public", "template1"),
+        },
         INSTALLED_APPS=[f"django.contrib.{name}" for name in APPS],
         SECRET_KEY="test",
         SITE_ID=1,
     )
     django.setup()
-    call_command("migrate", verbosity=0)
+    for alias in ("default", *COMPARED):
+        call_command("migrate", database=alias, verbosity=0)
     yield
-    connection.close()
+    connections.close_all()
 
 
 def test_queries(second_server):
@@ -116,3 +135,104 @@ def test_migrations_can_be_undone():
     assert "auth_user" not in connection.introspection.table_names()
     call_command("migrate", verbosity=0)
     assert "auth_user" in connection.introspection.table_names()
+
+
+def introspect(alias):
+    introspection, found = connections[alias].introspection, {}
+    with connections[alias].cursor() as cursor:
+        for table in introspection.table_names(cursor):
+            found[table, "columns"] = introspection.get_table_description(cursor, table)
+            found[table, "sequences"] = introspection.get_sequences(cursor, table)
+            for name, constraint in introspection.get_constraints(cursor, table).items():
+                # The extension stores only the name of a foreign key.
+                if not constraint["foreign_key"]:
+                    found[table, name] = constraint
+    return found
+
+
+def test_introspection_and_inspectdb():
+    def inspectdb(alias):
+        output = io.StringIO()
+        tables = ["auth_user", "django_content_type", "django_session"]
+        call_command("inspectdb", *tables, database=alias, stdout=output)
+        return output.getvalue()
+
+    assert introspect("attached") == introspect("local")
+    assert inspectdb("attached") == inspectdb("local")
+    assert "unique_together = (('app_label', 'model'),)" in inspectdb("attached")
+
+
+def test_a_hidden_table_adds_no_index():
+    with transaction.atomic("mixed"), connections["mixed"].cursor() as cursor:
+        cursor.execute("CREATE INDEX hidden ON django_attached.auth_user (email)")
+        assert introspect("mixed") == introspect("local")
+        transaction.set_rollback(True, "mixed")
+
+
+@pytest.mark.parametrize("alias", ["attached", "no_extension"])
+def test_a_unique_index_with_odd_names(alias):
+    name = "It's \"50%s\" {a,ü}"
+    with transaction.atomic(alias), connections[alias].cursor() as cursor:
+        cursor.execute(f"CREATE TABLE {identifier(name)} ({identifier(name)} int)")
+        cursor.execute(f"CREATE UNIQUE INDEX odd ON {identifier(name)} ({identifier(name)})")
+        found = connections[alias].introspection.get_constraints(cursor, name)["odd"]
+        assert (found["columns"], found["unique"], found["index"]) == ([name], True, True)
+        transaction.set_rollback(True, alias)
+
+
+def test_migrations_that_look_up_constraints():
+    def title(**options):
+        return migrations.AlterField("Book", "title", models.CharField(max_length=9, **options))
+
+    def author(**options):
+        return models.ForeignKey("library.Author", models.CASCADE, null=True, **options)
+
+    fields = [
+        ("id", models.AutoField(primary_key=True)),
+        ("title", models.CharField(max_length=9, db_index=True)),
+        ("pages", models.PositiveIntegerField(db_index=True)),
+    ]
+    rows = "INSERT INTO library_book (title, pages) SELECT n, n FROM generate_series(1, 50) n"
+    states = {alias: ProjectState() for alias in COMPARED}
+    for operation in [
+        migrations.CreateModel("Author", [("id", models.AutoField(primary_key=True))]),
+        migrations.CreateModel("Book", fields),
+        migrations.RunSQL(rows),
+        title(db_index=False),
+        title(db_index=True),
+        title(unique=True),
+        title(),
+        migrations.AddIndex("Book", models.Index(fields=["pages"], name="by_pages")),
+        migrations.AddIndex("Book", BTreeIndex(fields=["pages"], name="pages_btree")),
+        migrations.AlterField("Book", "pages", models.IntegerField()),
+        migrations.AlterUniqueTogether("Book", {("title", "pages")}),
+        migrations.AlterIndexTogether("Book", {("title", "pages"), ("pages", "title")}),
+        migrations.RenameIndex("Book", "named", old_fields=("pages", "title")),
+        migrations.AlterUniqueTogether("Book", set()),
+        migrations.AlterIndexTogether("Book", set()),
+        migrations.AddField("Book", "author", author()),
+        migrations.AlterField("Book", "author", author(db_index=False)),
+        migrations.AlterField("Author", "id", models.BigAutoField(primary_key=True)),
+        migrations.RenameField("Book", "author", "writer"),
+        migrations.RenameModel("Author", "Writer"),
+        migrations.RemoveField("Book", "writer"),
+        migrations.DeleteModel("Book"),
+        migrations.DeleteModel("Writer"),
+    ]:
+        migration = migrations.Migration("step", "library")
+        migration.operations = [operation]
+        for alias in COMPARED:
+            with connections[alias].schema_editor() as editor:
+                states[alias] = migration.apply(states[alias], editor)
+        assert introspect("attached") == introspect("local"), operation
+
+
+@pytest.mark.parametrize("alias", COMPARED)
+def test_flush_deletes_rows_and_restarts_sequences(alias):
+    from django.contrib.auth.models import Group, User
+
+    users = User.objects.using(alias)
+    users.create(username="ada").groups.add(Group.objects.using(alias).create(name="staff"))
+    call_command("flush", database=alias, interactive=False, verbosity=0)
+    ada = users.create(username="ada")
+    assert (ada.pk, ada.groups.count(), users.count()) == (1, 0, 1)
