@@ -49,6 +49,10 @@ def new_column(*arguments, **options):
     return Change(new=column("new", *arguments, **options))
 
 
+def reference(name="size", **options):
+    return partial(sa.ForeignKeyConstraint, [name], ["sizes.id"], name="known_size", **options)
+
+
 def outside_transaction(statement):
     return f"with op.get_context().autocommit_block(): {statement}"
 
@@ -136,6 +140,13 @@ CHANGES = {
     "add_check": Change(*CHECK_SCRIPT, **CHECKED),
     "drop_check": Change(*reversed(CHECK_SCRIPT), before=CHECKED),
     "add_primary_key": Change(*KEY_SCRIPT, before={"key": None}),
+    "create_child_table": Change(before={"table": None}, parent=reference(ondelete="SET NULL")),
+    "add_foreign_key": Change(parent=reference(deferrable=True, initially="DEFERRED")),
+    "add_referring_column": Change(new=column("new", sa.Integer), parent=reference("new")),
+    "change_foreign_key": Change(
+        before={"parent": reference()}, parent=reference(ondelete="CASCADE", onupdate="RESTRICT")
+    ),
+    "drop_foreign_key": Change(before={"parent": reference()}),
     "create_sequence": Change(
         "sa.Sequence('tickets').create(op.get_bind())", "sa.Sequence('tickets').drop(op.get_bind())"
     ),

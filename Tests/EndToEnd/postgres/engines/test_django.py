@@ -143,18 +143,16 @@ def introspect(alias):
         for table in introspection.table_names(cursor):
             found[table, "columns"] = introspection.get_table_description(cursor, table)
             found[table, "sequences"] = introspection.get_sequences(cursor, table)
+            found[table, "relations"] = introspection.get_relations(cursor, table)
             for name, constraint in introspection.get_constraints(cursor, table).items():
-                # The extension stores only the name of a foreign key.
-                if not constraint["foreign_key"]:
-                    found[table, name] = constraint
+                found[table, name] = constraint
     return found
 
 
 def test_introspection_and_inspectdb():
     def inspectdb(alias):
         output = io.StringIO()
-        tables = ["auth_user", "django_content_type", "django_session"]
-        call_command("inspectdb", *tables, database=alias, stdout=output)
+        call_command("inspectdb", database=alias, stdout=output)
         return output.getvalue()
 
     assert introspect("attached") == introspect("local")

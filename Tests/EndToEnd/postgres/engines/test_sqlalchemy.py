@@ -28,6 +28,10 @@ TABLES = f"""
     ALTER TABLE late ADD PRIMARY KEY (a);
     CREATE TABLE {identifier(ODD_NAME)} ({identifier(ODD_NAME)} int PRIMARY KEY, "NULL" int);
     CREATE INDEX ON {identifier(ODD_NAME)} ("NULL");
+    CREATE TABLE orders (
+        id int PRIMARY KEY, a int, b uuid, buyer int REFERENCES users ON DELETE CASCADE,
+        email text REFERENCES users (email) ON UPDATE SET NULL DEFERRABLE INITIALLY DEFERRED,
+        previous int REFERENCES orders, FOREIGN KEY (b, a) REFERENCES pairs MATCH FULL);
     CREATE VIEW adults AS SELECT * FROM users WHERE age > 17;
     CREATE SEQUENCE tickets;
 """
@@ -42,7 +46,7 @@ def tables(sql, schema, local):
 @pytest.mark.parametrize("url", ["martlet://", "martlet+psycopg://", "martlet+psycopg2://"])
 def test_attached_and_local_tables_are_reflected(url, new_engine, schema, local):
     expected = reflect(local)
-    assert len(expected["tables"]) == 5
+    assert len(expected["tables"]) == 6
     assert reflect(new_engine(url, schema)) == expected
     assert reflect(new_engine(url, f"local_{schema}")) == expected
 
@@ -102,6 +106,7 @@ def test_a_second_server_has_the_same_keys(new_engine, schema, other, local):
     other.run("CALL martlet.refresh(current_schema)")
     found = sa.inspect(new_engine(f"martlet://?host={other.host}", schema))
     assert found.get_multi_indexes() == sa.inspect(local).get_multi_indexes()
+    assert found.get_multi_foreign_keys() == sa.inspect(local).get_multi_foreign_keys()
     assert found.get_pk_constraint("pairs")["constrained_columns"] == ["b", "a"]
 
 
@@ -119,6 +124,8 @@ def test_an_unfinished_index_is_invalid(attached):
 
 def test_the_orm_uses_reflected_tables(attached, sql):
     base = automap_base()
+    # Automap cannot name two relationships between the same tables.
+    sql.run("ALTER TABLE orders DROP email")
     base.prepare(autoload_with=attached)
     with Session(attached) as session:
         session.add_all(base.classes.users(email=email) for email in ("ada", "bob"))
