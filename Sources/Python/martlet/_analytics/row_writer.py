@@ -57,10 +57,12 @@ class RowWriter:
             )
 
     def _adopt(self, description: Json) -> None:
-        if description["indexes"] or description["checks"]:
+        # A foreign key that is only a name is not enforced.
+        has_parents = any(isinstance(key, dict) for key in description.get("foreign_keys", []))
+        if description["indexes"] or description["checks"] or has_parents:
             raise ValueError(
-                f"{self._prefix[:-1]!r} has indexes or checks, which only SQL maintains. "
-                "Write to a table without them, and add them afterwards."
+                f"{self._prefix[:-1]!r} has foreign keys, indexes or checks, which only SQL "
+                "maintains. Write to a table without them, and add them afterwards."
             )
         if self._key and self._key != description["key"]:
             raise ValueError(f"The table's key is {description['key']}. Remove the option key.")
