@@ -87,3 +87,16 @@ BEGIN
         EXECUTE format('ALTER TABLE %s DROP %I', target, name);
     END LOOP;
 END $$;
+
+-- A table may have further options, which are no JSON.
+CREATE OR REPLACE VIEW martlet.indexes AS
+    SELECT s.schema, c.relname AS "table", i->>'name' AS name,
+        ARRAY(SELECT jsonb_array_elements_text(i->'columns')) AS columns,
+        (i->'unique')::boolean AS "unique", i->>'constraint' AS "constraint", i->>'state' AS state
+    FROM martlet.schemas s JOIN pg_foreign_server v ON v.srvname = s.schema
+        JOIN pg_foreign_table t ON t.ftserver = v.oid JOIN pg_class c ON c.oid = t.ftrelid,
+        LATERAL (SELECT option_value::jsonb AS d FROM pg_options_to_table(t.ftoptions)
+            WHERE option_name = 'description' OFFSET 0) o,
+        jsonb_array_elements(jsonb_build_object('name', d->'key_name', 'columns', d->'key',
+            'unique', true, 'constraint', 'primary', 'state', 'ready') || (d->'indexes')) i
+    WHERE i->>'name' IS NOT NULL;
