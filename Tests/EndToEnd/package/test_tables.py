@@ -269,6 +269,7 @@ def test_large_rows_are_written_in_several_transactions(db):
     [
         ({"indexes": [{"name": "by_v"}]}, {"id": [1], "v": [1]}, "indexes"),
         ({"checks": [{"name": "positive"}]}, {"id": [1], "v": [1]}, "checks"),
+        ({"foreign_keys": [{"name": "parent"}]}, {"id": [1], "v": [1]}, "foreign keys"),
         ({}, {"id": [1]}, "exactly the table's columns"),
         ({}, {"id": [1], "v": [1.5]}, "id=1 has no int64 in 'v'"),
         ({}, {"id": [None], "v": [1]}, "NULL in 'id'"),

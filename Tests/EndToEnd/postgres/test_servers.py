@@ -72,6 +72,7 @@ def test_view_that_prevents_a_reload_is_named(sql, other, change):
     sql.run(change)
     until(lambda: other.outcome("TABLE t") == "55000")
     assert "names depends on" in str(other.error("TABLE t"))
+    assert other.outcome("SELECT name FROM martlet.indexes WHERE schema = current_schema") == []
     other.run("DROP VIEW names")
     until(lambda: other.outcome("TABLE t") == [])
 
