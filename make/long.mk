@@ -45,7 +45,7 @@ test-dist: setup-test dist ## as root: run the archive in a minimal Debian 12 an
 	@make/packages debootstrap
 	MARTLET_ARCHIVE=$(ARCHIVE) $(call pytest,.venv,dist,long)
 
-test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, Alembic, JDBC, sqllogictest
+test-engines: test-python-engines test-postgres-engines ## TPC-H, Django, JDBC and more
 
 TPCH_DATA := .build/tpch/data
 
