@@ -909,7 +909,7 @@ paths:
       summary: Divide a range into parts of about equal size, to read them in parallel
       description: |
         The parts cover the range exactly once, in order. They also end at the borders of regions,
-        and a region has at most 64 of them, so there may be more or fewer than `count`.
+        and a region has at most 64 per GiB, so there may be more or fewer than `count`.
       parameters:
         - { $ref: '#/components/parameters/Prefix' }
         - { $ref: '#/components/parameters/PrefixBase64' }
@@ -3965,6 +3965,7 @@ components:
         region_id: { type: string }
         reads: { type: integer, format: int64 }
         writes: { type: integer, format: int64 }
+        stays_whole: { type: string, description: Why a region that keeps its core busy is not split. }
       example: { region_id: '2', reads: 6000, writes: 150 }
     KeyLoad:
       type: object

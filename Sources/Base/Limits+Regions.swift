@@ -9,6 +9,13 @@ extension Limits {
     /// The regions of a store share the log that is kept for lagging followers, in at most this
     /// many parts. With a smaller part, a short absence would cost a snapshot of a busy region.
     package static let logSharesMax = 32
+    /// The size at which a region splits. Writes of different regions share no log entry, and a
+    /// transaction across them costs four times as much. A snapshot of it takes some minutes.
+    package static let regionBytes: UInt64 = 10 << 30
+    /// On small disks it is less, so that this many regions fit on the smallest store.
+    package static let regionsPerCapacity: UInt64 = 8
+    /// The size up to which neither a small disk nor a failed snapshot splits a region.
+    package static let regionBytesMin: UInt64 = 1 << 30
     /// Descriptors in one refusal of a stale route, which keeps the reply small.
     package static let regionsPerRefusal = 16
     /// Regions whose deadlines are handled in one turn: about a millisecond of work.
@@ -56,9 +63,14 @@ extension Limits {
     package static let busyStoreLoad: UInt64 = 5_000
     /// The inverse of the share of `busyStoreLoad` below which a region's load is ignored.
     package static let busyRegionShare: UInt64 = 10
-    /// How many times `busyStoreLoad` a core has to serve before a region is split to relieve it:
-    /// about as many writes as one core can order.
-    package static let busyCoreFactor: UInt64 = 4
+    /// The percent of a processor above which an event loop is worth a split, and below which one
+    /// has time for half of that work.
+    package static let busyLoopPercent = 70
+    package static let calmLoopPercent = 40
+    /// The percent of the writes that may cross a new border. They add a sixth to the work.
+    package static let crossingWritesPercent = 5
+    /// The writes in one request from which it counts as a part of an import, which will end.
+    package static let bulkWrites = 32
     /// The change of a core's unapplied bytes that it reports to the other cores. Small writes
     /// cause no messages, and 64 cores together misjudge the limits by at most 16 MiB.
     package static let usageStepBytes = 256 << 10

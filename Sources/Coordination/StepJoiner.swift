@@ -46,6 +46,9 @@ struct JoinedGroups: StepJoiner {
     private let format: RowFormat
     private var groups: Groups
     private var total = QueryResult()
+    /// The rests of pieces that need several steps, which are divided to be read in parallel.
+    private var undivided: Set<KeyRange> = []
+    private var divided: [KeyRange] = []
 
     init(_ query: Query, as format: RowFormat) {
         self.query = query
@@ -65,9 +68,13 @@ struct JoinedGroups: StepJoiner {
         return result
     }
 
-    func work(for piece: KeyRange) -> QueryStep.Work { .evaluate(query, format, limit: nil) }
+    func work(for piece: KeyRange) -> QueryStep.Work {
+        undivided.contains(piece)
+            ? .divide(count: stepsAtOnce) : .evaluate(query, format, limit: nil)
+    }
 
     mutating func add(_ step: QueryResult, of piece: KeyRange) -> [KeyRange] {
+        if undivided.remove(piece) != nil { return step.ranges.map(\.keys) }
         if total.scannedCount == 0 {
             total.missingColumns = step.missingColumns
         } else if step.scannedCount > 0 {
@@ -80,7 +87,13 @@ struct JoinedGroups: StepJoiner {
         } catch {
             total.failure = error
         }
-        return step.next.map { [KeyRange(start: $0, end: piece.end)] } ?? []
+        guard let next = step.next else { return [] }
+        let rest = KeyRange(start: next, end: piece.end)
+        if !divided.contains(where: { $0.overlaps(rest) }) {
+            divided.append(rest)
+            undivided.insert(rest)
+        }
+        return [rest]
     }
 }
 
@@ -103,12 +116,14 @@ struct JoinedColumns: StepJoiner {
 }
 
 /// Ranges of equal size. The first round measures the piece of each region, and the second one
-/// divides the pieces that are larger than a range should be.
+/// divides the pieces that are larger than a range should be. One that needs more parts than a step
+/// makes is first divided by gibibytes, and again in a third round.
 struct JoinedRanges: StepJoiner {
     private let count: Int
     private var ranges: [SizedRange] = []
     /// The pieces of the second round in their order, with their numbers of parts.
     private var divided: [(start: Key, count: Int)]?
+    private var isLastRound = false
     let isComplete = false
 
     init(count: Int) { self.count = count }
@@ -130,14 +145,23 @@ struct JoinedRanges: StepJoiner {
     }
 
     mutating func nextRound() -> [KeyRange] {
-        guard divided == nil, !ranges.isEmpty else { return [] }
+        guard !isLastRound, !ranges.isEmpty else { return [] }
+        let isSecond = divided == nil
+        isLastRound = true
         let pieces = result.ranges
         let total = UInt128(max(1, pieces.reduce(0) { $0 + $1.byteCount }))
         var again: [KeyRange] = []
         (ranges, divided) = ([], [])
         for piece in pieces {
             let parts = Int((UInt128(piece.byteCount) * UInt128(count) + total / 2) / total)
-            if parts > 1 {
+            let pieceCount = min(
+                (parts + Limits.rangesPerRegion - 1) / Limits.rangesPerRegion,
+                Int(piece.byteCount / Limits.regionBytesMin) + 1, Limits.rangesPerRegion)
+            if isSecond, pieceCount > 1 {
+                divided?.append((piece.keys.start, pieceCount))
+                again.append(piece.keys)
+                isLastRound = false
+            } else if parts > 1 {
                 divided?.append((piece.keys.start, min(parts, Limits.rangesPerRegion)))
                 again.append(piece.keys)
             } else {

@@ -14,8 +14,12 @@ package enum PlacementEvent: Sendable {
     /// A `readPart` has ended, with the result of `MergePart.read`.
     indirect case partRead(GroupID, MergeMessage?)
     case planted(GroupID)
-    /// The estimated sizes of some regions that this store leads.
+    /// The estimated sizes of some local regions.
     case measured([GroupID: UInt64])
+    /// The processor time of each event loop since its start, and `SizeChecks.maySplit`.
+    case timed([Duration], maySplit: Bool)
+    /// Another store has no space for a snapshot of this region.
+    case snapshotTooLarge(GroupID)
     /// Gets exactly one `answer` with this number, after `wait` at the latest.
     case asked(number: UInt64, AdminRequest, wait: Duration)
     /// The address at which other stores reach this one, which may differ from start to start.

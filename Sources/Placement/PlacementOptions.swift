@@ -17,6 +17,10 @@ package struct PlacementOptions: Hashable, Sendable {
     package var mergeBytes = UInt64(Limits.mergeBytes)
     /// The estimated size above which a merge by hand does not even freeze the regions.
     package var mergeBytesByHand = UInt64(2 * Limits.mergeBytes)
+    /// The sizes above which a region splits because no move can balance the stores, and because
+    /// its snapshots fail.
+    package var splitBytesForMove = 2 * Limits.regionBytesMin
+    package var splitBytesForSnapshot = Limits.regionBytesMin
     package var mutations = PlacementMutations()
 
     package init() {}

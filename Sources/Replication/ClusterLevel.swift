@@ -23,7 +23,8 @@ package struct ProgramLevel: Hashable, Comparable, Sendable, CustomStringConvert
     package static let regions = ProgramLevel(4)
     /// Added placement, the change feed, tokens, restores, queries, and comparisons of numbers.
     package static let services = ProgramLevel(7)
-    /// Added the survey of health, the lineages of stores, and `QueryStep.isBeyondFirstRelease`.
+    /// Added the survey of health, the lineages of stores, the order to split, and
+    /// `QueryStep.isBeyondFirstRelease`.
     package static let health = ProgramLevel(8)
 
     /// The level of this program. A release has one level, however much it adds.

@@ -42,6 +42,7 @@ extension Limits {
     /// Maximum and default number of ranges that a client asks for.
     package static let rangesPerRequest = 10_000
     package static let rangesPerRequestDefault = 16
-    /// Maximum number of ranges in one region. Each border takes a few dozen seeks.
+    /// Maximum number of ranges in one step, and in one GiB of a region.
+    /// Each border takes a few dozen seeks.
     package static let rangesPerRegion = 64
 }

@@ -45,7 +45,7 @@ struct NodeParts {
         self.threads = threads
         group = MultiThreadedEventLoopGroup(numberOfThreads: settings.cores)
         let receiver = SnapshotReceiver(
-            directory, engine, thread: threads.snapshots, failpoints: failpoints, logger: logger)
+            directory, engine, threads: threads.snapshots, failpoints: failpoints, logger: logger)
         let switchboard = switchboard
         let applied = AppliedStores(engine)
         cluster = KeptCluster(beginning.past.cluster, in: directory, logger: logger)
@@ -153,7 +153,7 @@ struct NodeParts {
                 return directory.allowsRegions ? .regions : .first
             },
             trust: trust(tls), makeContext: { tls?.peerContext }, receiver: receiver,
-            openView: engine.view, measure: engine.bytes(of:), snapshotThread: threads.snapshots,
+            openView: engine.view, measure: engine.bytes(of:), snapshotThreads: threads.snapshots,
             failpoints: failpoints, lineages: lineages, failed: failed)
         var loops = group.makeIterator()
         guard let loop = loops.next() else { fatalError("a node has a loop") }

@@ -1,6 +1,8 @@
 /// The threads of a node besides its event loops. Each kind of blocking operation has its own pool,
 /// so that none delays another.
+internal import Base
 internal import NIOPosix
+internal import Replication
 internal import RocksStorage
 
 struct NodeThreads: Sendable {
@@ -20,33 +22,59 @@ struct NodeThreads: Sendable {
     let upkeep = NIOThreadPool(numberOfThreads: 1)
     /// Compactions that return the space of deleted and expired values.
     let garbage = NIOThreadPool(numberOfThreads: 1)
-    /// Reads outgoing and writes incoming snapshots.
-    let snapshots = NIOThreadPool(numberOfThreads: 1)
+    let snapshots: SnapshotThreads
     /// Measures key ranges for operators.
     let sizes = NIOThreadPool(numberOfThreads: 1)
     /// Parses large transactions. It has one thread, because parsing needs two copies of a body.
     let parser = NIOThreadPool(numberOfThreads: 1)
 
     init(cores: Int) {
+        snapshots = SnapshotThreads(cores: cores)
         readers = NIOThreadPool(numberOfThreads: ReaderPool.threadCount(cores: cores))
         queries = NIOThreadPool(numberOfThreads: readers.numberOfThreads / 2)
-        for pool in [readers, catchUp, log, data, regions, upkeep, garbage, snapshots, parser] {
+        for pool in [readers, catchUp, log, data, regions, upkeep, garbage, parser] {
             pool.start()
         }
         for pool in [sizes, queries] { pool.start() }
         for pool in [log, data] {
             pool.submit { _ in EngineStatistics.countNothingOnThisThread() }
         }
-        // A refusal was already logged for the threads of the compactions.
-        snapshots.submit { _ in _ = BackgroundPriority.lowerThisThread() }
     }
 
     /// Shuts down the pools in the order in which they pass work on. Work that a stopped pool drops
     /// is repeated at the next start.
     func shutDown() async throws {
-        for pool in [sizes, queries] { try await pool.shutdownGracefully() }
-        for pool in [parser, upkeep, garbage, snapshots, catchUp, regions, log, data, readers] {
+        for pool in [sizes, queries] + snapshots.all { try await pool.shutdownGracefully() }
+        for pool in [parser, upkeep, garbage, catchUp, regions, log, data, readers] {
             try await pool.shutdownGracefully()
+        }
+    }
+}
+
+/// Read outgoing and write incoming snapshots. Each region has one, so its work keeps its order.
+struct SnapshotThreads: Sendable {
+    /// Together they compress faster than the default rate of moves delivers.
+    private static let countMax = 4
+
+    let all: [NIOThreadPool]
+
+    init(cores: Int) {
+        all = (0..<min(cores, Self.countMax)).map { _ in NIOThreadPool(numberOfThreads: 1) }
+        for thread in all {
+            thread.start()
+            // A refusal was already logged for the threads of the compactions.
+            thread.submit { _ in _ = BackgroundPriority.lowerThisThread() }
+        }
+    }
+
+    subscript(group: GroupID) -> NIOThreadPool { all[Int(group.number % UInt64(all.count))] }
+
+    /// Any thread can report that a chunk is malformed.
+    subscript(chunk record: Bytes) -> NIOThreadPool {
+        do throws(DecodeError) {
+            return self[try SnapshotChunk.group(of: record)]
+        } catch {
+            return all[0]
         }
     }
 }

@@ -100,7 +100,8 @@ package enum SettingName: String, CaseIterable, Hashable, Sendable {
         switch self {
         case .cores: "one fewer than the machine has cores"
         case .cacheSize: "a quarter of the memory"
-        case .regionSize: "1GiB; in an upgraded cluster, once a split has been requested"
+        case .regionSize:
+            "10GiB, less on small disks; in an upgraded cluster, once a split has been requested"
         case .capacity: "the size of the file system"
         case .replicas: "5 for a new cluster"
         case .tlsCert, .tlsKey: "no TLS"

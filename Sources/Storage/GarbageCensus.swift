@@ -89,6 +89,11 @@ package struct GarbageCensus: Sendable {
         return due.min { $0.dueAt ?? now < $1.dueAt ?? now }?.file
     }
 
+    /// Whether the samples need more time. A wide flush makes all tables due, however many.
+    package func isBehind(at now: Instant) -> Bool {
+        tables.contains { $0.dueAt.map { $0 + Limits.censusDelayMax < now } ?? false }
+    }
+
     /// - Parameter sequence: the engine's sequence number after the records were compared.
     package mutating func record(_ sample: [SampledRecord], of file: TableFile, sequence: UInt64) {
         guard let index = tables.firstIndex(where: { $0.file.number == file.number }) else {

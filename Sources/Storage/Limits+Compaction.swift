@@ -2,6 +2,8 @@
 package import Base
 
 extension Limits {
+    /// How long a table may wait for its sample before the samples get more of their thread.
+    package static let censusDelayMax = Duration.seconds(300)
     /// The inverse of the share of garbage from which on a table is rewritten. Each freed byte then
     /// costs at most three written ones, and garbage adds at most a third to the data.
     package static let garbageShare: UInt64 = 4

@@ -19,6 +19,7 @@ private struct Cluster {
     var map = RegionMap()
     var borders: Set<Key> = []
     var stepCount = 0
+    var bordersMax = 8
     var mostInFlight = 0
 
     /// Every tenth key has a hundred versions, and the keys from `k150` to `k229` end as deleted.
@@ -59,7 +60,7 @@ private struct Cluster {
         for _ in 0..<1_000 where run.outcomes == nil {
             while let part = run.nextPart(by: map) { inFlight.append(part) }
             mostInFlight = max(mostInFlight, inFlight.count)
-            if borders.count < 8, generator.chance(1, in: 3) { split() }
+            if borders.count < bordersMax, generator.chance(1, in: 3) { split() }
             let part = inFlight.remove(at: Int.random(in: inFlight.indices, using: &generator))
             let isReturned = map.route(ofAll: part.commands) == nil
             let outcome = isReturned ? .refused(.staleRoute([])) : try outcome(of: part.commands[0])
@@ -93,6 +94,7 @@ private struct Cluster {
 
     @Test(arguments: 0..<6 as Range<UInt64>) func aSumCountsEachKeyOnce(seed: UInt64) throws {
         var cluster = try Cluster(seed: seed)
+        if seed == 0 { cluster.bordersMax = 0 }
         let work = QueryStep.Work.evaluate(try Self.query("count,sum.n"), .elements, limit: nil)
         let result = try cluster.result(of: work, over: .all)
         let (count, sum) = (cluster.numbers.count, cluster.numbers.values.reduce(0, +))
@@ -121,6 +123,19 @@ private struct Cluster {
         let result = try cluster.result(of: .listColumns(keyLimit: limit), over: .all)
         #expect(result.columns.map(\.count) == [min(limit, cluster.numbers.count)])
         #expect((result.next != nil) == (limit < cluster.numbers.count))
+    }
+
+    @Test func thePiecesOfACountAddUp() throws {
+        let cluster = try Cluster(seed: 1)
+        let whole = EngineRead.atVersion(Transaction(then: [.count(.all)]), Cluster.version)
+        #expect(try whole.pieces(in: cluster.engine.view()).isEmpty)
+        let reads = try [whole] + whole.pieces(in: cluster.engine.view(), above: 0)
+        let outcomes = try reads.compactMap {
+            try $0.run(on: cluster.engine, at: .never, tier: .disk)
+        }
+        try #require(outcomes.count == 1 + Limits.regionsCountedAtOnce)
+        #expect(outcomes[2...].reduce(outcomes[1]) { $0.adding($1) } == outcomes[0])
+        #expect(outcomes[1].adding(.expiryUnrecorded) == .expiryUnrecorded)
     }
 
     @Test(arguments: 0..<6 as Range<UInt64>) func rangesLeaveNoGap(seed: UInt64) throws {

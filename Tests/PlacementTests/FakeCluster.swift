@@ -101,6 +101,13 @@ final class FakeCluster {
         Key([0x72, UInt8(number >> 8), UInt8(number & 255)])
     }
 
+    private static func middle(of range: KeyRange) -> Key {
+        func number(_ key: Key?) -> Int? {
+            key.flatMap { $0.bytes.count == 3 ? Int($0.bytes[1]) << 8 | Int($0.bytes[2]) : nil }
+        }
+        return border(((number(range.start) ?? 0) + (number(range.end) ?? 1 << 16)) / 2)
+    }
+
     static func membership(_ stores: [UInt32], number: UInt32 = 1) -> Membership {
         Membership(voters: stores.map { ReplicaID(on: StoreID($0)) }, number: number)
     }
@@ -160,9 +167,9 @@ final class FakeCluster {
         step(.received(.report(report), from: StoreID(store)))
     }
 
-    func split(_ id: UInt64, child: UInt64) {
+    func split(_ id: UInt64, child: UInt64, at key: Key? = nil) {
         guard var record = regions[id] else { return }
-        let border = Key(max(record.region.range.start, Self.border(0)).bytes + [1])
+        let border = key ?? Key(max(record.region.range.start, Self.border(0)).bytes + [1])
         let split = RegionSplit(of: record.region, border: border, child: GroupID(child))
         record.bytes /= 2
         regions[id] = MapRecord(split.parent, membership: record.membership, bytes: record.bytes)
@@ -265,6 +272,10 @@ final class FakeCluster {
         switch order.step {
         case .addLearner(let target): addLearner(to: id, on: target.number)
         case .remove(let replica): change(id, [.remove(replica)])
+        case .split:
+            let child = (regions.keys.max() ?? 0) + 1
+            split(id, child: child, at: Self.middle(of: record.region.range))
+            if let leader = leader(of: child) { report(leader, [child]) }
         case .lead(let target):
             leaders[id] = target.number
             transfers.append((id, store.number, target.number))

@@ -43,6 +43,17 @@ import Testing
         #expect(cluster.orders.isEmpty)
     }
 
+    @Test(arguments: [(3, 1), (4, 4), (5, 16), (6, 2)] as [(UInt32, Int)])
+    func oneLargeRegionSplitsUntilItsPiecesBalanceTheStores(stores: UInt32, regionsMax: Int) {
+        let cluster = FakeCluster.active(stores: stores, regions: 1, bytes: 20 << 30)
+        cluster.run(seconds: 30)
+        #expect(cluster.regions.count - 1 <= regionsMax)
+        #expect(cluster.director.gauges.imbalancePermille < 1_200)
+        let orders = cluster.orders.count
+        cluster.run(seconds: 5)
+        #expect(cluster.orders.count == orders)
+    }
+
     @Test func eachZoneGetsAReplicaAndIsBalancedByItself() {
         let cluster = zoned("aaabbc")
         cluster.run(seconds: 3)

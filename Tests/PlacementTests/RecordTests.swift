@@ -79,6 +79,7 @@ import Transactions
         let steps: [MoveOrder.Step] = [
             .addLearner(on: store), .promote(ReplicaID(1), removing: nil),
             .promote(ReplicaID(1), removing: ReplicaID(2)), .remove(ReplicaID(3)), .lead(on: store),
+            .split,
         ]
         var all: [PlacementMessage] = [
             .report(report), .reply(reply), .reply(plainReply), .removed([.first: members]),

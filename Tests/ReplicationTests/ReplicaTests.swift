@@ -286,10 +286,31 @@ import Testing
             if fails {
                 hosts[0].handle(.snapshotEnded(to: ReplicaID(3), at: nil))
             } else {
-                hosts[0].replica.hasPlentyOfDisk = false
+                hosts[0].replica.keptLog.hasPlentyOfDisk = false
             }
         }
         #expect(hosts[0].replica.raft.trail.base.index == hosts[0].replica.applied)
+    }
+
+    @Test func theSecondSnapshotThatTheWritesOutrunIsReported() {
+        var hosts = [1, 2, 3].map { ReplicaHost($0, of: [1, 2, 3]) }
+        hosts[0].replica.keptLog.hasPlentyOfDisk = false
+        let put = ReplicaHost.put("k", String(repeating: "x", count: 1_200))
+        var reports: [Bool] = []
+        hosts[0].wait()
+        ReplicaHost.talk(&hosts, [1, 2, 3])
+        for _ in 0..<3 {
+            hosts[0].handle(.propose(ProposalID(1), put))
+            ReplicaHost.talk(&hosts, [1, 2])
+            hosts[0].handle(.flushed(through: hosts[0].replica.applied))
+            hosts[0].handle(.snapshotEnded(to: ReplicaID(3), at: nil))
+            reports.append(hosts[0].replica.keptLog.takeOutrun())
+            for _ in 0..<3 {
+                hosts[0].wait()
+                ReplicaHost.talk(&hosts, [1, 2, 3])
+            }
+        }
+        #expect(reports == [false, false, true])
     }
 
     /// What comes once more while the disk is slow is of no use, and what is on its way to the disk

@@ -42,6 +42,13 @@ private struct Tables {
 }
 
 @Suite struct GarbageCensusTests {
+    @Test func samplesThatWaitLongAreBehind() {
+        var tables = Tables()
+        tables.add(6, 1...9, bytes: 6_400)
+        let end = tables.now + Limits.tableAgeBeforeCensus + Limits.censusDelayMax
+        #expect(!tables.census.isBehind(at: end) && tables.census.isBehind(at: end + .seconds(1)))
+    }
+
     @Test(arguments: [(0, false), (24, false), (25, true), (100, true)] as [(UInt64, Bool)])
     func aQuarterOfGarbageIsWorthIt(percent: UInt64, isChosen: Bool) {
         var tables = Tables()

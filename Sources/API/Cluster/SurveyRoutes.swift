@@ -58,6 +58,7 @@ extension JSONWriter {
         for (region, counts) in load.busiestRegions {
             beginObject()
             write(counts, of: region)
+            if let obstacle = counts.staysWhole { member("stays_whole", obstacle.text) }
             endObject()
         }
         endArray()

@@ -10,15 +10,16 @@ internal import Terminal
 struct PlacementWait {
     private let subject: String
     private let server: NodeClient
-    private let isJSON: Bool
+    private let output: OutputOptions
     /// Set if the user has given a timeout, which then applies to the whole wait.
     private let deadline: ContinuousClock.Instant?
     private var line = ProgressLine()
 
     private static let pause = Duration.milliseconds(250)
-    /// The time without progress after which the command ends. A region of 1 GiB is copied in less
-    /// at a tenth of the default rate.
+    /// The time without progress after which the command ends.
     private static let stallMax = Duration.seconds(120)
+    /// The same while regions move. The largest is copied in less at a tenth of the default rate.
+    private static let copyMax = Duration.seconds(1_200)
     /// How long a node waits for the end of a change, in seconds, before progress is shown.
     private static let requestSeconds = "4"
 
@@ -29,7 +30,7 @@ struct PlacementWait {
     ) {
         self.subject = subject
         self.server = server
-        isJSON = output.isJSON
+        self.output = output
         deadline = options.rules.hasTimeout ? server.deadline : nil
     }
 
@@ -46,7 +47,14 @@ struct PlacementWait {
             return nil
         }
         line.clear()
-        return try server.success(response, changes: .stores, json: isJSON).body
+        return try server.success(response, changes: .stores, json: output.isJSON).body
+    }
+
+    private func mayWait(unchangedSince start: ContinuousClock.Instant) async throws -> Bool {
+        if let deadline { return .now < deadline }
+        if .now < start + Self.stallMax { return true }
+        let view = try ClusterView(try await ClusterView.list(server, output))
+        return view.placement?.moves ?? 0 > 0 && .now < start + Self.copyMax
     }
 
     /// - Parameter poll: returns the progress in words, or nil at the end.
@@ -55,7 +63,7 @@ struct PlacementWait {
         var last = (progress: "", since: ContinuousClock.now)
         while let progress = try await poll(&self) {
             if progress != last.progress { last = (progress, .now) }
-            guard .now < deadline ?? last.since + Self.stallMax else {
+            guard try await mayWait(unchangedSince: last.since) else {
                 throw CommandFailure(
                     Diagnosis(
                         .error, "outcome_unknown",

@@ -152,6 +152,12 @@ struct ListRegionsCommand: AsyncParsableCommand {
         }
         emit(Bytes(table.text(aligned: output.isAligned).utf8))
         if output.isAligned { load?.warnOfMissingStores(server) }
+        for id in regions.compactMap({ $0.text("region_id") }) {
+            guard let reason = counts[id]?.text("stays_whole") else { continue }
+            let fact = TextTable.printable("region \(id) is busy, but stays whole: \(reason)")
+            let advice = server.command("top", because: "shows the busiest keys")
+            report(Diagnosis(.warning, "region_busy", fact, advice: advice), format: .text)
+        }
     }
 
     static func table(_ regions: [AnswerObject], _ form: TextForm) -> TextTable {

@@ -24,7 +24,8 @@ extension Region {
             (message.time, message.isWallClock) = (shard.wallClock, true)
         }
         if case .readIndex = message.message.body, reads.needsTime { message.time = now.wall }
-        if case .heartbeatReply = message.message.body { message.load = shard.store.loads.own }
+        if case .heartbeatReply = message.message.body { message.load = shard.store.loads.told }
+        if case .heartbeat = message.message.body { message.firstNeeded = replica?.firstNeeded() }
         if case .append = message.message.body, isProbed(message.message.to) {
             message.probed = descriptor
         }

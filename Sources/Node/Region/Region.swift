@@ -191,9 +191,10 @@ struct Region {
         }
         // A region that a client needs does not wait for the elections of idle regions.
         if isCampaignHeld { stepReplica(.deadlineReached, at: now, on: &shard) }
-        if isSplit, isServing {
-            for command in request.commands { placement.record(command) }
-            use.note(request.commands[0], at: now.instant)
+        if isServing {
+            let count = request.commands.count
+            for command in request.commands { placement.record(command, oneOf: count) }
+            if isSplit { use.note(request.commands[0], at: now.instant) }
         }
         if servesItself(request, at: now) {
             for command in request.commands {

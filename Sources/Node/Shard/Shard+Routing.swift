@@ -149,7 +149,7 @@ extension Shard {
             state.isSplit = true
         }
         switch message.message.body {
-        case .heartbeatReply where state.isSplit:
+        case .heartbeatReply:
             state.store.loads.others[message.message.from.store] = message.load
         case .snapshot(let snapshot, _):
             let isOwn = message.region.route.region == message.group

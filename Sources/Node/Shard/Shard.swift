@@ -204,7 +204,7 @@ package struct Shard {
 
     private mutating func prepareStep(of slot: RegionSlot, at now: Now) {
         state.usageOfOthers = table.usage(besides: slot) + state.usage.others
-        table.regions[slot].replica?.regionCount = state.store.regionCount
+        table.regions[slot].replica?.keptLog.regionCount = state.store.regionCount
         guard slot != RegionTable.firstSlot else { return }
         table.regions[slot].followStore(at: now, on: &state)
     }

@@ -28,6 +28,8 @@ package struct ShardMessage: Sendable {
         case unlocked(GroupID, below: Timestamp)
         /// A gateway needs to know where the regions from this stored key on are.
         case lookUp(Key)
+        /// See `KeptLog.takeOutrun`.
+        case outrun(GroupID)
         /// A message of this store to itself.
         case placement(PlacementMessage)
 
@@ -43,6 +45,7 @@ package struct ShardMessage: Sendable {
         case change(GroupID, GroupChangeID, GroupChange)
         case snapshotEnded(GroupID, to: ReplicaID, at: LogIndex?)
         case compact(GroupID, through: LogIndex)
+        case measured(GroupID, bytes: UInt64)
         case peerLost(StoreID)
         case peerUnreachable(StoreID)
         case sweep(StoreView, room: Int)
@@ -78,6 +81,8 @@ package struct ShardMessage: Sendable {
         case .change(let group, _, _): ("change", group)
         case .snapshotEnded(let group, _, _): ("snapshot ended", group)
         case .compact(let group, _): ("compact", group)
+        case .measured(let group, _): ("measured", group)
+        case .outrun(let group): ("outrun", group)
         case .peerLost: ("peer lost", nil)
         case .peerUnreachable: ("peer unreachable", nil)
         case .sweep: ("sweep", nil)
@@ -132,7 +137,16 @@ extension Shard {
         case .compact(let group, let index):
             // The flush was of a split, and the message that starts the child is still to come.
             // Or the replica has been destroyed since.
-            guard table.slot(of: group) != nil else { return }
+            guard let slot = table.slot(of: group) else { return }
+            stepReplica(of: group, .flushed(through: index), at: now)
+            if table.regions[slot].replica?.keptLog.takeOutrun() == true {
+                state.tellDirectory(.outrun(group))
+            }
+        case .outrun(let group): halveForSnapshots(group)
+        case .measured(let group, let bytes):
+            guard let slot = table.slot(of: group) else { return }
+            table.regions[slot].note(bytes: bytes)
+            guard let index = table.regions[slot].replica?.flushToRepeat else { return }
             stepReplica(of: group, .flushed(through: index), at: now)
         case .peerLost(let store): losePeer(store, at: now)
         case .peerUnreachable(let store): noteUnreachable(store, at: now)

@@ -10,10 +10,12 @@ package struct SnapshotAnswer: Hashable, Sendable {
     /// Why the store does not take the snapshot now. An earlier program ignores it, and gives up
     /// after it has sent the first chunk a few times.
     package var refusal: String?
+    /// Whether a smaller snapshot might be taken.
+    package var lacksSpace = false
 
-    package init(origin: UInt64, refusal: String) {
+    package init(origin: UInt64, refusal: String, lacksSpace: Bool = false) {
         self.init(origin: origin, wanted: 0, isComplete: false)
-        self.refusal = refusal
+        (self.refusal, self.lacksSpace) = (refusal, lacksSpace)
     }
 
     package init(origin: UInt64, wanted: UInt64, isComplete: Bool) {
@@ -29,6 +31,7 @@ package struct SnapshotAnswer: Hashable, Sendable {
         bytes.appendField(3, varint: wanted)
         bytes.appendField(4, bool: isComplete)
         if let refusal { bytes.appendField(5, bytes: Bytes(refusal.utf8)) }
+        bytes.appendField(6, bool: lacksSpace)
         return bytes
     }
 
@@ -43,6 +46,7 @@ package struct SnapshotAnswer: Hashable, Sendable {
             case 3: wanted = try reader.varint(field)
             case 4: isComplete = try reader.bool(field)
             case 5: refusal = try reader.text(field)
+            case 6: lacksSpace = try reader.bool(field)
             default: try reader.skip(field)
             }
         }

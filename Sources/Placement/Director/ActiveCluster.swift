@@ -105,6 +105,11 @@ struct ActiveCluster: Sendable {
         let begun = planner.examine(
             map, &chart, &moves, hasAllLabels: newLabels.isEmpty, heat: heat, at: now)
         for region in begun { advance(region, at: now, into: &effects) }
+        guard let entry = planner.regionToSplit.take(), let leader = entry.leader else { return }
+        let order = MoveOrder(
+            .split, for: entry.record.region.route, membershipNumber: entry.record.membership.number
+        )
+        effects.append(.send(.order(order), to: leader))
     }
 
     private mutating func relieveHotStores(at now: Instant, into effects: inout [Director.Effect]) {
@@ -299,6 +304,7 @@ struct ActiveCluster: Sendable {
         reply.isRecorded = report.regions.isEmpty
         reply.unlockedBelow = planner.unlockedBelow
         reply.latestExpiry = latestExpiry
+        reply.leastCapacityBytes = chart.leastCapacityBytes
         reply.leaderCounts = bulletin.leaderCounts(for: report.store, chart, liveness)
         reply.work = heat.work(of: reply.leaderCounts.keys + [report.store])
         effects.append(.send(.reply(reply), to: report.store))

@@ -46,6 +46,8 @@ package struct MoveOrder: Hashable, Sendable {
         case remove(ReplicaID)
         /// The voter on that store becomes the leader.
         case lead(on: StoreID)
+        /// Halves a region that is too large for a move. It needs `ProgramLevel.health`.
+        case split
     }
 
     package var route: RegionRoute

@@ -57,6 +57,8 @@ package struct ReportReply: Hashable, Sendable {
     package var unlockedBelow = Timestamp.zero
     /// The latest `PlacementReport.latestExpiry` of all stores.
     package var latestExpiry = WallTime(milliseconds: 0)
+    /// The capacity of the smallest serving store; 0 if that is unknown.
+    package var leastCapacityBytes: UInt64 = 0
     /// How many regions other stores lead: all that are up, or in a large cluster some in rotation.
     package var leaderCounts: [StoreID: Int] = [:]
     /// The work of those stores and of the receiver (`HeatMap`); empty while no store is busy.

@@ -14,10 +14,16 @@ struct Balancer {
     /// The reversal that is ignored, so that almost equal disks count as equal.
     private static let slack = margin / 5
 
+    /// The difference of two stores that is worth a split, which is for good.
+    private static let splitGap = 4 * margin
+
     /// The stores below their share, the emptiest first.
     private var targets: [Int]
     /// How many stores the searches have compared.
     private(set) var work = 0
+
+    /// The smallest region that would move if it were smaller. It needs the fewest splits.
+    private(set) var oversized: MapEntry?
 
     /// Returns nil if no region can move for balance now.
     init?(_ chart: StoreChart) {
@@ -57,7 +63,6 @@ struct Balancer {
             let from = stores[source]
             let others = voters.filter { $0 != source }
             let crowding = chart.topology.crowding(of: source, among: others)
-            let rest = from.fill(withLoad: from.load - min(from.load, record.weight))
             let isFull = !chart.hasRoom(on: source, for: 0, isRepair: false)
             for (place, target) in targets.enumerated() {
                 work += 1
@@ -65,10 +70,14 @@ struct Balancer {
                 guard Self.isTarget(to), Self.isUneven(from.fill, to.fill),
                     chart.topology.crowding(of: target, among: others) <= crowding,
                     !voters.contains(target), mark != .left(to.id), mark != .failed(on: to.id),
-                    chart.hasRoom(on: target, for: record.bytes, isRepair: false),
-                    to.fill(withLoad: to.load + record.weight) <= min(rest, 1 << 62) + Self.slack,
                     isFull || heat.allows(moving: region.entry, from: from.id, to: to.id)
                 else { continue }
+                guard chart.hasRoom(on: target, for: record.bytes, isRepair: false),
+                    Self.keepsOrder(moving: record.weight, from: from, to: to)
+                else {
+                    considerSplit(of: region.entry, from: from, to: target, in: chart)
+                    continue
+                }
                 if to.incoming + 1 >= Limits.movesPerStore { targets.remove(at: place) }
                 let reason =
                     "store \(from.id) has \(from.fill / (Store.even / 100)) % of its share of the "
@@ -77,6 +86,25 @@ struct Balancer {
             }
         }
         return nil
+    }
+
+    /// Only if the halving ends with a piece that moves.
+    private mutating func considerSplit(
+        of entry: MapEntry, from: Store, to target: Int, in chart: StoreChart
+    ) {
+        let (bytes, least) = (entry.record.bytes, chart.options.splitBytesForMove)
+        let (to, piece) = (chart.stores[target], min(bytes / 2, least))
+        guard bytes > least, oversized.map({ entry.splitOrder < $0.splitOrder }) ?? true,
+            from.fill >= to.fill + Self.splitGap,
+            Self.keepsOrder(moving: piece, from: from, to: to),
+            chart.hasRoom(on: target, for: piece, isRepair: false)
+        else { return }
+        oversized = entry
+    }
+
+    private static func keepsOrder(moving weight: UInt64, from: Store, to: Store) -> Bool {
+        let rest = from.fill(withLoad: from.load - min(from.load, weight))
+        return to.fill(withLoad: to.load + weight) <= min(rest, 1 << 62) + slack
     }
 
     private static func isSource(_ store: Store) -> Bool {

@@ -65,6 +65,9 @@ struct Census: Sendable {
     var blocked: [Obstacle: Int] = [:]
     /// The most urgent move that has to wait.
     var waiting = Urgency.size
+    /// See `Balancer.oversized`. It counts only after a pass without moves and splits.
+    var oversized: MapEntry?
+    var isQuiet = true
 
     mutating func count(_ region: PlacedRegion) {
         let present = region.presentVoters

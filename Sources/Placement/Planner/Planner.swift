@@ -34,6 +34,8 @@ struct Planner: Sendable {
     private(set) var nextDeadline = Instant.distantFuture
     /// The least `LedRegion.unlockedBelow` of all keys, as of the last pass.
     private(set) var unlockedBelow = Timestamp.zero
+    /// Set by a pass in which only a split could have improved the balance.
+    var regionToSplit: MapEntry?
 
     init(term: Term, options: PlacementOptions) {
         self.options = options
@@ -105,6 +107,7 @@ struct Planner: Sendable {
         }
         if gate == .size { balance(content, &chart, &moves, heat, at: now, &begun) }
         if moves.count > 0 || !mayPlan { briskPasses = 2 }
+        if moves.count > 0 || map.isAnySplitUnreported { current.isQuiet = false }
         if examined > 0, let end = portion[examined - 1].range.end {
             cursor = end
             nextDeadline = now + options.portionPause * (briskPasses > 0 ? 1 : Self.calmFactor)
@@ -137,6 +140,10 @@ struct Planner: Sendable {
         _ heat: HeatRule, at now: Instant, _ begun: inout [GroupID]
     ) {
         guard var balancer = Balancer(chart) else { return }
+        defer {
+            let found = [current.oversized, balancer.oversized].compactMap { $0 }
+            current.oversized = found.min { $0.splitOrder < $1.splitOrder }
+        }
         for index in regions.indices.shuffled(using: &generator) {
             guard balancer.work < Limits.candidatesPerStep, begun.count < Limits.changesPerStep
             else { return }
@@ -162,11 +169,15 @@ struct Planner: Sendable {
         if lack > 0 { current.blocked[.noRoomToBalance] = lack }
         unlockedBelow = isPassComplete ? current.unlockedBelow : .zero
         briskPasses = max(0, briskPasses - 1)
+        regionToSplit = current.isQuiet ? current.oversized : nil
         (last, current, cursor) = (current, Census(), .least)
     }
 }
 
 extension MapEntry {
+    /// Each pass chooses the same one of equal regions, so that only one splits.
+    var splitOrder: (UInt64, GroupID) { (record.bytes, id) }
+
     /// Whether the record is of a whole region. Region 1 first has to give up the keys of users.
     var isMovable: Bool {
         !record.isRemainder && !record.region.isFrozen && (id != .first || record.region.isSystem)

@@ -121,6 +121,7 @@ extension MoveOrder {
             case .promote(let learner, let voter):
                 bytes.appendPair(5, learner.number, voter?.number ?? 0)
             case .remove(let replica): bytes.appendField(6, optionalVarint: replica.number)
+            case .split: bytes.appendField(7, bool: true)
             case .lead(let store): bytes.appendField(100, store: store)
             }
         }
@@ -141,6 +142,7 @@ extension MoveOrder {
                 let (learner, voter) = try reader.pair(field)
                 step = .promote(ReplicaID(learner), removing: voter == 0 ? nil : ReplicaID(voter))
             case 6: step = .remove(ReplicaID(try reader.varint(field)))
+            case 7: if try reader.bool(field) { step = .split }
             case 100: step = .lead(on: try reader.store(field))
             default: try reader.skip(field)
             }

@@ -85,6 +85,7 @@ extension ReportReply {
             for (store, count) in leaderCounts.sorted(by: { $0.key < $1.key }) {
                 bytes.appendPair(7, UInt64(store.number), UInt64(clamping: count))
             }
+            bytes.appendField(8, varint: leastCapacityBytes)
             bytes.appendField(100, work: work)
         }
     }
@@ -104,6 +105,7 @@ extension ReportReply {
             case 7:
                 let (store, count) = try reader.pair(field)
                 leaderCounts[StoreID(UInt32(clamping: store))] = Int(UInt32(clamping: count))
+            case 8: leastCapacityBytes = try reader.varint(field)
             case 100: try reader.work(field, into: &work)
             default: try reader.skip(field)
             }

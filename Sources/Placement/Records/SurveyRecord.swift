@@ -76,6 +76,7 @@ extension Survey.Answer {
             bytes.appendField(1, varint: region.number)
             bytes.appendField(2, varint: counts.reads)
             bytes.appendField(3, varint: counts.writes)
+            bytes.appendField(7, varint: counts.staysWhole?.rawValue ?? 0)
         }
         for (region, counts) in load.busiestRegions {
             bytes.appendMessage(1) { append(counts, of: region, to: &$0) }
@@ -126,6 +127,7 @@ extension Survey.Answer {
             case 4: target.key = Key(try reader.copied(field))
             case 5: target.space = try reader.bool(field) ? .versioned : .raw
             case 6: target.isRange = try reader.bool(field)
+            case 7: counts.staysWhole = SplitObstacle(rawValue: try reader.varint(field))
             default: try reader.skip(field)
             }
         }

@@ -56,6 +56,7 @@ struct StoreChart: Sendable {
     private(set) var hasHeardAll = true
     /// The best spread that the serving stores allow a region.
     private(set) var leastCrowding: Topology.Crowding = 0
+    private(set) var leastCapacityBytes: UInt64 = 0
     private var voters = 0
     private var systemVoters = 0
 
@@ -171,6 +172,7 @@ struct StoreChart: Sendable {
     private mutating func divide(_ weight: UInt64) {
         let serving = stores.indices.filter { stores[$0].isServing }
         leastCrowding = topology.leastCrowding(of: voters, among: serving)
+        leastCapacityBytes = serving.map { stores[$0].capacityBytes }.filter { $0 > 0 }.min() ?? 0
         // In KiB and bounded, so that the sum cannot overflow. An unknown one counts as the mean.
         let capacities = serving.map { min(stores[$0].capacityBytes >> 10, 1 << 48) }
         let mean = capacities.reduce(0, +) / UInt64(max(1, capacities.count { $0 > 0 }))

@@ -8,6 +8,8 @@ package struct LoadReport: Hashable, Sendable {
     package struct Counts: Hashable, Sendable {
         package var reads: UInt64
         package var writes: UInt64
+        /// Only the leader of a region that fills its event loop sets it.
+        package var staysWhole: SplitObstacle?
 
         package init(reads: UInt64 = 0, writes: UInt64 = 0) {
             self.reads = reads
@@ -19,6 +21,7 @@ package struct LoadReport: Hashable, Sendable {
         package mutating func add(_ other: Counts) {
             reads &+= other.reads
             writes &+= other.writes
+            staysWhole = staysWhole ?? other.staysWhole
         }
     }
 
@@ -71,6 +74,26 @@ package struct LoadReport: Hashable, Sendable {
                 return first.value.total > second.value.total
             }
             return first.key.order < second.key.order
+        }
+    }
+}
+
+/// Why a region that fills its event loop is not split. The raw values are sent between stores.
+package enum SplitObstacle: UInt64, Error, Hashable {
+    case crossingWrites = 1
+    case fewKeys, bulkWrites, noSpareCore
+
+    package var text: String {
+        switch self {
+        case .crossingWrites:
+            "more than \(Limits.crossingWritesPercent) % of its writes would cross the border, and "
+                + "become slower; give the keys of a transaction a common prefix"
+        case .fewKeys:
+            "one key, one range or ascending keys get most of its requests; spread them over "
+                + "more keys"
+        case .bulkWrites:
+            "most of its load is an import or a restore; if that lasts, use martlet region split"
+        case .noSpareCore: "no other core or store has time for a half; add cores or stores"
         }
     }
 }

@@ -16,7 +16,7 @@ extension PeerMessage {
         var entries: [Bytes] = []
         var time: WallTime?
         var isWallClock = false
-        var load: UInt64 = 0
+        var (load, firstNeeded) = (StoreLoad(), 0 as LogIndex)
         var probed: RegionDescriptor?
         var allocation: RegionAllocation?
         while let field = try reader.next() {
@@ -32,7 +32,9 @@ extension PeerMessage {
             case Self.allocationField:
                 allocation = try RegionAllocation(reading: reader.message(field))
             case Self.probedField: probed = try RegionDescriptor(decoding: reader.copied(field))
-            case Self.loadField: load = try reader.varint(field)
+            case Self.loadField: load.rate = try reader.varint(field)
+            case Self.occupiedField: load.isOccupied = try reader.bool(field)
+            case Self.firstNeededField: firstNeeded = try reader.index(field)
             case Body.append:
                 entries = []
                 body = .append(try Append(reading: reader.message(field), &entries))
@@ -51,6 +53,7 @@ extension PeerMessage {
         self.init(group: GroupID(group), message: message, entries: entries, time: time)
         if let allocation { self.allocation = allocation } else { self.load = load }
         if let probed { self.probed = probed }
+        if firstNeeded > 0 { self.firstNeeded = firstNeeded }
         self.isWallClock = isWallClock
     }
 

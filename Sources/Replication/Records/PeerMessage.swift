@@ -31,10 +31,15 @@ package struct PeerMessage: Hashable, Sendable {
         get { if case .allocation(let allocation)? = attachment { allocation } else { nil } }
         set { attachment = newValue.map { .allocation($0) } }
     }
-    /// In a heartbeat reply, the commands per second in the regions that the sender's store leads.
-    package var load: UInt64 {
-        get { if case .load(let load)? = attachment { load } else { 0 } }
-        set { attachment = newValue == 0 ? nil : .load(newValue) }
+    /// In a heartbeat reply, that of the sender's store.
+    package var load: StoreLoad {
+        get { if case .load(let load)? = attachment { load } else { StoreLoad() } }
+        set { attachment = newValue == StoreLoad() ? nil : .load(newValue) }
+    }
+    /// In a heartbeat, the first entry that the leader keeps for a follower that lags.
+    package var firstNeeded: LogIndex? {
+        get { if case .firstNeeded(let index)? = attachment { index } else { nil } }
+        set { attachment = newValue.map { .firstNeeded($0) } }
     }
     /// In an append for a replica that has acknowledged nothing yet, the region that it is for.
     /// Only a region with a numbered membership names it.
@@ -49,7 +54,8 @@ package struct PeerMessage: Hashable, Sendable {
     private indirect enum Attachment: Hashable, Sendable {
         case summary(SnapshotSummary)
         case allocation(RegionAllocation)
-        case load(UInt64)
+        case load(StoreLoad)
+        case firstNeeded(LogIndex)
         case probed(RegionDescriptor)
     }
 
@@ -84,6 +90,8 @@ package struct PeerMessage: Hashable, Sendable {
     static let loadField: UInt32 = 21
     static let probedField: UInt32 = 22
     static let wallClockField: UInt32 = 23
+    static let firstNeededField: UInt32 = 24
+    static let occupiedField: UInt32 = 25
 
     enum Answer {
         static let refused: UInt64 = 0
@@ -114,10 +122,13 @@ package struct PeerMessage: Hashable, Sendable {
         encodeBody(into: &bytes)
         if !isWallClock { bytes.appendField(Self.timeField, optionalVarint: time?.milliseconds) }
         allocation?.append(Self.allocationField, to: &bytes)
-        bytes.appendField(Self.loadField, varint: load)
+        bytes.appendField(Self.loadField, varint: load.rate)
         if let probed { bytes.appendField(Self.probedField, bytes: probed.encoded) }
-        guard isWallClock else { return }
-        bytes.appendField(Self.wallClockField, optionalVarint: time?.milliseconds)
+        if isWallClock {
+            bytes.appendField(Self.wallClockField, optionalVarint: time?.milliseconds)
+        }
+        bytes.appendField(Self.firstNeededField, varint: firstNeeded ?? 0)
+        bytes.appendField(Self.occupiedField, bool: load.isOccupied)
     }
 
     private func encodeBody(into bytes: inout Bytes) {
@@ -263,5 +274,16 @@ extension ReadIndexReply {
             bytes.appendField(2, varint: index)
             bytes.appendField(3, varint: commit)
         }
+    }
+}
+
+package struct StoreLoad: Hashable, Sendable {
+    /// The commands per second in the regions that the store leads.
+    package var rate: UInt64
+    /// Whether its event loops have too little time for half of a busy region.
+    package var isOccupied: Bool
+
+    package init(rate: UInt64 = 0, isOccupied: Bool = false) {
+        (self.rate, self.isOccupied) = (rate, isOccupied)
     }
 }

@@ -1,8 +1,8 @@
 /// The records of a replica's entries, from the proposal or receipt until they are applied and
-/// every follower has them. It also decides which part of the log can be deleted.
+/// every follower has them.
 internal import Base
 internal import DequeModule
-internal import Raft
+package import Raft
 internal import Storage
 
 extension Replica {
@@ -84,7 +84,7 @@ extension Replica {
     /// cache.
     mutating func forget() {
         let needed = raft.followers.map(\.match).min() ?? handedOver
-        let cacheBytes = Limits.entryCacheBytes / regionCount
+        let cacheBytes = Limits.entryCacheBytes / keptLog.regionCount
         while firstItem <= handedOver, firstItem <= needed || itemBytes > cacheBytes {
             guard let item = items.popFirst() else { return }
             itemBytes -= item.record.count
@@ -104,10 +104,6 @@ extension Replica {
         }
     }
 
-    /// Compacts the log. A leader keeps the entries that its followers lack, up to the size at
-    /// which a snapshot is cheaper. A follower does not know what others lack, and keeps a fixed
-    /// small amount.
-    ///
     /// The data on disk may be ahead of `applied`. History: (1) a worker applies an entry, (2) a
     /// flush includes it and is reported, (3) the worker reports the entry. The rest is compacted
     /// after the next flush.
@@ -115,37 +111,16 @@ extension Replica {
         through flushed: LogIndex, at now: Instant, into effects: inout [ReplicaEffect]
     ) {
         let flushed = min(flushed, applied)
-        let index = isAlone ? flushed : firstKept(through: flushed)
+        let index = isAlone ? flushed : keptLog.base(of: raft, through: flushed)
         guard index > raft.trail.base.index else { return }
         effects.append(.compact(GroupBase(replica: raft.id, snapshot: identity(at: index))))
         raft.step(.compacted(through: index), at: now, into: &raftEffects)
     }
 
-    /// The entry after which the log is kept. A snapshot is only useful together with the entries
-    /// after it, so more is kept for a follower that receives one, until it has caught up. History
-    /// that this prevents: (1) the log is compacted while a snapshot is sent, (2) the follower
-    /// lacks the entries after it, (3) it gets another snapshot, and this repeats as long as
-    /// clients write.
-    private mutating func firstKept(through flushed: LogIndex) -> LogIndex {
-        var logBytesKept = logBytesKept
-        logBytesKept.byLeader /= min(regionCount, Limits.logSharesMax)
-        logBytesKept.byFollower /= min(regionCount, Limits.logSharesMax)
-        let little = raft.trail.index(before: logBytesKept.byFollower, through: flushed)
-        guard !raft.followers.isEmpty else { return little }
-        var first = flushed
-        for follower in raft.followers {
-            let floor = snapshotFloors[follower.id]
-            let needed = max(follower.match, floor ?? 0)
-            let lacking = raft.trail.byteCount(after: needed, through: flushed)
-            let isMore = floor != nil && hasPlentyOfDisk
-            // A follower that lacks more than this gets a snapshot, so no entries are kept for it.
-            let isTooMuch = lacking > (isMore ? logBytesKept.besideSnapshot : logBytesKept.byLeader)
-            let hasCaughtUp = follower.match == needed && lacking <= logBytesKept.byLeader
-            if isTooMuch || hasCaughtUp { snapshotFloors[follower.id] = nil }
-            first = min(first, isTooMuch ? little : needed)
-        }
-        return first
-    }
+    /// See `PeerMessage.firstNeeded`. It is `mutating` only so that it is read in place.
+    package mutating func firstNeeded() -> LogIndex? { keptLog.firstNeeded(in: raft) }
+
+    package var flushToRepeat: LogIndex? { keptLog.flushToRepeat(in: raft) }
 
     func identity(at index: LogIndex) -> SnapshotIdentity {
         guard let term = raft.trail.term(at: index) else {

@@ -15,7 +15,7 @@ extension Replica {
         settings.hasNoRoom = false
         var replica = Replica(
             group: group, id: id, settings: settings,
-            recovered: RecoveredState(snapshot: .empty), records: [], logBytesKept: logBytesKept,
+            recovered: RecoveredState(snapshot: .empty), records: [], logBytesKept: keptLog.limits,
             region: .empty(group),
             generator: SeededGenerator(seed: seed ^ group.number ^ UInt64(id.generation) << 40),
             at: now)

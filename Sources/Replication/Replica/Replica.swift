@@ -15,26 +15,6 @@ internal import DequeModule
 package import Raft
 internal import Storage
 
-/// The amount of log that a replica keeps although the data on disk includes it.
-package struct LogBytesKept: Sendable {
-    /// Kept by a leader for followers that lag. A follower that lacks more gets a snapshot.
-    package var byLeader: Int
-    /// Kept by a follower, which may become leader.
-    package var byFollower: Int
-    /// Kept by a leader for a follower that receives a snapshot and needs the entries after it.
-    package var besideSnapshot: Int
-
-    package init(
-        byLeader: Int = Limits.logBytesForFollowers,
-        byFollower: Int = Limits.logBytesOfFollower,
-        besideSnapshot: Int = Limits.logBytesBesideSnapshot
-    ) {
-        self.byLeader = byLeader
-        self.byFollower = byFollower
-        self.besideSnapshot = besideSnapshot
-    }
-}
-
 package struct Replica: Sendable {
     /// The properties that the shard reads at every turn and every read. They are stored after each
     /// step, because computing them through an optional copied the whole replica.
@@ -77,14 +57,7 @@ package struct Replica: Sendable {
     /// Seeds the replicas that `makeEmpty` creates.
     let seed: UInt64
 
-    let logBytesKept: LogBytesKept
-    /// The followers that receive a snapshot or have not caught up after one, each with the index
-    /// up to which it has all entries.
-    var snapshotFloors: [ReplicaID: LogIndex] = [:]
-    /// Whether the log may grow while a snapshot is sent.
-    package var hasPlentyOfDisk = true
-    /// The number of regions that share the store's limits for kept and cached entries.
-    package var regionCount = 1
+    package var keptLog: KeptLog
     package var isCrowded: Bool {
         get { raft.isCrowded }
         set { raft.isCrowded = newValue }
@@ -148,7 +121,7 @@ package struct Replica: Sendable {
         self.region = region
         seed = generator.peek
         self.group = group
-        self.logBytesKept = logBytesKept
+        keptLog = KeptLog(logBytesKept)
         self.hasStagedFact = hasStagedFact
         var settings = settings
         settings.sharesHeartbeats = group != .first
@@ -225,7 +198,11 @@ package struct Replica: Sendable {
             finishVersionRead(through: token, into: &effects)
         case .applied(let index): settle(through: index, into: &effects)
         case .flushed(let index): compact(through: index, at: now, into: &effects)
-        case .received(let message): receive(message, at: now, into: &effects)
+        case .received(let message):
+            if case .heartbeat = message.message.body, message.message.term >= raft.term {
+                keptLog.wantedByLeader = message.firstNeeded
+            }
+            receive(message, at: now, into: &effects)
         case .read(let id): raft.step(.read(id), at: now, into: &raftEffects)
         case .changeMembership(let id, let changes):
             raft.step(.changeMembership(id, changes), at: now, into: &raftEffects)
@@ -240,7 +217,7 @@ package struct Replica: Sendable {
             // It may have been the leader of a group that sleeps.
             raft.step(.wake, at: now, into: &raftEffects)
         case .snapshotEnded(let id, let index):
-            if index == nil { snapshotFloors[id] = nil }
+            if index == nil { keptLog.snapshotFloors[id] = nil }
             raft.step(.snapshotEnded(to: id, at: index), at: now, into: &raftEffects)
         case .adoptSplit(let region, let start): adoptSplit(region, start, at: now)
         case .campaign: raft.step(.campaign, at: now, into: &raftEffects)
@@ -301,12 +278,14 @@ package struct Replica: Sendable {
             if report.role != .leader {
                 doubtful += proposals
                 proposals = []
-                snapshotFloors = [:]
+                keptLog.snapshotFloors = [:]
+            } else {
+                keptLog.wantedByLeader = nil
             }
             effects.append(.roleChanged(report))
         case .sendSnapshot(let follower, let term, let beat, let index):
             // The host creates the snapshot from the data when it receives this effect.
-            snapshotFloors[follower] = applied
+            keptLog.snapshotFloors[follower] = applied
             effects.append(.sendSnapshot(to: follower, term: term, beat: beat, atLeast: index))
         case .discardSnapshot(let position):
             let isNeeded = snapshotsUnderWay.contains { $0.position == position }

@@ -50,6 +50,19 @@ package struct SnapshotChunk: Hashable, Sendable {
         return bytes
     }
 
+    /// Neither copies nor checks the content.
+    package static func group(of record: Bytes) throws(DecodeError) -> GroupID {
+        var (reader, group) = (WireReader(record), GroupID(0))
+        while let field = try reader.next() {
+            if field.number == 2 {
+                group = GroupID(try reader.varint(field))
+            } else {
+                try reader.skip(field)
+            }
+        }
+        return group
+    }
+
     package init(decoding bytes: Bytes) throws(DecodeError) {
         var reader = WireReader(bytes)
         var version = RecordVersion(of: "a snapshot's chunk")

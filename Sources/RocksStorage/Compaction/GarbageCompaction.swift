@@ -46,6 +46,8 @@ package struct GarbageCompaction: Sendable {
         return true
     }
 
+    package func isBehind(at now: Instant) -> Bool { census.isBehind(at: now) }
+
     /// The compaction that is worth its cost, if there is one.
     /// - Parameter expired: the time up to which `RocksOptions.isGarbage` drops values.
     package mutating func choose(expired: WallTime, at now: Instant) -> RangeMerge? {

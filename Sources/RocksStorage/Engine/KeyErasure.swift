@@ -40,7 +40,7 @@ package struct KeyErasure: Sendable {
         if let left { rest?.append(left) }
     }
 
-    private func dropTables() throws(StorageError) {
+    func dropTables() throws(StorageError) {
         let begun = engine.openViews.newestSequence
         // RocksDB drops no table of level 0.
         let tables = engine.tableFiles(of: .raw).filter { $0.level > 0 }

@@ -10,6 +10,7 @@ private import CRocksDB
 private import Glibc
 package import Replication
 package import Storage
+private import Synchronization
 
 // @unchecked Sendable: the owner ensures that one thread at a time uses it.
 package final class SnapshotFiles: @unchecked Sendable {
@@ -26,6 +27,8 @@ package final class SnapshotFiles: @unchecked Sendable {
     private var spanBytes: [Int: UInt64] = [:]
     /// The size that the sender has announced.
     private var expectedBytes: UInt64 = 0
+    /// The part of it that is not occupied yet. The threads of other snapshots read it.
+    private let outstandingBytes = Atomic<UInt64>(0)
     /// Nil until the snapshot is complete.
     package private(set) var record: SnapshotRecord?
 
@@ -55,7 +58,7 @@ package final class SnapshotFiles: @unchecked Sendable {
     /// that each fit could fill the disk together, and none would be completed.
     /// - Parameter others: the incoming snapshots, which keep their claims.
     package func reserve(_ byteCount: UInt64, beside others: [SnapshotFiles]) throws(StorageError) {
-        let claimed = others.reduce(0) { $0 + $1.outstandingBytes }
+        let claimed = others.reduce(0) { $0 + $1.outstandingBytes.load(ordering: .relaxed) }
         let (sum, isTooLarge) = byteCount.addingReportingOverflow(claimed)
         guard !isTooLarge, engine.space.mayStore(sum) else {
             throw .full(
@@ -63,13 +66,12 @@ package final class SnapshotFiles: @unchecked Sendable {
                     + "\(claimed) for others; free some space, or add a store")
         }
         expectedBytes = byteCount
+        noteOutstanding()
     }
 
-    /// The part of the reserved space that is not occupied yet.
-    private var outstandingBytes: UInt64 {
-        guard record == nil else { return 0 }
+    private func noteOutstanding() {
         let written = spanBytes.values.reduce(tableIsOpen ? tableBytes : 0, +)
-        return expectedBytes - min(expectedBytes, written)
+        outstandingBytes.store(expectedBytes - min(expectedBytes, written), ordering: .relaxed)
     }
 
     /// Appends keys of the region's spans in ascending order. Each span has its own tables: a table
@@ -79,6 +81,7 @@ package final class SnapshotFiles: @unchecked Sendable {
         guard engine.space.mayStore(UInt64(2 * batch.byteCount)) else {
             throw .full("the disk has no space for an incoming snapshot; free some space")
         }
+        defer { noteOutstanding() }
         let starts = region.dataRanges.map(\.start.bytes)
         for operation in batch.operations {
             while span + 1 < starts.count,
@@ -141,6 +144,7 @@ package final class SnapshotFiles: @unchecked Sendable {
             try SystemFiles.sync(folder: SystemFiles.parent(of: folder))
         }
         self.record = record
+        outstandingBytes.store(0, ordering: .relaxed)
         // The installation would do this too, but while its region waits.
         for span in spans(of: record.region) { engine.cutTables(around: span) }
     }

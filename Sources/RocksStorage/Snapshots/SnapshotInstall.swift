@@ -3,7 +3,7 @@
 /// RocksDB ingests tables in one step and deletes data in others, so after a crash the installation
 /// is repeated. (1) A mark with the folder's name is written to disk. (2) The mark is changed to
 /// state that the data is invalid; it is on disk before the first deletion. (3) The old data is
-/// deleted key by key and compacted, and tables of other regions are cut around the spans. RocksDB
+/// erased (`KeyErasure`) and compacted, and tables of other regions are cut around the spans. RocksDB
 /// would otherwise add the tables to level 0, where they stall writes and are rewritten. (4) Links
 /// to the tables are ingested; the tables themselves stay. (5) The metadata is written and the mark
 /// is deleted, in one batch that is flushed. (6) The folder is deleted. A start that finds the mark
@@ -85,6 +85,7 @@ extension RocksEngine {
     }
 
     private func clear(_ spans: [IngestedSpan]) throws(StorageError) {
+        try KeyErasure(of: spans.map(\.range), in: self).dropTables()
         var deleted: [KeyRange] = []
         for span in spans where try deleteKeys(in: span.range) { deleted.append(span.range) }
         // The mark is flushed too if there is no data, because RocksDB ingests tables without a

@@ -1,4 +1,5 @@
 /// The host of `SizeChecks`: runs its timer, and measures on a thread that may wait for the disk.
+/// It also tells the shard the processor time of the event loops.
 internal import Base
 internal import Logging
 internal import NIOCore
@@ -11,13 +12,10 @@ internal import Storage
 
 /// `@unchecked Sendable`: all variables are used only on the event loop of `peers`.
 final class SplitChecker: @unchecked Sendable {
-    /// The default region size. A snapshot of it takes eight seconds, and smaller regions would
-    /// share fewer log entries between their writes.
-    private static let regionBytesDefault: UInt64 = 1 << 30
     /// The pause between two portions, in which a region grows by a fraction of the default size.
     private static let pause = TimeAmount.seconds(1)
 
-    private let regionBytes: UInt64
+    private var loopClocks: [ThreadClock] = []
     private var checks: SizeChecks
     private let engine: RocksEngine
     private let thread: NIOThreadPool
@@ -31,14 +29,19 @@ final class SplitChecker: @unchecked Sendable {
         regionBytes: Int?, isFounder: Bool, engine: RocksEngine, thread: NIOThreadPool,
         peers: PeerHub
     ) {
-        checks = SizeChecks(maySplit: regionBytes != nil || isFounder)
-        self.regionBytes = regionBytes.map { UInt64($0) } ?? Self.regionBytesDefault
+        checks = SizeChecks(maySplit: isFounder, chosenBytes: regionBytes.map { UInt64($0) })
         self.engine = engine
         self.thread = thread
         self.peers = peers
     }
 
-    func start() { peers.loop.execute { self.schedule() } }
+    func start() {
+        let clocks = peers.switchboard.all.map { $0.loop.submit { ThreadClock() } }
+        EventLoopFuture.whenAllSucceed(clocks, on: peers.loop).whenSuccess { [self] clocks in
+            loopClocks = clocks
+            schedule()
+        }
+    }
 
     func stop() {
         peers.loop.execute {
@@ -60,19 +63,26 @@ final class SplitChecker: @unchecked Sendable {
     }
 
     private func checkPortion() {
+        let timed = PlacementEvent.timed(loopClocks.map(\.elapsed), maySplit: checks.maySplit)
+        peers.switchboard.post(0, [Delivery(to: .shard, .placement(timed))])
         guard let core = peers.switchboard.all.first,
             let visit = core.inspect({ checks.begin(on: $0, at: Clocks.monotonic()) })
         else { return schedule() }
         thread.runIfActive(eventLoop: peers.loop) { [self] in
             try visit.examined(
-                in: engine.latest, clock: Clocks.monotonic, border: border, bytes: engine.bytes(of:)
+                in: engine.latest, clock: Clocks.monotonic, border: border, bytes: bytes
             )
         }.whenComplete { self.take($0, on: core) }
     }
 
-    private func border(of region: RegionDescriptor) throws -> Key? {
+    private func bytes(of region: RegionDescriptor, isExact: Bool) throws -> UInt64 {
+        if isExact { return try engine.bytes(of: region) }
+        return try region.dataRanges.reduce(0) { try $0 + engine.approximateBytes(of: $1) }
+    }
+
+    private func border(of region: RegionDescriptor, above limit: UInt64) throws -> Key? {
         try SplitPoint.find(
-            in: region, above: regionBytes, view: engine.latest, size: engine.approximateBytes(of:))
+            in: region, above: limit, view: engine.latest, size: engine.approximateBytes(of:))
     }
 
     private func take(_ result: Result<SizeChecks.Visit, any Error>, on core: Core) {

@@ -20,6 +20,23 @@ enum Clocks {
     }
 }
 
+/// The processor time of the thread that has made it. Any thread can read it.
+struct ThreadClock: Sendable {
+    private var id: Int32 = 0
+
+    init() {
+        let result = pthread_getcpuclockid(pthread_self(), &id)
+        invariant(result == 0, "a running thread has a clock")
+    }
+
+    /// Zero after the thread has ended.
+    var elapsed: Duration {
+        var time = timespec()
+        guard clock_gettime(id, &time) == 0 else { return .zero }
+        return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    }
+}
+
 extension EventLoop {
     /// Schedules a task, always slightly in the future. NIO runs all tasks that are due before it
     /// reads from its sockets, so a task that is always due at once would block them.

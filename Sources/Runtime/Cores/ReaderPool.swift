@@ -55,6 +55,7 @@ final class ReaderPool: Sendable {
         _ done: @escaping @Sendable (Result<Outcome, StorageError>) -> Void
     ) {
         let job = Job(read: read, view: view, time: time, stop: stop, done: done)
+        guard !read.isCount else { return divide(job) }
         guard read.isQueryStep else { return submit(job, isLong: false) }
         if let job = long.withLock({ $0.wait(job) }) { submit(job, isLong: true) }
     }
@@ -62,8 +63,39 @@ final class ReaderPool: Sendable {
     /// Cancels a read. One that waits for a place ends at once.
     func cancel(_ stop: StopFlag) {
         stop.set()
-        let waiting = long.withLock { $0.withdraw { $0.stop === stop } }
-        waiting?.done(.success(.refused(.deadlineExceeded)))
+        while let waiting = long.withLock({ $0.withdraw { $0.stop === stop } }) {
+            waiting.done(.success(.refused(.deadlineExceeded)))
+        }
+    }
+
+    /// Runs the pieces of a large count as reads of their own, on one view.
+    private func divide(_ job: Job) {
+        readers.submit { [self] state in
+            guard state == .active else { return submit(job, isLong: false) }
+            let view = job.view ?? engine.view()
+            let pieces: [EngineRead]
+            do throws(StorageError) {
+                pieces = try job.read.pieces(in: view)
+            } catch {
+                return job.done(.failure(error))
+            }
+            guard !pieces.isEmpty else { return submit(job, isLong: false) }
+            let results = Mutex<[Result<Outcome, StorageError>]>([])
+            for piece in pieces {
+                let part = Job(read: piece, view: view, time: job.time, stop: job.stop) { result in
+                    let all = results.withLock { all in
+                        all.append(result)
+                        return all
+                    }
+                    guard all.count == pieces.count else { return }
+                    job.done(
+                        all.dropFirst().reduce(all[0]) { sum, next in
+                            sum.flatMap { next.map($0.adding) }
+                        })
+                }
+                submit(part, isLong: false)
+            }
+        }
     }
 
     private func submit(_ job: Job, isLong: Bool) {

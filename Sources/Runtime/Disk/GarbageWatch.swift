@@ -19,7 +19,8 @@ final class GarbageWatch: Sendable {
     }
 
     /// Pause in relation to the duration of the work. Estimates never end under a load of writes,
-    /// and get 2 % of a thread. Compactions have to keep up with it, and get a quarter.
+    /// and get 2 % of a thread. Compactions have to keep up with it, and get a quarter. So do
+    /// estimates that are behind.
     private static let restPerTime = (census: 50, compaction: 3)
     /// Time after which a turn starts no further sample: 2 % of the interval between two turns.
     private static let samplingPerTurn = Duration.milliseconds(10)
@@ -78,10 +79,11 @@ final class GarbageWatch: Sendable {
             work.mayWorkAt = end + (isDone ? rest : max(rest, Self.restAfterFailure))
             return
         }
-        while try work.compaction.sampleTable(at: start),
-            Clocks.monotonic() < start + Self.samplingPerTurn
-        {}
-        work.mayWorkAt = start + Clocks.monotonic().since(start) * Self.restPerTime.census
+        let (usual, short) = Self.restPerTime
+        let rest = work.compaction.isBehind(at: start) ? short : usual
+        let end = start + Self.samplingPerTurn * (usual / rest)
+        while try work.compaction.sampleTable(at: start), Clocks.monotonic() < end {}
+        work.mayWorkAt = start + Clocks.monotonic().since(start) * rest
     }
 
     private func reclaimLog(_ work: inout Work) throws(StorageError) {

@@ -118,6 +118,11 @@ extension PeerHub {
     func closeSnapshot(of sender: SnapshotSender) { client(of: sender)?.closeSnapshot() }
 
     func snapshot(to store: StoreID, _ event: SnapshotSending.Event) {
+        if case .answered(let answer) = event, answer.lacksSpace,
+            let group = senders[store]?.wanted.group
+        {
+            switchboard.post(0, [Delivery(to: .shard, .placement(.snapshotTooLarge(group)))])
+        }
         senders[store]?.step(event)
     }
 
@@ -139,7 +144,7 @@ extension PeerHub {
             return nil
         }
         let hub = NIOLoopBound(self, eventLoop: loop)
-        settings.snapshotThread.runIfActive(eventLoop: loop) {
+        settings.snapshotThreads[chunk: record].runIfActive(eventLoop: loop) {
             SnapshotReceiver.region(beginningWith: record)
         }.whenSuccess { first in
             guard let (region, origin) = first, let reason = hub.value.objection(to: region) else {
@@ -161,7 +166,8 @@ extension PeerHub {
 
     private func store(_ record: Bytes, _ name: PeerTable.StreamID, _ size: UInt64) {
         let hub = NIOLoopBound(self, eventLoop: loop)
-        settings.snapshotThread.runIfActive(eventLoop: loop) { [receiver = settings.receiver] in
+        settings.snapshotThreads[chunk: record].runIfActive(eventLoop: loop) {
+            [receiver = settings.receiver] in
             receiver.take(record, ofSnapshotWith: size)
         }.whenSuccess { hub.value.taken(name, $0) }
     }

@@ -43,7 +43,7 @@ final class PeerHub: @unchecked Sendable {
         /// Estimates the size of a region; may block.
         var measure: @Sendable (RegionDescriptor) throws(StorageError) -> UInt64
         /// Reads outgoing and writes incoming snapshots.
-        var snapshotThread: NIOThreadPool
+        var snapshotThreads: SnapshotThreads
         var failpoints: FailpointRegistry
         var lineages: KeptLineages
         var failed: @Sendable (NodeFailure) -> Void

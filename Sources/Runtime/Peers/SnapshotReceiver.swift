@@ -1,6 +1,6 @@
 /// Receives snapshots: executes the decisions of each region's `IncomingSnapshots` with files.
 ///
-/// The single snapshot thread writes chunks and deletes folders. The decisions of the replica come
+/// A region's snapshot thread writes chunks and deletes folders. The decisions of the replica come
 /// from the event loop of its core and from the thread that installs snapshots.
 internal import Base
 internal import Failpoints
@@ -23,21 +23,23 @@ final class SnapshotReceiver: Sendable {
 
     private let directory: DataDirectory
     private let engine: RocksEngine
-    private let thread: NIOThreadPool
+    private let threads: SnapshotThreads
     private let failpoints: FailpointRegistry
     private let logger: Logger
     /// The regions that have received a chunk since the start, and were not destroyed afterwards.
     private let regions = Mutex<[GroupID: State]>([:])
     /// The counts of the destroyed ones. It is locked inside `regions`.
     private let former = Mutex(IncomingSnapshots.Counts())
+    /// Keeps two threads from claiming the same space. Event loops never wait for it.
+    private let reserving = Mutex(())
 
     init(
-        _ directory: DataDirectory, _ engine: RocksEngine, thread: NIOThreadPool,
+        _ directory: DataDirectory, _ engine: RocksEngine, threads: SnapshotThreads,
         failpoints: FailpointRegistry, logger: Logger
     ) {
         self.directory = directory
         self.engine = engine
-        self.thread = thread
+        self.threads = threads
         self.failpoints = failpoints
         self.logger = logger
     }
@@ -68,14 +70,14 @@ final class SnapshotReceiver: Sendable {
                 return regions[group]?.files.removeValue(forKey: number)
             }
         }
-        for files in old { remove(files) }
+        for files in old { remove(files, of: group) }
         return effects
     }
 
     /// Deletes the files on a thread that may wait for the disk. If this does not happen, the next
     /// start deletes them.
-    private func remove(_ files: SnapshotFiles) {
-        thread.submit { [logger] state in
+    private func remove(_ files: SnapshotFiles, of group: GroupID) {
+        threads[group].submit { [logger] state in
             guard state == .active else { return }
             do throws(StorageError) {
                 try files.remove()
@@ -114,7 +116,7 @@ final class SnapshotReceiver: Sendable {
                 "a chunk of a snapshot cannot be stored",
                 metadata: ["event": "snapshot_refused", "reason": "\(error)"])
             guard let origin, case StorageError.full(let reason) = error else { return nil }
-            return SnapshotAnswer(origin: origin, refusal: reason)
+            return SnapshotAnswer(origin: origin, refusal: reason, lacksSpace: true)
         }
     }
 
@@ -146,8 +148,10 @@ final class SnapshotReceiver: Sendable {
             }
             let files = try files(of: number, arrival)
             if chunk.number == 0 {
-                let all = regions.withLock { $0.values.flatMap(\.files.values) }
-                try files.reserve(size, beside: all)
+                try reserving.withLock { _ in
+                    let all = regions.withLock { $0.values.flatMap(\.files.values) }
+                    try files.reserve(size, beside: all)
+                }
             }
             try files.append(batch, of: arrival.region)
             if arrival.isComplete { try finish(arrival, files) }

@@ -34,7 +34,8 @@ final class SnapshotSender {
         self.wanted = wanted
         self.hub = hub
         reader = SnapshotReader(
-            wanted, view, origin: origin, hub.settings.snapshotThread, hub.settings.failpoints)
+            wanted, view, origin: origin, hub.settings.snapshotThreads[wanted.group],
+            hub.settings.failpoints)
         began = Clocks.monotonic()
         sending = SnapshotSending(origin: origin, at: began)
     }

@@ -31,6 +31,10 @@ extension World {
             node.sizeChecks = SizeChecks(maySplit: placement.isFounded || options.script != nil)
             settings.placement.mutations = options.plannerMutations
             settings.sweepPause = min(settings.sweepPause, placement.reportPause * 4)
+            if hasLargeRegions {
+                settings.placement.splitBytesForMove = 8 * Limits.regionWeightMin
+                settings.placement.splitBytesForSnapshot = 4 * Limits.regionWeightMin
+            }
             if options.hasHeat {
                 settings.loadWindow = placement.reportPause * 2 * Limits.pausesPerHeatRound
                 settings.leaderTenure = placement.reportPause * Limits.pausesUntilTransfer
@@ -56,9 +60,10 @@ extension World {
         steady?.shape.adjust(&settings, &raft)
         node.disk.engine.setCold(shape.coldOfTen, in: 10, seed: options.seed)
         do throws(StorageError) {
-            let kept = LogBytesKept(
+            var kept = LogBytesKept(
                 byLeader: shape.logBytesKept, byFollower: shape.logBytesKept / 4,
-                besideSnapshot: shape.logBytesKept + 1_000_000)
+                besideSnapshot: shape.logBytesKept + (hasLargeRegions ? 1 : 1_000_000))
+            kept.bySizeMax = hasLargeRegions ? 4 * shape.logBytesKept : 0
             try node.start(
                 cores: shape.cores, settings: settings, raft: raft, logBytesKept: kept,
                 commitLimits: commitLimits, meter: steady?.meter, at: events.now,

@@ -24,6 +24,12 @@ extension World {
     /// A stored byte counts as this many, so that the few keys of a world are worth balancing.
     private static let sizeScale: UInt64 = 1 << 14
 
+    /// Whether a few keys stand for gibibytes: the kept log follows the size, snapshots are outrun
+    /// and refused, and regions split for that, for moves and for load.
+    var hasLargeRegions: Bool {
+        options.script == nil && options.seed % 4 == 3 && shape.placement?.isCalm == false
+    }
+
     func execute(_ effect: PlacementEffect, on node: SimNode) {
         switch effect {
         case .destroy(let destruction): begin(.destroy(destruction), on: node)
@@ -122,6 +128,12 @@ extension World {
         schedule(.measure, on: node, after: 3 * pause.wholeNanoseconds)
         node.timeOfExpiry = node.cores[0].timeOfExpiry(at: node.clock.now(at: events.now))
         checkSizes(on: node)
+        guard hasLargeRegions, events.now < healsAt else { return }
+        // The first loop of the odd stores never rests.
+        let times = node.cores.map { core -> Duration in
+            core.index == 0 && node.id.isMultiple(of: 2) ? events.now.since(.origin) : .zero
+        }
+        arrives(node.place(0), .shard, .placement(.timed(times, maySplit: false)))
     }
 
     /// - Parameter border: the region with this key counts as too large, and has its middle there.
@@ -129,13 +141,17 @@ extension World {
         let (core, now) = (node.cores[0], node.clock.now(at: events.now).instant)
         guard let visit = node.sizeChecks.begin(on: core.units.shard, at: now) else { return }
         do {
-            let found = try visit.examined(in: node.disk.engine.latest, clock: { now }) { region in
-                border.flatMap { region.range.contains($0) ? $0 : nil }
-            } bytes: { region in
-                let content = try ReplicasEqual.content(
-                    of: node.disk.engine, in: RegionDescriptor.spansOfKeys(in: region.range))
-                let byteCount = content.reduce(0) { $0 + $1.key.bytes.count + $1.value.count }
-                return UInt64(byteCount) * Self.sizeScale
+            let view = node.disk.engine.latest
+            let found = try visit.examined(in: view, clock: { now }) { region, limit in
+                if let border { return region.range.contains(border) ? border : nil }
+                guard hasLargeRegions, splits.hasBegun, events.now < healsAt else { return nil }
+                let key = try SplitPoint.find(in: region, above: limit, view: view) {
+                    (range) throws(StorageError) in try scaledBytes(of: range, on: node)
+                }
+                if key != nil { tally.countChange("too large") }
+                return key
+            } bytes: { region, _ in
+                try scaledBytes(of: region.range, on: node)
             }
             for event in node.sizeChecks.end(found, on: core.units.shard, at: now) {
                 arrives(node.place(0), .shard, event)
@@ -143,6 +159,13 @@ extension World {
         } catch {
             violate(.durability, "the regions of node \(node.id) cannot be measured: \(error)")
         }
+    }
+
+    private func scaledBytes(of range: KeyRange, on node: SimNode) throws(StorageError) -> UInt64 {
+        let content = try ReplicasEqual.content(
+            of: node.disk.engine, in: RegionDescriptor.spansOfKeys(in: range))
+        let byteCount = content.reduce(0) { $0 + $1.key.bytes.count + $1.value.count }
+        return UInt64(byteCount) * Self.sizeScale
     }
 
     /// The engine drops the values that have expired for all local regions.

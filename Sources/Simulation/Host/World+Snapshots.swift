@@ -68,6 +68,15 @@ extension World {
         do throws(DecodeError) {
             let chunk = try SnapshotChunk(decoding: chunk.encoded)
             guard try isAdmitted(chunk, on: nodes[route.link.to]) else { return nil }
+            if hasLargeRegions, chunk.number == 0, events.now < healsAt,
+                diskStream.chance(1, in: 10)
+            {
+                let event = PlacementEvent.snapshotTooLarge(chunk.group)
+                post(
+                    .placement(event), to: nodes[route.link.from].place(0), .shard, from: -1,
+                    delay: 0)
+                return SnapshotAnswer(origin: chunk.origin, refusal: "no space", lacksSpace: true)
+            }
             let answer = try nodes[route.link.to].disk.take(chunk, at: events.now)
             return network.isLost() ? nil : answer
         } catch {

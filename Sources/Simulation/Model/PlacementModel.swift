@@ -262,6 +262,7 @@ package struct PlacementModel {
             voters.append(learner)
             removed = voter
         case .remove(let replica): removed = replica
+        case .split: return nil
         case .lead(let store):
             heat.transfer(index, to: Int(store.number))
             result.transfers += 1

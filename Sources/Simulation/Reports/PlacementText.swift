@@ -18,6 +18,8 @@ extension PlacementEvent {
         case .measured(let sizes): "measured \(sizes.count) regions"
         case .asked(let number, let request, _): "asked \(number): \(request.shown)"
         case .undrained: "undrained"
+        case .timed: "timed the loops"
+        case .snapshotTooLarge(let group): "no space for a snapshot of region \(group)"
         case .surveyed(let copies): "surveyed: \(copies.weakRegions) weak regions"
         case .advertised(let address): "advertised \(address)"
         }

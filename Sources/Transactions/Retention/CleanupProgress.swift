@@ -23,11 +23,15 @@ package struct CleanupProgress: Hashable, Sendable {
 
     package var versions = Pass()
     package var outcomes = Pass()
+    /// The term of a leader that has left no garbage among the versions; otherwise 0. Its next
+    /// write of a version resets it. It says nothing about the writes of later terms.
+    package var cleanTerm: UInt64 = 0
 
     package init() {}
 
     /// For each pass its two times and `hiddenBy` or zero in eight bytes each, then the key of the
-    /// cursor with its length: empty without a cursor, and 0x00 at the start. Frozen.
+    /// cursor with its length: empty without a cursor, and 0x00 at the start. Then `cleanTerm`,
+    /// unless it is 0. Frozen.
     package var encoded: Bytes {
         var bytes = Bytes()
         for pass in [versions, outcomes] {
@@ -36,6 +40,7 @@ package struct CleanupProgress: Hashable, Sendable {
             bytes.appendUInt64(pass.next?.hiddenBy?.rawValue ?? 0)
             bytes.appendPrefixed(pass.next.map { $0 == .start ? [0] : $0.key.bytes } ?? [])
         }
+        if cleanTerm > 0 { bytes.appendUInt64(cleanTerm) }
         return SystemSpace.record(bytes)
     }
 
@@ -46,6 +51,7 @@ package struct CleanupProgress: Hashable, Sendable {
             var cursor = ByteCursor(try SystemSpace.content(of: record))
             versions = try Self.readPass(&cursor)
             outcomes = try Self.readPass(&cursor)
+            if !cursor.isAtEnd { cleanTerm = try cursor.readUInt64() }
         } catch {
             throw .corrupt("the progress of the cleanup: \(error)")
         }

@@ -107,12 +107,15 @@ private struct GarbageWalk {
     private static let visitsPerLook = 16
     /// What a seek counts as. It may read a block of each level from the disk.
     private static let visitsPerSeek = 64
+    /// The bytes of a value that count as a further visit, so that a step reads some megabytes.
+    private static let bytesPerVisit = 1 << 10
 
     private let search: GarbageSearch
     private(set) var finding = GarbageSearch.Finding()
     private(set) var error: DecodeError?
 
     private var bytes = 0
+    private var bytesRead = 0
     private var isUnwanted = false
     /// What the versions of the present key share.
     private var prefix: Bytes = []
@@ -157,6 +160,7 @@ private struct GarbageWalk {
                 return stop(at: VersionedSpace.key(prefix, at: search.safePoint))
             }
             finding.visits += 1
+            bytesRead += record.count
             if finding.visits.isMultiple(of: Self.visitsPerLook), !isWanted() { isUnwanted = true }
             let content = try VersionRecord.decode(record)
             guard !content.isIntent else { return .more }
@@ -209,7 +213,8 @@ private struct GarbageWalk {
     }
 
     private var isFull: Bool {
-        isUnwanted || bytes >= search.scope.byteLimit || finding.visits >= search.scope.visitLimit
+        isUnwanted || bytes >= search.scope.byteLimit
+            || finding.visits + bytesRead / Self.bytesPerVisit >= search.scope.visitLimit
     }
 
     private mutating func add(_ key: Key, _ expiresAt: WallTime?) {

@@ -36,7 +36,8 @@ struct ServeOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Split a region that needs more disk space. A split cannot be undone. "
-                + "[1GiB; in an upgraded cluster, once a split has been requested]",
+                + "[10GiB, less on small disks; in an upgraded cluster, once a split has been "
+                + "requested]",
             valueName: "size"))
     var regionSize: String?
 

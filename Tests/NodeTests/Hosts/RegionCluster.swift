@@ -12,6 +12,7 @@ final class RegionCluster {
     private(set) var stores: [RegionStore] = []
     private var instant = Instant.origin + .seconds(1)
     private let settings: ShardSettings
+    private var busyTime = Duration.zero
     /// The wall clock at the origin of the monotonic clock.
     var wallOrigin: UInt64 = 1_700_000_000_000
     /// Stores that are partitioned from all others.
@@ -53,6 +54,14 @@ final class RegionCluster {
             leaders.append((store, status.region.route))
         }
         return try #require(leaders.max { $0.route.epoch < $1.route.epoch }, "a leader of \(key)")
+    }
+
+    /// A second in which the first loop of store 1 is busy, unless the store has more regions.
+    func passBusySecond(upTo regionCount: Int, maySplit: Bool = true) throws {
+        if self[1].statuses.count <= regionCount { busyTime += .seconds(1) }
+        let times = (0..<settings.cores).map { $0 == 0 ? busyTime : .zero }
+        self[1].inbox.append(.placement(.timed(times, maySplit: maySplit)))
+        try pass(.seconds(1))
     }
 
     func split(_ key: String) throws { try change(.split(at: Key(utf8: key)), at: key) }

@@ -159,7 +159,7 @@ import Testing
                 let name = "k\(number % 8)"
                 _ = cluster[1].send(.get(name), by: try cluster.leader(at: name).route)
             }
-            try cluster.pass(.seconds(1))
+            try cluster.passBusySecond(upTo: 2)
         }
         #expect(cluster[1].statuses.map(\.group.number) == [2, 4, 1])
         #expect(("k2"..."k6").contains(cluster[1].starts[2]))

@@ -1,18 +1,88 @@
-// When a large region is split.
+// When a region is split, and how much log a large one keeps.
 import Base
+import Commands
 import Node
+import Raft
 import Replication
 import Storage
 import Testing
 
 struct SizeChecksTests {
     @Test(arguments: [true, false]) func anUpgradeAloneCausesNoSplit(maySplit: Bool) throws {
-        let host = ShardHost()
-        var checks = SizeChecks(maySplit: maySplit)
-        let visit = try checks.begin(on: host.shard, at: .origin)?.examined(
-            in: host.engine.latest, clock: { .origin }, border: { _ in Key(utf8: "rm") },
-            bytes: { _ in 1 })
-        let events = checks.end(try #require(visit), on: host.shard, at: .origin)
-        #expect(events.count == (maySplit ? 1 : 0))
+        let cluster = try RegionCluster(1) { ($0.cores, $0.leaderTenure) = (2, .seconds(5)) }
+        #expect(
+            try limit(in: cluster, SizeChecks(maySplit: maySplit)) == (maySplit ? 10 << 30 : nil))
+        for number in 0..<2_700 {
+            let key = "k\(number % 8)"
+            _ = cluster[1].send(.get(key), by: try cluster.leader(at: key).route)
+            if number % 45 == 44 { try cluster.passBusySecond(upTo: 1, maySplit: maySplit) }
+        }
+        #expect(cluster[1].statuses.count == (maySplit ? 2 : 1))
+    }
+
+    /// The least size above which store 1 would split a region.
+    private func limit(in cluster: RegionCluster, _ checks: SizeChecks = SizeChecks(maySplit: true))
+        throws -> UInt64?
+    {
+        try cluster.settle()
+        var (checks, limits) = (checks, [UInt64]())
+        let visit = checks.begin(on: cluster[1].shard, at: .origin)
+        _ = try visit?.examined(in: cluster[1].engine.latest, clock: { .origin }) { _, limit in
+            limits.append(limit)
+            return nil
+        } bytes: { _, _ in
+            1
+        }
+        return limits.min()
+    }
+
+    @Test(arguments: [(4, 1), (40, 5), (400, 10)] as [(UInt64, UInt64)])
+    func smallDisksGetSmallerRegions(capacity: UInt64, size: UInt64) throws {
+        let cluster = try RegionCluster(1)
+        cluster[1].inbox.append(Self.disk(free: capacity << 30))
+        #expect(try limit(in: cluster) == size << 30)
+        #expect(try limit(in: cluster, SizeChecks(maySplit: false, chosenBytes: 77)) == 77)
+    }
+
+    private static func disk(free: UInt64) -> Event {
+        var disk = DiskGuard()
+        let needs = DiskGuard.Needs(flushBytes: 0, compactionBytes: 0, memtableBytes: 0)
+        disk.observe(freeBytes: free, capacityBytes: free, freeFiles: nil, needs: needs)
+        return .diskSpace(disk)
+    }
+
+    @Test func aSnapshotThatDoesNotFitHalvesTheRegionOnce() throws {
+        let cluster = try RegionCluster(1)
+        cluster[1].inbox.append(.placement(.snapshotTooLarge(.first)))
+        #expect(try limit(in: cluster) == Limits.regionBytesMin)
+        try cluster.split("m")
+        #expect(try limit(in: cluster) == Limits.regionBytes)
+    }
+
+    /// Store 3 misses 10 KB, and the leader changes meanwhile.
+    @Test(arguments: [(100_000, 100, true), (20_000, 100, false), (100_000, 1, false)])
+    func theKeptLogFollowsTheSizeAndTheDisk(bytes: Int, freeGibibytes: Int, isKept: Bool) throws {
+        let cluster = try RegionCluster(3)
+        for store in cluster.stores {
+            store.inbox += [
+                .placement(.measured([.first: UInt64(bytes)])),
+                Self.disk(free: UInt64(freeGibibytes) << 30),
+            ]
+        }
+        let last = cluster[3].statuses[0].last
+        cluster.disconnect(3)
+        for number in 0..<10 {
+            if number == 5 { try cluster.move("", to: 2) }
+            try cluster.put("k\(number)", String(repeating: "x", count: 1_000))
+            try cluster.pass(.seconds(1))
+            for store in cluster.stores { store.flush() }
+        }
+        try cluster.settle()
+        #expect((cluster[2].statuses[0].base <= last) == isKept)
+        cluster.cut = []
+        try cluster.pass(.seconds(10))
+        for store in cluster.stores { store.inbox.append(.placement(.measured([.first: 1]))) }
+        try cluster.settle()
+        #expect(cluster.stores[..<2].allSatisfy { $0.statuses[0].base >= last + 10 })
     }
 }

@@ -23,6 +23,8 @@ package struct Cleanup: Sendable {
         /// and lack keys.
         package var safePoint = Timestamp.zero
         package var progress = CleanupProgress()
+        /// Whether the leader before this one has left no garbage among the versions.
+        package var isClean = false
         /// Only region 1 has the last two.
         package var settings: ClusterSettings?
         package var holds: HoldRecord?
@@ -67,6 +69,7 @@ package struct Cleanup: Sendable {
         rounds = GarbageRounds(
             safePoint: stored.safePoint, firstRound: now + pause, settings: settings, at: now)
         passes = GarbagePasses(stored.progress, settings: settings, awaitsSearch: awaitsSearch)
+        if stored.isClean { passes.inheritMark(safePoint: stored.safePoint) }
         holds = RecordedHolds(stored.holds ?? HoldRecord(floor: .zero), settings: settings)
         if stored.holds != nil, rules.inheritsHolds { holds.inherit(at: now) }
         historyKept = settings.historyKept
@@ -89,9 +92,15 @@ package struct Cleanup: Sendable {
     /// A commit leaves garbage once this time is history.
     package mutating func noteWrite(_ time: WallTime) { passes.note(time) }
     /// Every entry that the leader proposes.
-    package mutating func note(_ batch: WriteBatch, entry: UInt64) {
+    /// - Returns: a record with which the entry has to end.
+    @discardableResult
+    package mutating func note(_ batch: WriteBatch, entry: UInt64) -> CleanupProgress? {
         passes.note(batch, entry: entry)
     }
+
+    package mutating func note(regionBytes: Int) { passes.note(regionBytes: regionBytes) }
+
+    package mutating func takeMark(term: UInt64) -> CleanupProgress? { passes.takeMark(term: term) }
     package mutating func noteOutcome() { passes.noteOutcome() }
     package mutating func noteGrant(_ time: WallTime) { rounds.noteGrant(time) }
     package mutating func noteSettings(in entry: UInt64) { settingsEntry = entry }
@@ -179,6 +188,7 @@ package struct Cleanup: Sendable {
     }
 
     package mutating func refused(_ entry: UInt64, at now: Instant) -> Loss {
+        passes.refused(entry)
         if rounds.awaitedEntry == entry { rounds.refused() }
         if passes.awaitedEntry == entry { passes.fail(at: now) }
         guard holds.awaitedEntry == entry else { return .nothing }

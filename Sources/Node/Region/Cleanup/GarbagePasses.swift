@@ -8,6 +8,8 @@
 ///
 /// Only the first pass of a leader over versions reads all keys. The others read those that were
 /// written (`UncleanedWrites`). A region never gains keys: a merge makes a new one.
+/// Where that takes several steps, a leader marks its region as clean, which spares its successor
+/// the first pass.
 package import Base
 package import Storage
 package import Transactions
@@ -28,6 +30,13 @@ package struct GarbagePasses: Sendable {
         case abandoned
     }
 
+    /// Whether the log may end with a `CleanupProgress.cleanTerm` of this leader.
+    private enum Mark: Hashable, Sendable {
+        case absent, set
+        /// It is absent unless the log refuses this entry.
+        case resetting(entry: UInt64)
+    }
+
     private let settings: CleanupSettings
     private var progress: CleanupProgress
     private var phase = Phase.idle
@@ -44,11 +53,14 @@ package struct GarbagePasses: Sendable {
     /// After this time nothing was written and nothing expires, as far as this leader has seen.
     private var latest = WallTime(milliseconds: 0)
     private var mayHaveOutcomes = true
+    private var mark = Mark.absent
+    private var isWorthMark = false
 
     /// - Parameter awaitsSearch: whether a search of an earlier leadership has not returned yet.
     package init(_ progress: CleanupProgress, settings: CleanupSettings, awaitsSearch: Bool = false)
     {
         self.progress = progress
+        self.progress.cleanTerm = 0
         self.settings = settings
         writes = UncleanedWrites(settings: settings)
         if awaitsSearch { phase = .abandoned }
@@ -66,8 +78,34 @@ package struct GarbagePasses: Sendable {
     /// A commit leaves garbage once it is history itself, or once its value expires.
     package mutating func note(_ time: WallTime) { latest = max(latest, time) }
 
-    package mutating func note(_ batch: WriteBatch, entry: UInt64) {
+    /// - Returns: a record with which the entry has to end.
+    @discardableResult
+    package mutating func note(_ batch: WriteBatch, entry: UInt64) -> CleanupProgress? {
         writes.note(batch, entry: entry)
+        guard case .set = mark, !writes.isEmpty else { return nil }
+        mark = .resetting(entry: entry)
+        if case .writing(_, let next) = phase { return next } else { return progress }
+    }
+
+    package mutating func note(regionBytes: Int) { writes.regionBytes = regionBytes }
+
+    /// The last leader has marked the region.
+    package mutating func inheritMark(safePoint: Timestamp) {
+        (passedUpTo, isWorthMark) = (safePoint, true)
+    }
+
+    /// Returns the record that marks the region as clean, if that is news.
+    package mutating func takeMark(term: UInt64) -> CleanupProgress? {
+        guard isWorthMark, isBetweenSteps, areVersionsSettled, mark != .set else { return nil }
+        mark = .set
+        var record = progress
+        record.cleanTerm = term
+        return record
+    }
+
+    /// The next entry has to reset the mark instead.
+    package mutating func refused(_ entry: UInt64) {
+        if mark == .resetting(entry: entry) { mark = .set }
     }
 
     package mutating func noteOutcome() { mayHaveOutcomes = true }
@@ -187,9 +225,11 @@ package struct GarbagePasses: Sendable {
         } else {
             next.outcomes.next = finding.next
         }
+        if search.scope.outcomes == nil, finding.next != nil { isWorthMark = true }
         let isWholePass = search.start == .start && finding.next == nil
         guard isWholePass, finding.keys.isEmpty, !finding.hasOutcomes else {
             phase = .writing(entry: entry, next)
+            if mark == .set { mark = .resetting(entry: entry) }
             return next
         }
         advance(to: next)

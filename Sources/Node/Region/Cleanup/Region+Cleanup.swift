@@ -1,6 +1,7 @@
 /// Puts what the `Cleanup` decides into log entries: safe points, holds and deleted versions.
 internal import Base
 internal import Commands
+internal import Raft
 internal import Replication
 internal import Storage
 internal import Transactions
@@ -26,6 +27,12 @@ extension Region {
             stored.safePoint =
                 try SafePoint.read(shard.readRecord(.raw, records.safePoint)) ?? .zero
             stored.progress = try CleanupProgress(shard.readRecord(.raw, records.cleanup))
+            // Every leader has an entry in the log, also one of a program without marks.
+            let marked = stored.progress.cleanTerm
+            if let trail = replica?.raft.trail, marked > 0, trail.base.term < status.term {
+                stored.isClean =
+                    trail.last(through: .max, termAtMost: status.term - 1).term == marked
+            }
         }
         guard isOracle else { return stored }
         stored.settings = try ClusterSettings(shard.readRecord(.raw, ClusterSettings.key))
@@ -122,7 +129,11 @@ extension Region {
         guard
             let search = leadership?.cleanup.nextSearch(
                 of: keys, last: last, unlockedBelow: unlocked, at: now.instant)
-        else { return }
+        else {
+            let term = status.term
+            guard let mark = leadership?.cleanup.takeMark(term: term) else { return }
+            return proposals.put(group.records.cleanup, mark.encoded)
+        }
         readElsewhere(search, .collect(slot), at: now, on: &shard)
     }
 

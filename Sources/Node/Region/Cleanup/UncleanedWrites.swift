@@ -33,6 +33,8 @@ package struct UncleanedWrites: Sendable {
     /// The first one has what passes over all keys have found, and the last one the latest writes.
     private var periods: [Period] = []
     private var hasFoundKeys = false
+    /// The memory of a period grows with it, so that the gaps between its keys do not.
+    var regionBytes = 0
 
     package init(settings: CleanupSettings) { self.settings = settings }
 
@@ -83,7 +85,10 @@ package struct UncleanedWrites: Sendable {
     }
 
     private var emptyPeriod: Period {
-        Period(writes: WrittenGroups(capacity: settings.writtenKeys))
+        var capacity = settings.writtenKeys
+        let factor = min(regionBytes, Int(Limits.regionBytes)) / Int(Limits.regionBytesMin)
+        capacity.byteCount *= max(1, factor)
+        return Period(writes: WrittenGroups(capacity: capacity))
     }
 
     /// A long history has more rounds than periods, so the two shortest neighbours are joined.
@@ -108,7 +113,8 @@ package struct UncleanedWrites: Sendable {
 
 extension Limits {
     /// Number of periods in which a leader keeps written keys: one for each round of the default
-    /// history, and some for the delay of a round. With `writtenGroups` they take half a MiB.
+    /// history, and some for the delay of a round. With `writtenGroups` they take half a MiB
+    /// for each GiB of a region.
     package static let periodsOfWrites = 13
     /// Number of passes that look at a period while the safe point moves through it. This matters
     /// only for periods of many rounds, whose garbage is then late by that share of the period.

@@ -37,6 +37,9 @@ package enum MoveStep: Hashable, Sendable {
             // The only voter has no store to hand over to yet.
             leaving = membership.voters.ids == [own] ? nil : voter
         case .remove(let member): leaving = member
+        case .split:
+            self = .wait
+            return
         case .lead(let store):
             let voter = responsive.first { $0.store == store && membership.isVoter($0) }
             self = voter.map { .transfer(to: $0) } ?? .wait

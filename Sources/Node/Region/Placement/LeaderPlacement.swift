@@ -1,22 +1,24 @@
 /// Decides where the leader of a region should go because of its load, and when it may move.
 ///
 /// A leader stays for a tenure after each move, so that measurements include the move. A busy store
-/// gives a region to a much less busy one. It splits a region that has too much load to be moved as
-/// a whole. In an active cluster the planner decides on such transfers (`HeatRule`), because it
-/// also knows the work of followers. A replica stays on its core, so load moves between cores only
-/// by a split.
+/// gives a region to a much less busy one. In an active cluster the planner decides on such
+/// transfers (`HeatRule`), because it also knows the work of followers. A split makes some requests
+/// dearer for good, so it needs an event loop that is really busy, and another one with time.
 package import Base
 package import Commands
-internal import Placement
+package import Placement
 package import Raft
 package import Replication
 
 package struct LeaderPlacement: Sendable {
-    package enum Relief: Hashable, Sendable {
-        case transfer(to: ReplicaID)
-        /// nil for any core.
-        case split(at: Key, onto: RegionAllocation.Place?)
+    package struct Split: Hashable, Sendable {
+        package var border: Key
+        /// nil if the half is for another store.
+        package var place: RegionAllocation.Place?
     }
+
+    /// The inverse of the share of a busy loop's commands from which a region is worth a split.
+    private static let loopShare: UInt64 = 8
 
     private(set) var load = RegionLoad()
     /// When this replica began to lead, or last tried to move the leadership.
@@ -30,10 +32,17 @@ package struct LeaderPlacement: Sendable {
 
     // MARK: Load
 
-    package mutating func record(_ command: Command) { load.record(command) }
+    package mutating func record(_ command: Command, oneOf count: Int = 1) {
+        load.record(command, oneOf: count)
+    }
 
-    package mutating func endWindowWhenDue(at now: Instant, settings: ShardSettings) {
-        load.endWindowWhenDue(at: now, after: settings.loadWindow, busyRate: settings.busyStoreLoad)
+    package mutating func endWindowWhenDue(
+        at now: Instant, onCore core: Int, _ loads: StoreLoads, settings: ShardSettings
+    ) {
+        let isBusy = loads.loop(core).wasBusyLately && core < loads.cores.count
+        load.endWindowWhenDue(
+            at: now, after: settings.loadWindow,
+            busyRate: isBusy ? loads.cores[core] / Self.loopShare : .max)
     }
 
     /// The region has other keys now.
@@ -66,29 +75,35 @@ package struct LeaderPlacement: Sendable {
         loads.ownWork.map { load.rates.leaderWork > $0 / Limits.noticeableWorkShare } ?? false
     }
 
-    /// What takes load off this store; nil if it is not much busier than one of these voters.
-    package func relief(
+    /// The voter that should lead the whole region, because its store is much less busy.
+    package func target(
         among voters: [ReplicaID], _ loads: StoreLoads, settings: ShardSettings
-    ) -> Relief? {
-        let target = voters.min {
-            loads.others[$0.store, default: 0] < loads.others[$1.store, default: 0]
-        }
-        guard loads.own >= settings.busyStoreLoad, let target, loads.exceeds(target.store) else {
-            return nil
-        }
-        if loads.isImproved(byMoving: load.rate, to: target.store) {
-            return loads.ownWork == nil ? .transfer(to: target) : nil
-        }
-        return load.splitKey.map { .split(at: $0, onto: nil) }
+    ) -> ReplicaID? {
+        guard isBusy(settings), loads.own >= settings.busyStoreLoad,
+            let target = voters.min(by: { loads.rate(of: $0.store) < loads.rate(of: $1.store) }),
+            loads.exceeds(target.store), loads.isImproved(byMoving: load.rate, to: target.store)
+        else { return nil }
+        return target
     }
 
-    /// What takes half of the region's load off its core.
-    package func relief(ofCore own: Int, _ loads: StoreLoads, settings: ShardSettings) -> Relief? {
-        let least = settings.busyStoreLoad * Limits.busyCoreFactor
-        guard let core = loads.core(toRelieve: own, above: least, by: load.rate / 2),
-            let key = load.splitKey
-        else { return nil }
-        return .split(at: key, onto: RegionAllocation.Place(core: core, of: settings.cores))
+    /// What takes half of the region's load off its loop; nil unless the two are busy.
+    package func split(
+        onCore core: Int, among voters: [ReplicaID], _ loads: StoreLoads, settings: ShardSettings
+    ) -> Result<Split, SplitObstacle>? {
+        guard loads.loop(core).isBusy else { return nil }
+        return load.splitKey?.flatMap { key in
+            if let calm = loads.calmCore {
+                return .success(Split(border: key, place: .init(core: calm, of: settings.cores)))
+            }
+            // Below that rate, no leader would move to the other store.
+            let hasStore =
+                loads.own >= settings.busyStoreLoad
+                && voters.contains {
+                    loads.others[$0.store]?.isOccupied != true && loads.exceeds($0.store)
+                        && !loads.isImproved(byMoving: load.rate, to: $0.store)
+                }
+            return hasStore ? .success(Split(border: key)) : .failure(.noSpareCore)
+        }
     }
 
     // MARK: Sleep

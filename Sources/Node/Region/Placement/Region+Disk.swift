@@ -72,7 +72,7 @@ extension Region {
     /// Takes a new disk measurement, and subtracts the writes that are still in flight.
     mutating func observe(_ seen: DiskGuard, on shard: inout ShardState) {
         shard.disk = seen
-        replica?.hasPlentyOfDisk = seen.hasPlenty
+        replica?.keptLog.hasPlentyOfDisk = seen.hasPlenty
         shard.hasReportedShortage = false
         // The sum visits every entry, so it is computed only when space is short.
         let unapplied = seen.hasPlenty ? 0 : replica?.unappliedByteCount ?? 0

@@ -13,7 +13,7 @@ extension Region {
         let isCrowded =
             shard.store.regionCount > settings.regionsUncrowded
             && placement.maySleepEarly(at: now.instant)
-        replica?.hasPlentyOfDisk = shard.disk?.hasPlenty ?? true
+        replica?.keptLog.hasPlentyOfDisk = shard.disk?.hasPlenty ?? true
         replica?.isCrowded = isCrowded
         for store in placement.takeLosses(shard.losses, count: shard.lossCount) {
             unreachable(store, at: now, on: &shard)
@@ -89,37 +89,40 @@ extension Region {
         return HeatReport.Region(group, placement.load.rates, voters: voters)
     }
 
-    /// Gives load to a much less busy store, or else to a much less busy core.
+    /// The split that the load asks for, or why a busy region stays whole.
+    func splitForLoad(at now: Instant, on shard: borrowing ShardState) -> Result<
+        LeaderPlacement.Split, SplitObstacle
+    >? {
+        guard isServing, let voters = replica?.raft.healthyVoters(at: now) else { return nil }
+        return placement.split(
+            onCore: shard.address.core, among: voters.map(\.id), shard.store.loads,
+            settings: settings)
+    }
+
+    /// Gives the region to a much less busy store, or else half of it to a calm loop.
     mutating func shedLoad(at now: Now, on shard: inout ShardState) {
         let loads = shard.store.loads
-        guard placement.isBusy(settings), loads.settledAt <= now.instant, canChange,
+        placement.endWindowWhenDue(
+            at: now.instant, onCore: shard.address.core, loads, settings: shard.settings)
+        guard placement.load.rate > 0, loads.settledAt <= now.instant, canChange,
             let tenure = settings.leaderTenure,
             let voters = replica?.raft.healthyVoters(at: now.instant).map(\.id)
         else { return }
-        let ofStore = placement.relief(among: voters, loads, settings: settings)
-        let ofCore = placement.relief(ofCore: shard.address.core, loads, settings: settings)
-        guard begin(ofStore, at: now, on: &shard) || begin(ofCore, at: now, on: &shard) else {
+        // The leader of region 1 is the leader of the cluster, which only an operator moves.
+        if group != .first, loads.ownWork == nil,
+            let target = placement.target(among: voters, loads, settings: settings),
+            placement.mayMove(at: now.instant, settings: settings),
+            transferWhenAwake(to: target, at: now, on: &shard)
+        {
+            shard.counters.leadersBalanced += 1
+        } else if case .success(let split)? = splitForLoad(at: now.instant, on: shard),
+            shard.store.regionCount < Limits.regionsPerStore
+        {
+            requestSplit(nil, at: split.border, place: split.place, at: now, on: &shard)
+        } else {
             return
         }
         shard.store.loads.settledAt = now.instant + max(tenure, Limits.loadWindow * 2)
-    }
-
-    private mutating func begin(
-        _ relief: LeaderPlacement.Relief?, at now: Now, on shard: inout ShardState
-    ) -> Bool {
-        switch relief {
-        case .transfer(let target)?:
-            // The leader of region 1 is the leader of the cluster, which only an operator moves.
-            guard group != .first, placement.mayMove(at: now.instant, settings: settings),
-                transferWhenAwake(to: target, at: now, on: &shard)
-            else { return false }
-            shard.counters.leadersBalanced += 1
-        case .split(let key, let place)?:
-            guard shard.store.regionCount < Limits.regionsPerStore else { return false }
-            requestSplit(nil, at: key, place: place, at: now, on: &shard)
-        case nil: return false
-        }
-        return true
     }
 
     /// Returns false if the region had to wake first.

@@ -8,6 +8,7 @@ internal import Raft
 internal import Replication
 internal import Storage
 internal import Telemetry
+internal import Transactions
 
 extension Region {
     /// Whether there is something for the next entry.
@@ -49,8 +50,10 @@ extension Region {
         storeIndex()
         let time = takeTime(at: now)
         storeClosedVersion(with: time)
-        let (id, entry, batch) = proposals.propose(time: time, at: now.instant)
-        leadership?.cleanup.note(batch, entry: entry.number)
+        var (id, entry, batch) = proposals.propose(time: time, at: now.instant)
+        if let progress = leadership?.cleanup.note(batch, entry: entry.number) {
+            batch.put(.raw, group.records.cleanup, progress.encoded)
+        }
         if !entry.writes.isEmpty {
             shard.counters.proposalWrites.observe(UInt64(entry.writes.count))
             shard.counters.batchWait.observe(from: entry.beganAt, to: now.instant)

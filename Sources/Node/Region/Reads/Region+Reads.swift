@@ -54,7 +54,7 @@ extension Region {
             !outcome.isUnrecorded, !outcome.isBlocked, !outcome.isClosed
         else { return nil }
         shard.counters.leaseReads += 1
-        if isSplit { placement.record(command) }
+        placement.record(command)
         if isSplit { use.note(command, at: now.instant) }
         shard.traffic.record(command, in: group, slot: slot, at: now.instant)
         return ShardRead(outcome: outcome, role: servingRole)

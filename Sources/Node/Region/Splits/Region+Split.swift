@@ -16,6 +16,12 @@ extension Region {
         placement.forgetLoad()
     }
 
+    /// Takes the size on disk, which some limits follow.
+    mutating func note(bytes: UInt64) {
+        replica?.keptLog.regionBytes = Int(clamping: bytes)
+        leadership?.cleanup.note(regionBytes: Int(clamping: bytes))
+    }
+
     // MARK: The leader
 
     /// Every split begins here: that of an operator, that of a large region, and that of a busy

@@ -43,8 +43,10 @@ package struct Reporter: Sendable {
         // Ranges only shrink, so an earlier proof covers the keys that are left.
         let proof =
             region.region.versionedRange.isEmpty ? .newest : led[group]?.unlockedBelow ?? .zero
-        let record = MapRecord(
-            region.region, membership: region.membership, bytes: led[group]?.record.bytes ?? 0)
+        // After a split the map estimates the size until it is measured.
+        let old = led[group]?.record
+        let bytes = old?.region.range == region.region.range ? old?.bytes : nil
+        let record = MapRecord(region.region, membership: region.membership, bytes: bytes ?? 0)
         let new = LedRegion(record, term: term, unlockedBelow: proof)
         if led.updateValue(new, forKey: group) != new { markChanged(group) }
     }

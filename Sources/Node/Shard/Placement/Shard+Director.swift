@@ -75,6 +75,9 @@ extension Shard {
 
     private mutating func execute(_ effect: Director.Effect, at now: Now) {
         switch effect {
+        case .send(.order(let order), let store) where order.step == .split:
+            // An earlier leader keeps its regions small by itself.
+            if level(of: store) ?? .first >= .health { send(.order(order), to: store) }
         case .send(let message, let store): send(message, to: store)
         case .note(let note): state.tellHost(.note(note))
         case .requestRegionID:

@@ -14,7 +14,16 @@ extension Shard {
     }
 
     /// What the regions of this core have served. Hosts ask every core for it.
-    package func load(at now: Instant) -> LoadReport { state.traffic.report(at: now) }
+    package func load(at now: Instant) -> LoadReport {
+        var report = state.traffic.report(at: now)
+        for group in report.regions.keys {
+            guard let slot = table.slot(of: group),
+                case .failure(let obstacle)? = table.regions[slot].splitForLoad(at: now, on: state)
+            else { continue }
+            report.regions[group]?.staysWhole = obstacle
+        }
+        return report
+    }
 
     /// Whether the leaders were drained from this store.
     package var isDrained: Bool { first.preference.isDrained }

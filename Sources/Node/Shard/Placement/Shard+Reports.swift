@@ -20,7 +20,10 @@ extension Shard {
         case .measured(let sizes):
             for (group, bytes) in sizes.sorted(by: { $0.key < $1.key }) {
                 placement.reporter.note(bytes: max(bytes, 1), of: group)
+                state.tell(group, .measured(group, bytes: bytes))
             }
+        case .timed(let times, let maySplit): return noteLoops(times, maySplit: maySplit, at: now)
+        case .snapshotTooLarge(let group): halveForSnapshots(group)
         case .asked(let ticket, let request, let wait):
             // A leader that runs an earlier program would never answer.
             if let leader = groupStatus?.leader?.store, level(of: leader) ?? .current < .services {
@@ -45,6 +48,8 @@ extension Shard {
         case .reply(let reply): finishReport(with: reply, from: sender, at: now)
         case .answer(let number, let answer):
             execute(call: placement.calls.receive(answer, number: number, at: now))
+        case .order(let order) where order.step == .split:
+            halve(order.route, above: settings.placement.splitBytesForMove)
         case .order(let order): state.tell(order.route.region, .order(order))
         case .merge(let message): receive(message, from: sender, at: now)
         case .removed(let memberships):
@@ -185,6 +190,7 @@ extension Shard {
         state.store.unlockedBelow = max(state.store.unlockedBelow, unlocked)
         state.store.demands.latestExpiry = max(state.store.demands.latestExpiry, reply.latestExpiry)
         placement.leaderCounts.merge(reply.leaderCounts) { $1 }
+        placement.leastCapacity = reply.leastCapacityBytes
         state.store.loads.hear(work: reply.work, as: ownStore)
     }
 

@@ -25,6 +25,11 @@ struct StorePlacement: Sendable {
     var seat: DirectorSeat?
     /// How many regions other stores lead, from the replies to reports.
     var leaderCounts: [StoreID: Int] = [:]
+    /// See `ReportReply.leastCapacityBytes`.
+    var leastCapacity: UInt64 = 0
+    /// The regions that split above a lower size than usual, while they have this epoch.
+    var halvings: [GroupID: (epoch: UInt64, above: UInt64)] = [:]
+    var loops = LoopMeter()
     /// The address that reports carry.
     var address: String?
     /// Whether the operator wants this store without replicas.

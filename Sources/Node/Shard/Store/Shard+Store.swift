@@ -30,6 +30,7 @@ extension Shard {
         _ region: RegionDescriptor, _ summary: RegionSummary, _ membership: Membership?
     ) {
         directory.update(region, summary)
+        if summary.termAsLeader == nil { placement.halvings[region.route.region] = nil }
         guard let membership else { return }
         let group = region.route.region
         directory.update(membership, of: group)

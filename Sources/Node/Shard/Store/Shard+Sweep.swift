@@ -59,7 +59,6 @@ extension Shard {
         withRegion(slot, at: now) { region, now, state in
             record = region.storedTime(on: &state)
             region.recordTime(ifBefore: demands.latestExpiry, at: now)
-            region.placement.endWindowWhenDue(at: now.instant, settings: state.settings)
             region.shedLoad(at: now, on: &state)
             if demands.isPlaced { isBusy = region.prepareForMoves(at: now, on: &state) }
             if let version = region.takeProofOfNoLocks(on: &state) {

@@ -1,5 +1,5 @@
 /// Splits the regions that this store leads when their keys exceed the region size, and tells the
-/// shard their sizes for its reports.
+/// shard the sizes of all local regions.
 ///
 /// It visits the regions in portions, which the host examines on a thread that may wait for the
 /// disk. A split that is refused or lost is requested again at the next visit.
@@ -15,25 +15,35 @@ package import Storage
 package struct SizeChecks: Sendable {
     package struct Visit: Sendable {
         fileprivate let regions: [RegionDescriptor]
+        /// The size limits of those that this store leads.
+        fileprivate let limits: [GroupID: UInt64]
         fileprivate let isMeasuring: Bool
+        /// Whether the planner gets the sizes, which then include the memtables.
+        fileprivate let isReported: Bool
         fileprivate var maySplit: Bool
         fileprivate var splits: [(route: RegionRoute, key: Key)] = []
         fileprivate var sizes: [GroupID: UInt64] = [:]
         fileprivate var measuring = Duration.zero
 
-        /// - Parameter border: returns the middle of a region that is too large.
+        /// - Parameter border: returns the middle of a region that exceeds the given size.
         package func examined(
             in view: any EngineView, clock: () -> Instant,
-            border: (RegionDescriptor) throws -> Key?, bytes: (RegionDescriptor) throws -> UInt64
+            border: (RegionDescriptor, UInt64) throws -> Key?,
+            bytes: (RegionDescriptor, _ isExact: Bool) throws -> UInt64
         ) throws -> Visit {
             var visit = self
             visit.maySplit = try maySplit || ClusterState.stored(in: view) != nil
             for region in regions where visit.maySplit && !region.isSystem {
-                if let key = try border(region) { visit.splits.append((region.route, key)) }
+                guard let limit = limits[region.route.region], let key = try border(region, limit)
+                else { continue }
+                visit.splits.append((region.route, key))
             }
             guard isMeasuring else { return visit }
             let start = clock()
-            for region in regions { visit.sizes[region.route.region] = try bytes(region) }
+            for region in regions {
+                let group = region.route.region
+                visit.sizes[group] = try bytes(region, isReported && limits[group] != nil)
+            }
             visit.measuring = clock().since(start)
             return visit
         }
@@ -43,27 +53,37 @@ package struct SizeChecks: Sendable {
     private static let restPerTime = 100
 
     /// Set for good once splits need no request.
-    private var maySplit: Bool
+    package private(set) var maySplit: Bool
+    /// `--region-size`
+    private let chosenBytes: UInt64?
     /// Whether the current pass over the regions measures them, and when the next one may.
     private var isMeasuring = false
     private var mayMeasureAt = Instant.origin
     /// The stored key at which the next portion starts.
     private var position = Key.least
 
-    package init(maySplit: Bool) { self.maySplit = maySplit }
+    package init(maySplit: Bool, chosenBytes: UInt64? = nil) {
+        self.maySplit = maySplit || chosenBytes != nil
+        self.chosenBytes = chosenBytes
+    }
 
-    /// Returns nil if the store leads no region of the next portion.
+    /// Returns nil if there is nothing to do in the next portion.
     package mutating func begin(on shard: borrowing Shard, at now: Instant) -> Visit? {
         let isActive = shard.clusterState != nil
-        if position == .least { isMeasuring = isActive && mayMeasureAt <= now }
+        if position == .least { isMeasuring = mayMeasureAt <= now }
         let portion = shard.regions(from: position, limit: Limits.regionsPerPortion)
         // The last local region need not be the last of the cluster.
         let end = portion.count == Limits.regionsPerPortion ? portion.last?.range.end : nil
         position = end ?? .least
-        var led: [RegionDescriptor] = []
-        for region in portion where shard.leads(region.route.region) { led.append(region) }
+        var limits: [GroupID: UInt64] = [:]
+        for route in portion.map(\.route) where shard.leads(route.region) {
+            limits[route.region] = shard.sizeLimit(of: route, chosen: chosenBytes)
+        }
         if shard.isSplit || isActive { maySplit = true }
-        return led.isEmpty ? nil : Visit(regions: led, isMeasuring: isMeasuring, maySplit: maySplit)
+        guard isMeasuring || !limits.isEmpty else { return nil }
+        return Visit(
+            regions: portion, limits: limits, isMeasuring: isMeasuring, isReported: isActive,
+            maySplit: maySplit)
     }
 
     /// Returns the events for the shard of core 0.

@@ -6,9 +6,10 @@ package struct StoreLoads: Sendable {
     /// This store's load as of the last sweep.
     package var own: UInt64 = 0
     /// What other stores have reported with their last heartbeat reply.
-    package var others: [StoreID: UInt64] = [:]
+    package var others: [StoreID: StoreLoad] = [:]
     /// The parts of `own` on the cores of this store.
     package var cores: [UInt64] = []
+    package var loops: [LoopUse] = []
     /// The work of this store and of others according to the planner; nil and empty unless the
     /// cluster is active and busy.
     package var ownWork: Int?
@@ -24,20 +25,26 @@ package struct StoreLoads: Sendable {
         ownWork = store.flatMap { work[$0] }
     }
 
-    func exceeds(_ store: StoreID) -> Bool { Self.exceeds(own, others[store] ?? 0) }
-
-    func isImproved(byMoving rate: UInt64, to store: StoreID) -> Bool {
-        Self.isImproved(byMoving: rate, from: own, to: others[store] ?? 0)
+    /// What heartbeat replies say. A new region may fall on any loop.
+    var told: StoreLoad {
+        StoreLoad(rate: own, isOccupied: 2 * loops.count(where: \.isCalm) < loops.count)
     }
 
-    /// The least busy core, if that rate should move there from a core with at least `least`.
-    func core(toRelieve busy: Int, above least: UInt64, by rate: UInt64) -> Int? {
-        guard busy < cores.count, cores[busy] >= least,
-            let target = cores.indices.min(by: { cores[$0] < cores[$1] }),
-            Self.exceeds(cores[busy], cores[target]),
-            Self.isImproved(byMoving: rate, from: cores[busy], to: cores[target])
-        else { return nil }
-        return target
+    func rate(of store: StoreID) -> UInt64 { others[store]?.rate ?? 0 }
+
+    func loop(_ core: Int) -> LoopUse {
+        core < loops.count ? loops[core] : LoopUse(last: 0, before: 0)
+    }
+
+    func exceeds(_ store: StoreID) -> Bool { Self.exceeds(own, rate(of: store)) }
+
+    func isImproved(byMoving rate: UInt64, to store: StoreID) -> Bool {
+        Self.isImproved(byMoving: rate, from: own, to: self.rate(of: store))
+    }
+
+    /// The calmest loop, if it has time for more.
+    var calmCore: Int? {
+        loops.indices.filter { loops[$0].isCalm }.min { loops[$0].last < loops[$1].last }
     }
 
     /// Whether one load is over one and a half times the other.

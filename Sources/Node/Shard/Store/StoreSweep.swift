@@ -68,7 +68,7 @@ struct SweepFindings: Sendable {
     /// The regions that have this load, in an active cluster.
     var heat: [HeatReport.Region] = []
     /// The loads that heartbeat replies have brought to one core since its last round.
-    var loadsOfOthers: [StoreID: UInt64] = [:]
+    var loadsOfOthers: [StoreID: StoreLoad] = [:]
     /// The leaving stores that a region may still have as a member.
     var remaining: Set<StoreID> = []
     var slowSince: Instant?

@@ -85,6 +85,29 @@ extension KeyValueEngine {
         #expect(try host.engine.recordCount(in: OutcomeSpace.all) == 0)
     }
 
+    @Test(arguments: [false, true]) func aNewLeaderReadsNoRegionThatIsClean(isWritten: Bool) throws
+    {
+        var settings = ShardSettings()
+        settings.cleanup = CleanupSettings(historyKept: .seconds(1), roundPause: .seconds(1))
+        settings.cleanup.visitsPerStep = 5
+        var host = ShardHost(settings: settings)
+        /// Returns the number of log entries, one of which follows each step.
+        func rest() -> UInt64 {
+            let before = host.shard.groupStatus?.last ?? 0
+            for _ in 0..<8 {
+                Self.pass(seconds: 1, &host)
+                host.settle()
+            }
+            return (host.shard.groupStatus?.last ?? 0) - before
+        }
+        _ = host.run(Self.put((0..<100).map { "k\($0)" }))
+        #expect(rest() >= 20)
+        if isWritten { _ = host.run(Self.put(["k7"])) }
+        Self.restart(&host, settings)
+        #expect((rest() >= 20) == isWritten)
+        #expect(try host.engine.recordCount(in: Self.versions) == 100)
+    }
+
     /// Only the last of 50 keys has garbage, and each leader has time for a few steps of one key.
     @Test func aPassEndsAlthoughNoLeaderOutlastsIt() throws {
         var settings = ShardSettings()

@@ -2,9 +2,11 @@
 import Base
 import Commands
 import Node
+import Placement
 import Raft
 import Replication
 import Testing
+import Transactions
 
 @Suite struct LeaderPlacementTests {
     private static let voters = [2, 3].map { ReplicaID(on: StoreID($0)) }
@@ -12,33 +14,74 @@ import Testing
     private var placement = LeaderPlacement()
     private var loads = StoreLoads()
 
-    /// Three windows with 100 commands per second over ten keys.
     init() {
         settings.busyStoreLoad = 20
-        placement.record(Part.put("0"))
-        placement.endWindowWhenDue(at: .origin, settings: settings)
-        for window in 1...3 {
-            for index in 0..<1_000 { placement.record(Part.put("\(index % 10)")) }
-            placement.endWindowWhenDue(at: .origin + Limits.loadWindow * window, settings: settings)
+        (loads.own, loads.cores) = (100, [100, 0])
+        use(90, 10)
+        serve { Part.put("\($0 % 10)") }
+    }
+
+    private mutating func use(_ percents: Int...) {
+        loads.loops = percents.map { LoopUse(last: $0, before: $0) }
+    }
+
+    /// Three windows with 100 commands per second.
+    private mutating func serve(inBatchesOf count: Int = 1, _ command: (Int) -> Command) {
+        placement = LeaderPlacement()
+        for window in 0...3 {
+            for index in 0..<1_000 {
+                placement.record(command(window * 1_000 + index), oneOf: count)
+            }
+            let now = Instant.origin + Limits.loadWindow * window
+            placement.endWindowWhenDue(at: now, onCore: 0, loads, settings: settings)
         }
     }
 
-    private mutating func relief(own: UInt64, others: UInt64) -> LeaderPlacement.Relief? {
-        (loads.own, loads.others) = (own, [StoreID(2): own, StoreID(3): others])
-        return placement.relief(among: Self.voters, loads, settings: settings)
+    private var split: Result<LeaderPlacement.Split, SplitObstacle>? {
+        placement.split(onCore: 0, among: Self.voters, loads, settings: settings)
     }
 
-    @Test mutating func aRegionMovesToTheLeastBusyStoreIfThatNarrowsTheGap() {
-        #expect(relief(own: 400, others: 0) == .transfer(to: Self.voters[1]))
-        #expect(relief(own: 400, others: 300) == nil)
+    private static func transfer(_ keys: String...) -> Command {
+        .transaction(
+            Transaction(
+                then: keys.map { .put(Key(utf8: $0), [1], timeToLive: nil, returnPrevious: false) })
+        )
     }
 
-    @Test mutating func aRegionWithAllOfTheLoadIsSplit() {
-        guard case .split(_, onto: nil)? = relief(own: 100, others: 0) else {
-            Issue.record("a move would only reverse the gap")
-            return
-        }
+    @Test(arguments: [0, 300] as [UInt64])
+    mutating func aRegionMovesToTheLeastBusyStoreIfThatNarrowsTheGap(rate: UInt64) {
+        loads.own = 400
+        loads.others = [StoreID(2): StoreLoad(rate: 400), StoreID(3): StoreLoad(rate: rate)]
+        let target = placement.target(among: Self.voters, loads, settings: settings)
+        #expect(target == (rate == 0 ? Self.voters[1] : nil))
+    }
+
+    @Test mutating func aSplitNeedsABusyLoopAndACalmOne() throws {
+        #expect(try split?.get().place == RegionAllocation.Place(core: 1, of: 2))
+        use(90, 50)
+        #expect(try #require(split).get().place == nil)
         #expect(!placement.fits(on: StoreID(3), loads, settings: settings))
+        for voter in Self.voters { loads.others[voter.store] = StoreLoad(isOccupied: true) }
+        #expect(split == .failure(.noSpareCore))
+        use(70, 0)
+        #expect(split == nil)
+        loads.loops[0] = LoopUse(last: 100, before: 60)
+        #expect(split == nil)
+    }
+
+    @Test mutating func transactionsAllowOnlyABorderThatFewOfThemCross() throws {
+        var random = SeededGenerator(seed: 1)
+        serve { _ in Self.transfer("\(random.next())", "\(random.next())") }
+        #expect(split == .failure(.crossingWrites))
+        serve { Self.transfer("\($0 % 100)/a", "\($0 % 100)/b") }
+        #expect(try split?.get() != nil)
+    }
+
+    @Test mutating func importsAndSingleKeysCauseNoSplit() {
+        serve(inBatchesOf: Limits.bulkWrites) { Part.put("\($0 % 10)") }
+        #expect(split == .failure(.bulkWrites))
+        serve { _ in Part.put("hot") }
+        #expect(split == .failure(.fewKeys))
     }
 
     @Test mutating func thePlannerTransfersForLoadAndEqualCountsDoNotUndoThat() {
@@ -50,18 +93,6 @@ import Testing
             (loads.ownWork, loads.work) = (work[0], [own: work[0], other: work[1]])
             #expect(placement.fits(on: other, loads, settings: settings) == fits)
         }
-        #expect(relief(own: 400, others: 0) == nil)
-    }
-
-    @Test mutating func aBusyCoreSplitsOntoAnIdleOne() {
-        loads.cores = [100, 0]
-        #expect(placement.relief(ofCore: 1, loads, settings: settings) == nil)
-        guard case .split(_, let place)? = placement.relief(ofCore: 0, loads, settings: settings)
-        else {
-            Issue.record("the region has a key that divides its load")
-            return
-        }
-        #expect(place == RegionAllocation.Place(core: 1, of: 2))
     }
 
     @Test mutating func aLeaderStaysForItsTenure() {

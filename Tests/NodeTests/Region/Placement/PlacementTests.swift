@@ -1,6 +1,7 @@
 // Many regions follow the stores of their cluster, and spread their leaders over them.
 import Base
 import Node
+import Placement
 import Raft
 import Replication
 import Storage
@@ -99,14 +100,14 @@ import Testing
                 let (store, route) = try cluster.leader(at: name)
                 _ = store.send(.get(name), by: route)
             }
-            try cluster.pass(.seconds(1))
+            try cluster.passBusySecond(upTo: 2)
         }
         return cluster
     }
 
     @Test func aBusyRegionIsSplitOnceAndSharedBetweenTheStores() throws {
         let cluster = try clusterUnderLoad { $0 % 8 }
-        #expect(cluster[1].starts == ["", "a", "k10003"])
+        #expect(cluster[1].starts == ["", "a", "k10004"])
         #expect(try cluster.leader(at: "k10000").store === cluster[2])
         #expect(try cluster.leader(at: "k10004").store === cluster[1])
         #expect(cluster[2].shard.counters.leadersBalanced == 0)
@@ -116,6 +117,8 @@ import Testing
     func aLoadThatNoKeyDividesCausesNoSplit(_ isAscending: Bool) throws {
         let cluster = try clusterUnderLoad { isAscending ? $0 : 0 }
         #expect(cluster[1].starts == ["", "a"])
+        #expect(
+            cluster[1].shard.load(at: cluster.now.instant).regions[.first]?.staysWhole == .fewKeys)
     }
 
     @Test func idleRegionsAreSilentAndWakeInPortions() throws {
