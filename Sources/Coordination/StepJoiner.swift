@@ -123,7 +123,8 @@ struct JoinedRanges: StepJoiner {
     private var ranges: [SizedRange] = []
     /// The pieces of the second round in their order, with their numbers of parts.
     private var divided: [(start: Key, count: Int)]?
-    private var isLastRound = false
+    /// The pieces that the last round has divided by gibibytes.
+    private var large: [KeyRange] = []
     let isComplete = false
 
     init(count: Int) { self.count = count }
@@ -145,9 +146,9 @@ struct JoinedRanges: StepJoiner {
     }
 
     mutating func nextRound() -> [KeyRange] {
-        guard !isLastRound, !ranges.isEmpty else { return [] }
+        guard divided == nil || !large.isEmpty, !ranges.isEmpty else { return [] }
         let isSecond = divided == nil
-        isLastRound = true
+        let unfinished = exchange(&large, with: [])
         let pieces = result.ranges
         let total = UInt128(max(1, pieces.reduce(0) { $0 + $1.byteCount }))
         var again: [KeyRange] = []
@@ -160,8 +161,8 @@ struct JoinedRanges: StepJoiner {
             if isSecond, pieceCount > 1 {
                 divided?.append((piece.keys.start, pieceCount))
                 again.append(piece.keys)
-                isLastRound = false
-            } else if parts > 1 {
+                large.append(piece.keys)
+            } else if parts > 1, isSecond || unfinished.contains(where: piece.keys.overlaps) {
                 divided?.append((piece.keys.start, min(parts, Limits.rangesPerRegion)))
                 again.append(piece.keys)
             } else {

@@ -212,7 +212,7 @@ import Testing
             ReplicaHost.talk(&hosts, [1, 2])
             hosts[0].handle(.flushed(through: hosts[0].replica.applied))
         }
-        #expect(hosts[0].bases.map(\.index) == [1, 3, 5])
+        #expect(hosts[0].bases.map(\.index) == [1, 3, 4, 5])
         #expect(hosts[0].lagging.isEmpty)
         for _ in 0..<3 {
             hosts[0].wait()

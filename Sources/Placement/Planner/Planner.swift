@@ -34,7 +34,7 @@ struct Planner: Sendable {
     private(set) var nextDeadline = Instant.distantFuture
     /// The least `LedRegion.unlockedBelow` of all keys, as of the last pass.
     private(set) var unlockedBelow = Timestamp.zero
-    /// Set by a pass in which only a split could have improved the balance.
+    /// Set by a pass in which only a split could have led to a move.
     var regionToSplit: MapEntry?
 
     init(term: Term, options: PlacementOptions) {
@@ -100,7 +100,16 @@ struct Planner: Sendable {
             switch judge(region, map, chart, mark, &work) {
             case .content: if map.mayShrink(entry.id) { content.append(region) }
             case .waiting(let urgency): current.waiting = min(current.waiting, urgency)
-            case .blocked(let obstacle): current.blocked[obstacle, default: 0] += 1
+            case .blocked(let obstacle):
+                current.blocked[obstacle, default: 0] += 1
+                guard obstacle == .noRoom || obstacle == .noRoomToSpread,
+                    entry.record.bytes > options.splitBytesForMove, current.oversized == nil
+                else { break }
+                var piece = entry
+                piece.record.bytes = min(entry.record.bytes / 2, options.splitBytesForMove)
+                if case .move = judge(PlacedRegion(piece, in: chart), map, chart, mark, &work) {
+                    current.oversized = entry
+                }
             case .move(let plan):
                 Self.begin(Move(plan, of: entry, at: now), &chart, &moves, &begun)
             }

@@ -39,7 +39,7 @@ package struct KeptLog: Sendable {
     /// The number of regions that share the store's limits for kept and cached entries.
     package var regionCount = 1
     /// The size of the region on disk; 0 until it is measured.
-    package var regionBytes = 0
+    private var regionBytes = 0
     /// The followers that receive a snapshot or have not caught up after one, each with the index
     /// up to which it has all entries.
     var snapshotFloors: [ReplicaID: LogIndex] = [:]
@@ -52,6 +52,22 @@ package struct KeptLog: Sendable {
     init(_ limits: LogBytesKept) { self.limits = limits }
 
     private var shares: Int { min(regionCount, Limits.logSharesMax) }
+
+    /// A long log stays until a leader says what is needed. History otherwise: (1) one store is
+    /// away, (2) another restarts, and the leader loses its majority, (3) both cut their logs.
+    mutating func start(withAppliedBytes byteCount: Int) {
+        if byteCount > limits.byFollower { wantedByLeader = 1 }
+    }
+
+    mutating func stepDown() {
+        snapshotFloors = [:]
+        if surplusThrough != nil { wantedByLeader = 1 }
+    }
+
+    /// After a split, a follower that lags needs this log for both halves.
+    package mutating func note(regionBytes new: Int) {
+        regionBytes = surplusThrough == nil ? new : max(regionBytes, new)
+    }
 
     /// Whether snapshots take too long for the writes beside them, so that the next would too.
     package mutating func takeOutrun() -> Bool {
@@ -96,11 +112,13 @@ package struct KeptLog: Sendable {
         let trail = raft.trail
         guard !raft.followers.isEmpty else {
             guard let first = wantedByLeader, first <= little, hasPlentyOfDisk,
-                fits(trail, after: first - 1, through: flushed, isBesideSnapshot: true)
+                regionBytes == 0
+                    || fits(trail, after: first - 1, through: flushed, isBesideSnapshot: true)
             else { return little }
             return first - 1
         }
         var base = flushed
+        let earlierOutruns = outrunCount
         for follower in raft.followers {
             let floor = snapshotFloors[follower.id]
             let needed = max(follower.match, floor ?? 0)
@@ -112,7 +130,7 @@ package struct KeptLog: Sendable {
             base = min(base, isKept ? needed : little)
             guard floor != nil else { continue }
             if !isKept {
-                (snapshotFloors[follower.id], outrunCount) = (nil, outrunCount + 1)
+                (snapshotFloors[follower.id], outrunCount) = (nil, earlierOutruns + 1)
             } else if follower.match == needed,
                 fits(trail, after: needed, through: flushed, isBesideSnapshot: false)
             {

@@ -141,6 +141,7 @@ package struct Replica: Sendable {
         handedOver = applied
         firstItem = applied + 1
         itemBytes = items.reduce(0) { $0 + $1.record.count }
+        keptLog.start(withAppliedBytes: raft.trail.byteCount(after: 0, through: applied))
         cacheStatus()
     }
 
@@ -278,7 +279,7 @@ package struct Replica: Sendable {
             if report.role != .leader {
                 doubtful += proposals
                 proposals = []
-                keptLog.snapshotFloors = [:]
+                if status.isLeader { keptLog.stepDown() }
             } else {
                 keptLog.wantedByLeader = nil
             }

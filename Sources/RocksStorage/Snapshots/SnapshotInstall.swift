@@ -49,6 +49,11 @@ extension RocksEngine {
         }
     }
 
+    /// Whether a snapshot of this size cannot be stored, although that of a small region can.
+    package func takesOnlyPieces(of byteCount: UInt64) -> Bool {
+        !space.mayStore(byteCount) && space.mayStore(Limits.regionBytesMin)
+    }
+
     /// The mark of an installation that a crash has interrupted; nil if there is none.
     func interruptedInstall() throws(StorageError) -> InstallMark? {
         let options = makeReadOptions(.disk)

@@ -116,7 +116,8 @@ final class SnapshotReceiver: Sendable {
                 "a chunk of a snapshot cannot be stored",
                 metadata: ["event": "snapshot_refused", "reason": "\(error)"])
             guard let origin, case StorageError.full(let reason) = error else { return nil }
-            return SnapshotAnswer(origin: origin, refusal: reason, lacksSpace: true)
+            return SnapshotAnswer(
+                origin: origin, refusal: reason, lacksSpace: engine.takesOnlyPieces(of: size))
         }
     }
 

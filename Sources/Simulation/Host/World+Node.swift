@@ -32,6 +32,7 @@ extension World {
             settings.placement.mutations = options.plannerMutations
             settings.sweepPause = min(settings.sweepPause, placement.reportPause * 4)
             if hasLargeRegions {
+                settings.busyStoreLoad = 200
                 settings.placement.splitBytesForMove = 8 * Limits.regionWeightMin
                 settings.placement.splitBytesForSnapshot = 4 * Limits.regionWeightMin
             }

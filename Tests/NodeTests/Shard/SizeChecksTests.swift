@@ -9,13 +9,15 @@ import Testing
 
 struct SizeChecksTests {
     @Test(arguments: [true, false]) func anUpgradeAloneCausesNoSplit(maySplit: Bool) throws {
-        let cluster = try RegionCluster(1) { ($0.cores, $0.leaderTenure) = (2, .seconds(5)) }
+        let cluster = try RegionCluster(1) {
+            ($0.cores, $0.leaderTenure, $0.busyStoreLoad) = (2, .seconds(5), 40)
+        }
         #expect(
             try limit(in: cluster, SizeChecks(maySplit: maySplit)) == (maySplit ? 10 << 30 : nil))
         for number in 0..<2_700 {
             let key = "k\(number % 8)"
             _ = cluster[1].send(.get(key), by: try cluster.leader(at: key).route)
-            if number % 45 == 44 { try cluster.passBusySecond(upTo: 1, maySplit: maySplit) }
+            if number % 45 == 44 { try cluster.passBusySecond(upTo: .max, maySplit: maySplit) }
         }
         #expect(cluster[1].statuses.count == (maySplit ? 2 : 1))
     }

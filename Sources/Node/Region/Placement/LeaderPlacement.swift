@@ -18,6 +18,7 @@ package struct LeaderPlacement: Sendable {
     }
 
     /// The inverse of the share of a busy loop's commands from which a region is worth a split.
+    /// It also needs `busyStoreLoad`, or it would split for ever on a loop that has other work.
     private static let loopShare: UInt64 = 8
 
     private(set) var load = RegionLoad()
@@ -42,7 +43,8 @@ package struct LeaderPlacement: Sendable {
         let isBusy = loads.loop(core).wasBusyLately && core < loads.cores.count
         load.endWindowWhenDue(
             at: now, after: settings.loadWindow,
-            busyRate: isBusy ? loads.cores[core] / Self.loopShare : .max)
+            busyRate: isBusy
+                ? max(settings.busyStoreLoad, loads.cores[core] / Self.loopShare) : .max)
     }
 
     /// The region has other keys now.

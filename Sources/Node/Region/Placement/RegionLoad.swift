@@ -24,6 +24,7 @@ struct RegionLoad: Sendable {
         var writes: UInt64 = 0
         /// The keys that imports and restores have written.
         var bulkKeys: UInt64 = 0
+        var otherCommands: UInt64 = 0
         /// The first keys of the latest samples, as a ring.
         var keys: [Key] = []
         var borders: [Border] = []
@@ -59,11 +60,13 @@ struct RegionLoad: Sendable {
         guard isSampling else { return }
         if isWrite, command.operationCount * count >= Limits.bulkWrites {
             window.bulkKeys += UInt64(command.operationCount)
-        } else if (isWrite ? window.writes : window.reads).isMultiple(of: Self.sampleInterval),
-            let extent = command.storedExtent
-        {
-            sample(extent, isWrite: isWrite)
+        } else {
+            window.otherCommands += 1
         }
+        guard (isWrite ? window.writes : window.reads).isMultiple(of: Self.sampleInterval),
+            let extent = command.storedExtent
+        else { return }
+        sample(extent, isWrite: isWrite)
     }
 
     private mutating func sample(_ extent: KeyRange, isWrite: Bool) {
@@ -104,7 +107,7 @@ struct RegionLoad: Sendable {
     }
 
     private var bestBorder: Result<Key, SplitObstacle>? {
-        if window.bulkKeys > UInt64(window.samples) * Self.sampleInterval {
+        if window.bulkKeys > window.otherCommands {
             return .failure(.bulkWrites)
         }
         guard !window.borders.isEmpty, window.samples >= Self.sampleCount else { return nil }

@@ -18,7 +18,7 @@ extension Region {
 
     /// Takes the size on disk, which some limits follow.
     mutating func note(bytes: UInt64) {
-        replica?.keptLog.regionBytes = Int(clamping: bytes)
+        replica?.keptLog.note(regionBytes: Int(clamping: bytes))
         leadership?.cleanup.note(regionBytes: Int(clamping: bytes))
     }
 

@@ -49,7 +49,8 @@ extension Shard {
         case .answer(let number, let answer):
             execute(call: placement.calls.receive(answer, number: number, at: now))
         case .order(let order) where order.step == .split:
-            halve(order.route, above: settings.placement.splitBytesForMove)
+            // The size in the map also has the memtables and the records beside the keys.
+            halve(order.route, above: settings.placement.splitBytesForMove / 4 * 3)
         case .order(let order): state.tell(order.route.region, .order(order))
         case .merge(let message): receive(message, from: sender, at: now)
         case .removed(let memberships):
