@@ -12,6 +12,7 @@ package import Transactions
 package enum RestoreStep: Hashable, Sendable {
     /// Reads or changes the `RestoreTable` of region 1.
     case table(RestoreChange)
+    /// Without an attempt it closes nothing, and is refused if the region has a full disk.
     case close(RestoreRecord.Closure)
     case open(RestoreRecord.Closure, unreadable: Range<Timestamp>)
     /// Makes a range of raw keys equal to a block.

@@ -91,7 +91,7 @@ extension Command {
     /// Whether a later request cannot send an equal command.
     fileprivate var isOfAttempt: Bool {
         switch self {
-        case .restore(.close): true
+        case .restore(.close(let closure)): closure.attempt != .zero
         case .restore(.load(_, _, let dryRun)): !dryRun
         case .transaction(let transaction): transaction.restoringUndo?.dryRun == false
         default: false
@@ -118,9 +118,19 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         #expect(try !gateway.hasUnfinished && gateway.isIdle)
     }
 
+    @Test func aFullDiskInAnyRegionLeavesTheRangeOpen() throws {
+        let gateway = try ClusterGateway.restoring()
+        #expect(try gateway.write("old").allSatisfy { $0 < 300 })
+        for store: UInt32 in [2, 3] {
+            gateway.cluster[store].inbox.append(.diskSpace(.seen(free: 10 << 20)))
+        }
+        #expect(try gateway.restore(file(), "replace=true") == .diskFull)
+        #expect(try gateway.values(["k"]) == ["old"] && !gateway.hasUnfinished)
+    }
+
     @Test func aKeyThatArrivesBeforeTheRangeClosesIsKept() throws {
         let gateway = try ClusterGateway.restoring()
-        gateway.holds = { if case .restore(.close) = $0 { true } else { false } }
+        gateway.holds = \.isOfAttempt
         try gateway.ask(.put, "/v1/restore", file())
         try gateway.cluster.put("x", "new")
         gateway.holds = { _ in false }

@@ -61,10 +61,6 @@ extension Gateway {
             if request.addsTokens, access.copy?.table.head.isEnforced != true {
                 throw .restoreLacksAdmin
             }
-            // It would close keys that can still be read, and then fail.
-            if health.isDiskFull, !request.isDryRun, request.id == nil {
-                throw Problem(.diskFull, "This node's disk is full. Nothing was done; make room.")
-            }
             let run = RestoreRun(request, cluster: info.cluster, mutations: rules.mutations)
             return .restore(run, isAbandoning: false)
         case .abandon(let id): return .restore(RestoreRun(abandoning: id), isAbandoning: true)

@@ -31,6 +31,8 @@ package struct RestoreRun: Sendable {
         case reading
         /// Waits for a change of the table.
         case asking(RestoreChange.Action)
+        /// Looks for a full disk, on which the restore would close keys and then fail.
+        case checkingRoom
         /// Looks for a key in the range. The first look spares a range in use from being closed.
         case probing(isClosed: Bool)
         /// Reads the rest of a file that this earlier restore has loaded completely.
@@ -137,7 +139,9 @@ package struct RestoreRun: Sendable {
             throw Problem(.invalidArgument, "The backup lacks this key space. Leave out space.")
         }
         if request.addsTokens, header.tokens == nil { throw .backupLacksTokens }
-        guard request.isDryRun else { return ask(request.replaces ? .begin : .resume) }
+        guard request.isDryRun else {
+            return request.id == nil ? walk(.checkingRoom) : askForAttempt()
+        }
         guard header.since == nil else { throw .dryRunOfIncrement }
         phase = .loading
     }
@@ -225,6 +229,8 @@ package struct RestoreRun: Sendable {
                     throw .unexpectedOutcome
                 }
                 follow(result, of: command)
+            case .refused(.diskFull) where phase == .checkingRoom:
+                throw Problem(.diskFull, "A disk is full. Nothing was done; make room.")
             case .refused(.restoring): throw problem(.superseded)
             case .refused(let refusal): throw Problem(ofRestore: refusal)
             default: throw .unexpectedOutcome
@@ -248,6 +254,8 @@ package struct RestoreRun: Sendable {
         call(.restore(.table(change)))
     }
 
+    private mutating func askForAttempt() { ask(request.replaces ? .begin : .resume) }
+
     private mutating func follow(_ recorded: Restore?) throws(Problem) {
         // Otherwise it is a report of the progress.
         guard case .asking(let action) = phase else { return }
@@ -270,6 +278,8 @@ package struct RestoreRun: Sendable {
     private mutating func follow(_ rejection: RestoreRejection, _ other: Restore?) throws(Problem) {
         switch (rejection, phase, other) {
         case (.absent, .asking(.resume), _) where request.id == nil: walk(.probing(isClosed: false))
+        // An earlier program takes the check for an outdated attempt.
+        case (.superseded, .checkingRoom, _): askForAttempt()
         case (.absent, _, _) where restore.attempt != .zero: throw problem(.superseded)
         // The restore of other keys in the same region may have ended since this attempt began.
         case (.superseded, .closing, _) where renewals < Limits.restoresAtOnce:
@@ -308,9 +318,10 @@ package struct RestoreRun: Sendable {
 
     private mutating func visitNext() {
         switch (phase, unvisited.last) {
-        case (.closing, let next?): call(.restore(.close(next)))
+        case (.closing, let next?), (.checkingRoom, let next?): call(.restore(.close(next)))
         case (.opening, let next?): call(.restore(.open(next, unreadable: restore.unreadable)))
         case (_, let next?): call(command(loading: RestoreBlock(), into: next.keys, of: next.space))
+        case (.checkingRoom, nil): askForAttempt()
         case (.closing, nil) where restore.mayWrite: phase = .loading
         case (.closing, nil): walk(.probing(isClosed: true))
         case (.probing(let isClosed), nil): ask(isClosed ? .report : .begin)

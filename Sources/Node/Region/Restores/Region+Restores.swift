@@ -141,6 +141,13 @@ extension Region {
         switch step {
         case .table(let change): return decide(change, write, at: now, on: &shard)
         case .load: return invariant(false, "a block begins when its range is ready")
+        case .close(let closure) where closure.attempt == .zero:
+            if let refusal = takeSpace(for: task.command, 0, on: &shard) {
+                return abandon(write, refusal, at: now, on: &shard)
+            }
+            var result = UndoResult(target: .zero)
+            result.rest = rest(of: closure.keys, in: closure.space)
+            return answerUnchanged(write, .restore(.done(result)), at: now, on: &shard)
         case .close(let closure):
             guard record.close(ownPart(of: closure)) else {
                 let outcome = Outcome.restore(.rejected(.superseded, nil))
@@ -200,10 +207,6 @@ extension Region {
                 to: .services, among: raft.membership, from: raft.id)
         {
             return abandon(write, .notUnderstood(obstacle), at: now, on: &shard)
-        }
-        // It would close keys that can still be read, and then fail.
-        if change.action == .begin, found == nil, let shortageOfOthers {
-            return abandon(write, .diskFull(shortageOfOthers), at: now, on: &shard)
         }
         let version = time.issueCommit(at: now.wall)
         do throws(RestoreRejection) {

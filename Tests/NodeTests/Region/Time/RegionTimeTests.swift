@@ -61,6 +61,12 @@ import Transactions
         }
     }
 
+    @Test mutating func theEndOfOneScanDoesNotReleaseTheVersionOfTwo() throws {
+        let version = Timestamp(rawValue: 7)
+        for _ in 0..<2 { client.hold(VersionUse(.scanBegins, of: version)) }
+        #expect(try ask().request.holds.contains(VersionUse(.named, of: version)))
+    }
+
     @Test mutating func aLateWaiterNeedsTheNextGrant() throws {
         _ = client.add(.decide(Part.write(1)))
         let call = try ask()
