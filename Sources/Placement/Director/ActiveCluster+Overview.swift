@@ -19,6 +19,10 @@ extension ActiveCluster {
             listed.bytes = move.entry.record.bytes
             return listed
         }
+        if overview.moves.isEmpty, let region = planner.splitting {
+            let reason = "it is too large to balance the stores, and splits first"
+            overview.moves = [.init(region, from: nil, to: nil, step: .adding, reason: reason)]
+        }
         overview.blocked = Obstacle.allCases.compactMap { obstacle in
             census.blocked[obstacle].map { .init(regions: $0, reason: obstacle.text) }
         }

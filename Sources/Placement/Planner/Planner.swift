@@ -19,6 +19,8 @@ struct Planner: Sendable {
 
     /// How many times slower the portions follow each other while nothing happens.
     private static let calmFactor = 10
+    /// The time for a split and the measurement of its halves. A single key never splits.
+    private static let splitPatience = Duration.seconds(30)
 
     private let options: PlacementOptions
     /// The first key of the next portion.
@@ -36,6 +38,9 @@ struct Planner: Sendable {
     private(set) var unlockedBelow = Timestamp.zero
     /// Set by a pass in which only a split could have led to a move.
     var regionToSplit: MapEntry?
+    private var awaitedSplit: (route: RegionRoute, until: Instant)?
+    /// The region whose split a move will follow, so that the cluster is not at rest.
+    private(set) var splitting: GroupID?
 
     init(term: Term, options: PlacementOptions) {
         self.options = options
@@ -122,6 +127,11 @@ struct Planner: Sendable {
             nextDeadline = now + options.portionPause * (briskPasses > 0 ? 1 : Self.calmFactor)
         } else {
             finishPass(map, chart)
+            if let route = census.oversized?.record.region.route, route != awaitedSplit?.route {
+                awaitedSplit = (route, now + Self.splitPatience)
+            }
+            if moves.count > 0, census.oversized == nil { awaitedSplit = nil }
+            splitting = awaitedSplit.flatMap { now < $0.until ? $0.route.region : nil }
             nextDeadline = now + options.tick
         }
         return begun

@@ -59,15 +59,16 @@ final class LogDatabase: @unchecked Sendable {
         rocksdb_close(pointer)
     }
 
-    /// The space for RocksDB's own next writes: all memtables, and the few tables with entries that
-    /// are not yet deleted. The reserve for deletes belongs to the data's database and includes the
-    /// log.
+    /// The space for RocksDB's own next writes: all memtables, and the largest compaction. The
+    /// reserve for deletes belongs to the data's database and includes the log.
     var spaceNeeds: DiskGuard.Needs {
         DiskGuard.Needs(
             flushBytes: number("rocksdb.cur-size-all-mem-tables"),
-            compactionBytes: number("rocksdb.live-sst-files-size"),
+            compactionBytes: min(tableBytes, tuning.compactionBytesMax),
             memtableBytes: 0)
     }
+
+    var tableBytes: UInt64 { number("rocksdb.live-sst-files-size") }
 
     /// The sequence number of the last change in the log.
     var lastSequence: UInt64 { rocksdb_get_latest_sequence_number(pointer) }

@@ -108,7 +108,7 @@ package final class RocksLog: RaftLogStore, @unchecked Sendable {
     /// Whether compacted entries fill at least half of the tables, and more than a memtable.
     /// `reclaim` then writes less than it frees. Blocks; can be called from any thread.
     package func isMostlyGarbage() throws(StorageError) -> Bool {
-        let total = spaceNeeds.compactionBytes
+        let total = database.tableBytes
         guard total > memtableBytes else { return false }
         let extents = writer.withLock { $0.refusal == nil ? $0.extents : [:] }
         var garbage: UInt64 = 0

@@ -44,9 +44,12 @@ extension RocksOptions {
 /// Owns the C objects of the options, which have to exist as long as the database.
 struct RocksLogTuning: ~Copyable {
     let options: OpaquePointer
+    /// By RocksDB's defaults, level 0 has up to 36 tables, and a compaction takes 25 others.
+    let compactionBytesMax: UInt64
     private let cache: OpaquePointer
 
     init(_ chosen: RocksLogOptions) {
+        compactionBytesMax = UInt64((36 + 25) * chosen.memtableBytes)
         cache = rocksdb_cache_create_lru(RocksLogOptions.blockCacheBytes)
         options = RocksTuning.makeCommonOptions(ownLogBytes: chosen.ownLogBytes)
         // One flush and one compaction at once. More would delay the syncs.

@@ -3,8 +3,8 @@
 /// RocksDB ingests tables in one step and deletes data in others, so after a crash the installation
 /// is repeated. (1) A mark with the folder's name is written to disk. (2) The mark is changed to
 /// state that the data is invalid; it is on disk before the first deletion. (3) The old data is
-/// erased (`KeyErasure`) and compacted, and tables of other regions are cut around the spans. RocksDB
-/// would otherwise add the tables to level 0, where they stall writes and are rewritten. (4) Links
+/// erased (`KeyErasure`) and compacted, and tables of other regions are cut around the spans.
+/// RocksDB would otherwise add them to level 0, to stall writes and be rewritten. (4) Links
 /// to the tables are ingested; the tables themselves stay. (5) The metadata is written and the mark
 /// is deleted, in one batch that is flushed. (6) The folder is deleted. A start that finds the mark
 /// continues with (2). If the folder is then missing, the data is still valid unless the mark

@@ -1,11 +1,11 @@
-# What many regions cost: three nodes with 50 regions beside three with one, and beside etcd.
+# What many regions cost: three nodes with 1, 3 and 50 regions, beside etcd.
 #
 #   make bench PARTS=across
-#   ONLY=across,latency python3 across.py    some of: across, within, put, raw, latency
+#   ONLY=across,latency python3 across.py    some of: across, within, put, raw, crowd, latency
 #
 # Run it in this folder, with PYTHONPATH=.. for the harness.
 #
-# MARTLET_PROGRAM selects the program and BENCH_PORT the first of 200 ports. The 64 connections are
+# MARTLET_PROGRAM selects the program and BENCH_PORT the first of 300 ports. The 64 connections are
 # spread over the nodes, and so are the leaders. The last table counts the work of all nodes per
 # request, which depends less on other programs than a rate does.
 import contextlib
@@ -26,12 +26,15 @@ from peers import KEYS, VALUE, Client, Request, key
 
 REGIONS = int(os.environ.get("REGIONS", "50"))  # for each of the two key spaces
 ONE, MANY, ETCD = "one region", f"{REGIONS} regions", "etcd"
+FEW = "3 regions"
+DIVIDED = {FEW: 3, MANY: REGIONS}
 CONNECTIONS = (22, 21, 21)
 TITLES = {
     "across": "transaction, two keys in two regions",
     "within": "transaction, two keys in one region",
     "put": "PUT `/v1/kv`",
     "raw": "PUT `/v1/raw`",
+    "crowd": "transaction in two regions, 512 clients",
     "latency": "transaction in two regions, one client",
 }
 METRICS = {
@@ -42,6 +45,7 @@ METRICS = {
     "bytes to peers": 'martlet_peer_transferred_bytes_total{direction="sent"}',
 }
 COUNTS = [*METRICS, "write calls", "thread switches"]
+BUSIEST = "busiest thread, µs"
 
 
 def request_for(kind, name):
@@ -91,11 +95,20 @@ def counters(nodes):
     return sums
 
 
+def thread_times(nodes):
+    times = {}
+    for process in nodes.processes:
+        for path in glob.glob(f"/proc/{process.pid}/task/*/schedstat"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(path) as file:
+                times[path] = int(file.read().split()[0]) / 1e3
+    return times
+
+
 def measure(nodes, lua, kind):
     # The single client uses a node that does not lead region 1, as most clients do.
     loads = [(nodes.follower.port, 1)] if kind == "latency" else zip(
-        nodes.ports.values(), CONNECTIONS, strict=True)
-    before = counters(nodes)
+        nodes.ports.values(), [n * (8 if kind == "crowd" else 1) for n in CONNECTIONS], strict=True)
+    before, threads = counters(nodes), thread_times(nodes)
     generators = [
         subprocess.Popen(
             [peers.find("wrk"), "-t1", f"-c{connections}", f"-d{bench.SECONDS}s", "--timeout",
@@ -114,6 +127,8 @@ def measure(nodes, lua, kind):
         figure = {"rate": figure["rate"] + done / micros * 1e6, "p50": p50 / 1e3}
         count, failures = count + done, failures + errors
     load.check(count, failures, f"{kind} against {nodes.name}", "".join(outputs))
+    spent = (time - threads.get(path, 0) for path, time in thread_times(nodes).items())
+    figure[BUSIEST] = max(spent, default=0) / count
     return figure | {name: (after[name] - before[name]) / count for name in after}
 
 
@@ -121,9 +136,9 @@ def regions(nodes):
     return Client(nodes.port).call("GET", "/v1/regions?limit=1000")["regions"]
 
 
-def divide(nodes):
+def divide(nodes, count=REGIONS):
     """Splits both key spaces evenly, and gives the regions to the nodes in turn."""
-    borders = [(space, key(n * KEYS // REGIONS)) for space in ("raw", "kv") for n in range(REGIONS)]
+    borders = [(space, key(n * KEYS // count)) for space in ("raw", "kv") for n in range(count)]
     clients = {str(node): Client(port) for node, port in nodes.ports.items()}
 
     def change(space, border, action, body):
@@ -143,7 +158,7 @@ def divide(nodes):
 
 def start(stack, work, name):
     kind = cluster.EtcdCluster if name == ETCD else cluster.MartletCluster
-    nodes = kind(os.path.join(work, name), bench.PORT + (100 if name == MANY else 0))
+    nodes = kind(os.path.join(work, name), bench.PORT + {FEW: 200, MANY: 100}.get(name, 0))
     stack.callback(nodes.kill)
     bench.say(f"starting {name}")
     first = nodes.port
@@ -153,8 +168,8 @@ def start(stack, work, name):
         nodes.ports = {node: first + node * 2 for node in cluster.NODES}
         return nodes
     spaces.fill(nodes)
-    if name == MANY:
-        divide(nodes)
+    if name in DIVIDED:
+        divide(nodes, DIVIDED[name])
     return nodes
 
 
@@ -174,22 +189,22 @@ def rounds(work, clusters, figures):
 def report(kinds, figures):
     def runs(kind, name):
         # Without regions, it does not matter how far apart the two keys are.
-        same = "across" if kind == "within" and name != MANY else kind
+        same = "across" if kind == "within" and name not in DIVIDED else kind
         return figures.get((kind, name)) or figures.get((same, name), [])
 
     def row(kind, what):
-        one, many, etcd = (runs(kind, name) for name in (ONE, MANY, ETCD))
-        return [TITLES[kind], *(results.median(each, what) for each in (one, many, etcd)),
+        one, few, many, etcd = (runs(kind, name) for name in (ONE, FEW, MANY, ETCD))
+        return [TITLES[kind], *(results.median(each, what) for each in (one, few, many, etcd)),
                 results.ratio(many, one, what), results.ratio(many, etcd, what)]
 
-    titles = [ONE, MANY, ETCD, f"{MANY} ÷ one", f"{MANY} ÷ etcd"]
+    titles = [ONE, FEW, MANY, ETCD, f"{MANY} ÷ one", f"{MANY} ÷ etcd"]
     loaded = [kind for kind in kinds if kind != "latency"]
     results.save("across-rates", ["requests/s", *titles], [row(kind, "rate") for kind in loaded])
     results.save("across-cpu", ["CPU time, µs", *titles], [row(kind, "cpu") for kind in loaded])
     if "latency" in kinds:
         results.save("across-latency", ["median latency, ms", *titles], [row("latency", "p50")])
-    results.save("across-counts", ["per request", "cluster", *COUNTS], [
-        [TITLES[kind], name, *(results.median(each, count) for count in COUNTS)]
+    results.save("across-counts", ["per request", "cluster", *COUNTS, BUSIEST], [
+        [TITLES[kind], name, *(results.median(each, count) for count in [*COUNTS, BUSIEST])]
         for (kind, name), each in figures.items() if name != ETCD])
 
 
@@ -197,10 +212,10 @@ def run():
     kinds = [kind for kind in TITLES if kind in (bench.ONLY or TITLES)]
     if not kinds:
         raise SystemExit(f"ONLY takes some of {', '.join(TITLES)}.")
-    names = [ONE, MANY] + ([ETCD] if peers.find("etcd") and kinds != ["raw"] else [])
+    names = [ONE, FEW, MANY] + ([ETCD] if peers.find("etcd") and kinds != ["raw"] else [])
     figures = {
         (kind, name): [] for kind in kinds for name in names if (kind, name) != ("raw", ETCD)
-        and not (kind == "within" and name != MANY and "across" in kinds)}
+        and not (kind == "within" and name not in DIVIDED and "across" in kinds)}
     os.makedirs(bench.FOLDER, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=bench.FOLDER) as work, contextlib.ExitStack() as stack:
         clusters = {name: start(stack, work, name) for name in names}

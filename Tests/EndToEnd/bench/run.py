@@ -19,7 +19,7 @@ import results
 # The command of each part, and the seconds that it may take: once, and per second of each round.
 # That is about twice what it needs.
 PARTS = {
-    "across": (["across.py"], 60, 30),
+    "across": (["across.py"], 80, 50),
     "node": (["bench.py"], 60, 75),
     "cluster": (["cluster.py"], 30, 22),
     "failover": (["failover.py"], 40, 14),

@@ -204,7 +204,7 @@ private func correct(and bugs: Mutation...) -> [Mutation?] {
         let gateway = try ClusterGateway.restoring()
         gateway.holds = {
             if case .restore(.close(let part)) = $0 {
-                part.keys.start == Key(utf8: "a")
+                part.keys.start == Key(utf8: "a") && part.attempt != .zero
             } else {
                 false
             }
