@@ -66,6 +66,7 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     case failpoint
     /// The page with all its files.
     case page
+    case begin, commitOpen, rollback, keepalive
     /// Any other path.
     case unknown
 
@@ -87,6 +88,10 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .transaction: .transaction
         case .commit: .commit
         case .outcome: .outcome
+        case .begin: .begin
+        case .commitOpen: .commitOpen
+        case .rollback: .rollback
+        case .keepalive: .keepalive
         case .deleteRange: .deleteRange
         case .touch: .touch
         case .increment: .increment
@@ -111,7 +116,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     package var template: String {
         switch self {
         case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
-            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .transaction, .commit, .outcome, .begin, .commitOpen, .rollback, .keepalive,
+            .deleteRange, .touch, .increment, .undo, .settings,
             .locks, .storedVersions:
             versioned?.rawValue ?? ""
         case .rawValue: "/v1/raw/kv/{key}"
@@ -163,7 +169,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     package var methods: [Method] {
         switch self {
         case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
-            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .transaction, .commit, .outcome, .begin, .commitOpen, .rollback, .keepalive,
+            .deleteRange, .touch, .increment, .undo, .settings,
             .locks, .storedVersions:
             versioned?.methods ?? []
         case .rawValue: [.get, .head, .put, .delete]
@@ -205,7 +212,8 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
         case .backup, .restore, .restores, .restoreByID: false
         case .load, .sizes: false
         case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
-            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .transaction, .commit, .outcome, .begin, .commitOpen, .rollback, .keepalive,
+            .deleteRange, .touch, .increment, .undo, .settings,
             .locks, .storedVersions, .limits, .status, .root, .openAPIYAML, .openAPIJSON, .liveness,
             .readiness, .metrics, .problem, .stores, .store, .drain, .regions, .region,
             .transferLeader, .split, .merge, .move, .moves, .tokens, .token, .ownToken, .failpoints,
@@ -218,6 +226,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
     private static let rawValuePrefix = Bytes("/v1/raw/kv/".utf8)
     private static let valuePrefix = Bytes("/v1/kv/".utf8)
     private static let outcomePrefix = Bytes("/v1/txns/".utf8)
+    private static let openSuffixes = [Route.commitOpen, .rollback, .keepalive].map {
+        (route: $0, suffix: Bytes($0.template.utf8.dropFirst(outcome.template.count)))
+    }
     private static let problemPrefix = Bytes("/problems/".utf8)
     private static let restorePrefix = Bytes("/v1/restores/".utf8)
     private static let pageName = Bytes("/ui".utf8)
@@ -252,7 +263,9 @@ package enum Route: Int, CaseIterable, Hashable, Sendable {
             return (.restoreByID, path.dropFirst(restorePrefix.count))
         }
         if path.starts(with: outcomePrefix) {
-            return (.outcome, path.dropFirst(outcomePrefix.count))
+            let tail = path.dropFirst(outcomePrefix.count)
+            let end = openSuffixes.first { tail.hasSuffix($0.suffix) }
+            return (end?.route ?? .outcome, tail.dropLast(end?.suffix.count ?? 0))
         }
         if path.starts(with: storePrefix) {
             let tail = path.dropFirst(storePrefix.count)

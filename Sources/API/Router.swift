@@ -3,6 +3,7 @@
 /// The result depends only on the request. Any bytes give either an operation or a `Problem` with
 /// the error, its location and the next step.
 package import Base
+internal import Commands
 internal import Failpoints
 internal import Telemetry
 
@@ -55,7 +56,12 @@ package struct Router: Sendable {
                         + "Leave it out; If-None-Match: * or If-Match make a retry safe.")
             }
             let operation = try operation(route, request, tail: tail, query: query)
-            if case .commands(let raw) = operation, let asked = raw.timeout { timeout = asked }
+            if case .commands(let made) = operation {
+                timeout = made.timeout ?? timeout
+                if let call = made.commands[0].call {
+                    timeout = min(timeout + call.wait, Limits.requestTimeoutMax)
+                }
+            }
             if case .stores(.settings(_, let rest), _) = operation {
                 timeout = rest.timeout ?? timeout
             }
@@ -75,7 +81,8 @@ package struct Router: Sendable {
             .rawCompareAndSwap, .rawTouch, .rawIncrement:
             return .commands(try rawRequest(route, request, tail: tail, query: query))
         case .value, .entry, .scan, .count, .query, .columns, .ranges, .version, .batch,
-            .transaction, .commit, .outcome, .deleteRange, .touch, .increment, .undo, .settings,
+            .transaction, .commit, .outcome, .begin, .commitOpen, .rollback, .keepalive,
+            .deleteRange, .touch, .increment, .undo, .settings,
             .locks, .storedVersions:
             guard let versioned = route.versioned else { throw Route.notFound(tail) }
             let made = try versionedRequest(versioned, request, tail: tail, query: query)

@@ -18,4 +18,5 @@ package enum Command: Hashable, Sendable {
     indirect case rangeDeletion(DeletionStep)
     /// A step of a restore. Only gateways create it.
     indirect case restore(RestoreStep)
+    indirect case open(OpenStep)
 }

@@ -11,7 +11,7 @@ extension Command {
         case .raw(let command): command.range
         case .rangeDeletion(let step): step.keys
         case .restore(let step): step.firstKey(in: .raw)
-        case .transaction, .commitStep, .feed: nil
+        case .transaction, .commitStep, .feed, .open: nil
         }
     }
 
@@ -23,6 +23,7 @@ extension Command {
         if case .transaction(let transaction) = self { return transaction.extent }
         if case .commitStep(let step) = self { return step.extent }
         if case .feed(let step) = self { return step.extent }
+        if case .open(let step) = self { return step.extent }
         if case .restore(let step) = self { return step.firstKey(in: .versioned) }
         return nil
     }
@@ -113,8 +114,9 @@ extension RegionMap {
 extension Transaction {
     /// The ranges whose hull is `extent`. None is empty.
     fileprivate var extents: [KeyRange] {
-        let keys =
+        var keys =
             comparisons.map(\.key) + (readSet?.keys ?? []) + (identity.map { [$0.anchor] } ?? [])
+        if let hold { keys += hold.keys.lazy.map(\.key) }
         let ranges = (then + otherwise).compactMap(\.extent) + (readSet?.ranges ?? [])
         return keys.map { KeyRange(only: $0) }
             + ranges.map { $0.isEmpty ? KeyRange(only: $0.start) : $0 }

@@ -15,6 +15,7 @@ extension Command {
         case transaction, commitStep, rangeDeletion
         case feed = 40
         case restore = 60
+        case open = 61
     }
 
     package var kind: Kind {
@@ -25,6 +26,7 @@ extension Command {
         case .feed: .feed
         case .rangeDeletion: .rangeDeletion
         case .restore: .restore
+        case .open: .open
         }
     }
 
@@ -36,6 +38,7 @@ extension Command {
         case .commitStep(.prewrite(let part)): part.work.level
         case .commitStep, .rangeDeletion: .regions
         case .feed, .restore: .services
+        case .open: .health
         }
     }
 
@@ -46,7 +49,7 @@ extension Command {
         case .commitStep: true
         case .feed: false
         case .rangeDeletion(let step): step.action != .readMarks
-        case .restore: true
+        case .restore, .open: true
         }
     }
 
@@ -59,7 +62,7 @@ extension Command {
         switch self {
         case .raw(let command): command.needsCurrentValue
         case .transaction, .commitStep: true
-        case .rangeDeletion, .feed: false
+        case .rangeDeletion, .feed, .open: false
         case .restore: false
         }
     }
@@ -69,7 +72,7 @@ extension Command {
         switch self {
         case .raw(let command): command.freesSpace
         case .transaction(let transaction): transaction.freesSpace
-        case .commitStep, .feed: false
+        case .commitStep, .feed, .open: false
         case .rangeDeletion: true
         case .restore: false
         }
@@ -119,6 +122,7 @@ extension Transaction {
     /// A program of a lower level would skip the fields that it does not know, and commit without
     /// the check that they ask for.
     fileprivate var level: ProgramLevel {
+        if hold != nil { return .health }
         if restoringUndo != nil || identity?.subject != nil { return .services }
         if let query { return query.isBeyondFirstRelease ? .health : .services }
         for comparison in comparisons {

@@ -13,6 +13,7 @@ package enum Outcome: Hashable, Sendable {
     indirect case feed(FeedOutcome)
     indirect case rangeDeletion(DeletionOutcome)
     indirect case restore(RestoreOutcome)
+    indirect case open(OpenReport)
     indirect case refused(Refusal)
     /// A value has expired by the clock but not by the record (`ReadTime`). Only the shard receives
     /// this outcome: it writes the record and reads again.
@@ -28,6 +29,7 @@ extension Outcome {
         case .raw(let outcome): outcome.level
         case .transaction, .ruled, .expiryUnrecorded, .commitStep, .rangeDeletion: .regions
         case .feed, .restore: .services
+        case .open: .health
         case .refused(let refusal): refusal.level
         }
     }
@@ -39,7 +41,8 @@ extension Outcome {
         if self.level <= level { return self }
         switch self {
         case .refused, .raw(.notIncremented): return .refused(.noLeader)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .expiryUnrecorded,
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open,
+            .expiryUnrecorded,
             .ruled:
             return .refused(.outcomeUnknown("the answer needs a later version of Martlet"))
         }
@@ -68,6 +71,7 @@ extension Outcome {
         case .transaction(let outcome): outcome.byteCount
         case .commitStep(let outcome): outcome.byteCount
         case .feed(let outcome): outcome.byteCount
+        case .open(let report): report.outcomes.reduce(0) { $0 + $1.byteCount }
         case .rangeDeletion, .restore, .refused, .expiryUnrecorded, .ruled: 0
         }
     }
@@ -97,7 +101,7 @@ extension Outcome {
         switch self {
         case .raw(let outcome): outcome.mayHaveWritten
         // Only the gateway knows whether a transaction was a read.
-        case .transaction, .commitStep, .rangeDeletion, .restore: true
+        case .transaction, .commitStep, .rangeDeletion, .restore, .open: true
         case .feed, .refused, .expiryUnrecorded, .ruled: false
         }
     }

@@ -126,7 +126,7 @@ package struct BatchCoordinator: Sendable {
             // This write was not carried out either, and its outcome is final.
             case .refused(.notUnderstood): break
             case .raw, .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion,
-                .restore,
+                .restore, .open,
                 .refused:
                 if refused.contains(key) { return nil }
             }

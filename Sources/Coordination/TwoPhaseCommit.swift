@@ -205,6 +205,9 @@ package struct TwoPhaseCommit: Sendable {
             // primary lock expires, (2) a copy of the request commits, (3) part 1 finds its alias.
             if part == 0 || hasMetAlias { answer(.transaction(recorded), &effects) }
             hasMetAlias = true
+        } else if outcome.heldKey != nil {
+            // With its other locks it would hold up readers for as long as that client likes.
+            answer(outcome, &effects)
         } else if let refusal = outcome.definiteRefusal {
             answer(.refused(refusal), &effects)
         }

@@ -66,6 +66,10 @@ package struct ClusterLevel: Hashable, Sendable {
         announced.values.contains { $0 < level }
     }
 
+    package func store(below level: ProgramLevel) -> StoreID? {
+        announced.filter { $0.value < level }.keys.min()
+    }
+
     /// What keeps a leader from the first use of a record that only programs of this level can
     /// read; nil if every member, learners included, has announced the level.
     /// - Parameter own: the leader's replica, whose program is this one.

@@ -120,7 +120,8 @@ struct NodeParts {
                 logger: logger),
             gateway: Gateway(
                 address: UnitAddress(core: index, unit: .gateway),
-                cores: services.coreCount, info: info, tokens: tokens, generator: &generator),
+                cores: services.coreCount, info: info, tokens: tokens,
+                openBudget: services.openBudget, generator: &generator),
             shard: Shard(
                 address: UnitAddress(core: index, unit: .shard), engine: engine,
                 replica: replicas.first, others: Array(replicas.dropFirst()),

@@ -5,7 +5,8 @@
 
 extension Metric {
     package static let all: [Metric] =
-        process + http + access + operations + watches + raft + placement + peers + storage + engine
+        process + http + access + operations + open + watches + raft + placement + peers + storage
+        + engine
 
     // MARK: Build and process
 

@@ -52,6 +52,7 @@ extension Transaction {
         for operation in then { hull.extend(by: operation.extent) }
         for operation in otherwise { hull.extend(by: operation.extent) }
         for key in readSet?.keys ?? [] { hull.extend(by: KeyRange(only: key)) }
+        if let hold { for lock in hold.keys { hull.extend(by: KeyRange(only: lock.key)) } }
         for range in readSet?.ranges ?? [] { hull.extend(by: range) }
         return hull
     }

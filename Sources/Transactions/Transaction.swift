@@ -152,6 +152,8 @@ package struct Transaction: Hashable, Sendable {
     package var readSet: ReadSet?
     /// Set for a request with an `Idempotency-Key`.
     package var identity: TransactionIdentity?
+    /// Set by the coordinator of an open transaction.
+    package var hold: KeyHold?
 
     package init(
         comparisons: [Comparison] = [], then: [Operation], otherwise: [Operation] = [],
@@ -169,7 +171,8 @@ package struct Transaction: Hashable, Sendable {
 
     /// With an identity its outcome is written, if nothing else is.
     package var isWrite: Bool {
-        identity != nil || then.contains(where: \.isWrite) || otherwise.contains(where: \.isWrite)
+        identity != nil || hold != nil || then.contains(where: \.isWrite)
+            || otherwise.contains(where: \.isWrite)
     }
 
     /// Whether all it may do frees space, so that it is accepted on a full disk.
@@ -186,7 +189,7 @@ package struct Transaction: Hashable, Sendable {
 
     /// Whether it only writes, and whatever was there does not matter.
     package var isBlind: Bool {
-        comparisons.isEmpty && readSet == nil && identity == nil
+        comparisons.isEmpty && readSet == nil && identity == nil && hold == nil
             && then.allSatisfy { operation in
                 switch operation {
                 case .put(_, _, _, let returnPrevious), .delete(_, let returnPrevious):
@@ -222,7 +225,7 @@ package struct Transaction: Hashable, Sendable {
 
     /// Its key.
     package var pointRead: Key? {
-        guard comparisons.isEmpty, otherwise.isEmpty, then.count == 1, identity == nil,
+        guard comparisons.isEmpty, otherwise.isEmpty, then.count == 1, identity == nil, hold == nil,
             case .latest = asOf, case .get(let key) = then[0]
         else { return nil }
         return key
@@ -272,6 +275,7 @@ package struct Transaction: Hashable, Sendable {
             footprint.keys += readSet.keys
             footprint.ranges += readSet.ranges
         }
+        if let hold { footprint.keys += hold.keys.lazy.map(\.key) }
         footprint.ranges.removeAll(where: \.isEmpty)
         return footprint
     }

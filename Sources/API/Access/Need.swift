@@ -44,13 +44,13 @@ extension Route {
         case .root, .liveness, .readiness, .openAPIYAML, .openAPIJSON, .problem, .limits, .page,
             .unknown:
             .nothing
-        case .version, .ownToken, .outcome: .token
+        case .version, .ownToken, .outcome, .rollback, .keepalive: .token
         case .rawValue, .rawEntry, .rawScan, .rawCount, .rawBatch, .rawDeleteRange,
             .rawCompareAndSwap, .rawTouch, .rawIncrement, .value, .entry, .scan, .count, .batch,
             .transaction, .commit, .deleteRange, .touch, .increment, .undo, .storedVersions,
             .query, .columns, .ranges:
             .keys
-        case .watch, .changes: .keys
+        case .watch, .changes, .begin, .commitOpen: .keys
         case .metrics, .status: .role(.monitor)
         case .backup: .role(.backup)
         case .restores: .role(.monitor)
@@ -106,6 +106,7 @@ extension Operation {
     package var weight: Int {
         guard case .commands(let request) = self else { return 1 }
         return request.commands.reduce(0) { sum, command in
+            if let call = command.call { return sum + max(1, call.work.then.count) }
             guard case .transaction(let transaction) = command else { return sum + 1 }
             return sum + max(1, transaction.then.count, transaction.otherwise.count)
         }
@@ -118,8 +119,14 @@ extension CommandRequest {
             switch command {
             case .raw(let raw): visit(raw.demand)
             case .transaction(let transaction): transaction.forEachDemand(visit)
+            case .open(.call(let call)):
+                call.work.forEachDemand(visit)
+                // A lock keeps writers away.
+                for place in call.lockingReads.sorted() {
+                    if let key = call.work.then[place].key { visit(.key(.both, .versioned, key)) }
+                }
             // No request is parsed into these.
-            case .commitStep, .feed, .rangeDeletion, .restore: visit(.role(.admin))
+            case .commitStep, .feed, .rangeDeletion, .restore, .open: visit(.role(.admin))
             }
         }
     }

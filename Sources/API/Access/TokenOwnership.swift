@@ -2,6 +2,7 @@
 /// outcomes, and in responses that mention the keys of other transactions.
 internal import Base
 package import Commands
+internal import Replication
 internal import Transactions
 
 extension Limits {
@@ -12,6 +13,9 @@ extension Limits {
 extension Token {
     /// No `Idempotency-Key` contains this byte. Frozen.
     fileprivate static let ownerMark: UInt8 = 0x01
+
+    /// What stands for it in an `OpenID`.
+    package var ownerNumber: UInt64 { digest == nil ? 0 : id &+ 1 }
 
     /// Empty for `anonymous`, so that the clients from before the first token find their outcomes.
     fileprivate var ownerPrefix: Bytes {
@@ -58,5 +62,24 @@ extension Outcome {
         report.locks = []
         outcome.results[0] = .inspected(report)
         return .transaction(outcome)
+    }
+}
+
+extension OpenReport {
+    /// The report without the keys that a token may not read. An id contains a key too.
+    package func shown(to token: Token?) -> OpenReport {
+        func isReadable(_ key: Key) -> Bool {
+            token.map { key == .least || $0.lack(of: .key(.read, .versioned, key)) == nil } ?? false
+        }
+        var report = self
+        if status == .refused { report.outcomes = outcomes.map(\.withoutLocks) }
+        report.conflicts = conflicts.filter { isReadable($0.key) }
+        report.uses = uses.map {
+            KeyUse(
+                isReadable($0.id.anchor) ? $0.id : OpenID(anchor: .least),
+                isReadable($0.key) ? $0.key : .least)
+        }
+        if status != .deadlock { report.uses.removeAll { $0.key == .least } }
+        return report
     }
 }

@@ -64,6 +64,7 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
     case empty, safeToStop
     case fromStoreID, toStoreID
     case path
+    case transaction, lock, endsWithConnection
 
     package var text: String {
         switch self {
@@ -125,6 +126,9 @@ package enum FieldName: UInt8, CaseIterable, Hashable, Sendable {
         case .rotate: "rotate"
         case .space: "space"
         case .path: "path"
+        case .transaction: "txn"
+        case .lock: "lock"
+        case .endsWithConnection: "ends_with_connection"
         case .ranges: "ranges"
         case .consistency: "consistency"
         case .stalenessMax: "max_staleness_seconds"

@@ -61,7 +61,8 @@ extension Route {
         case .rawScan, .rawCount, .rawBatch: true
         case .rawValue, .rawEntry: method == .get || method == .head
         case .rawDeleteRange, .rawCompareAndSwap, .rawTouch, .rawIncrement, .watch, .changes: false
-        case .backup, .restore, .restores, .restoreByID: false
+        case .backup, .begin, .commitOpen, .rollback, .keepalive, .restore, .restores, .restoreByID:
+            false
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .query,
             .columns, .ranges, .limits,

@@ -3,6 +3,7 @@
 /// The codes are part of the API contract: their status and meaning never change, and clients need
 /// to check only the code.
 internal import Base
+internal import Transactions
 
 package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     // 400
@@ -67,6 +68,10 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
     case historyLost = "history_lost"
     case transactionConflict = "txn_conflict"
     case transactionAborted = "txn_aborted"
+    case transactionDeadlock = "txn_deadlock"
+    case transactionEnded = "txn_ended"
+    case transactionExpired = "txn_expired"
+    case lockTimeout = "lock_timeout"
     case outcomeExpired = "outcome_expired"
     // 412, 413, 414, 417, 422, 431
     case idempotencyKeyReused = "idempotency_key_reused"
@@ -118,8 +123,9 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .wrongRegion, .membershipConflict, .storeLeads, .storesJoining, .changeInProgress,
             .notLeader, .notANumber, .numberOverflow, .transactionConflict, .transactionAborted:
             409
+        case .transactionDeadlock, .transactionEnded, .lockTimeout: 409
         case .methodNotAllowed: 405
-        case .versionExpired, .outcomeExpired, .historyLost: 410
+        case .versionExpired, .outcomeExpired, .historyLost, .transactionExpired: 410
         case .requestTimeout: 408
         case .unsupportedMediaType: 415
         case .preconditionFailed: 412
@@ -149,7 +155,9 @@ package enum ProblemCode: String, CaseIterable, Hashable, Sendable {
         case .backupInvalid, .restoreNotFound, .rangeNotEmpty, .backupChain, .clockBehind,
             .restoreConflict:
             "no"
-        case .transactionConflict, .transactionAborted: "new_transaction"
+        case .transactionConflict, .transactionAborted, .transactionDeadlock, .transactionExpired:
+            "new_transaction"
+        case .transactionEnded, .lockTimeout: "no"
         case .invalidArgument, .unknownParameter, .unknownField, .malformedJSON, .malformedRequest,
             .invalidBase64, .keyEmpty, .keyTooLarge, .bodyRequired, .invalidRange, .cursorInvalid,
             .cursorMismatch, .idempotencyUnsupported, .originForbidden, .hostForbidden,
@@ -214,6 +222,9 @@ package struct Problem: Error, Hashable, Sendable {
     package var isFinal = false
     /// Whether the client may repeat the request, whatever the code says: it takes effect once.
     package var mayRepeat = false
+    var needsNewTransaction = false
+    /// For `txn_deadlock`: each transaction of the cycle, and the key that it waits for.
+    var chain: [KeyUse] = []
     /// For `outcome_unknown`, if the request had an `Idempotency-Key`: the id for
     /// `GET /v1/txns/{txn_id}`.
     package var transactionID: String?
@@ -222,7 +233,10 @@ package struct Problem: Error, Hashable, Sendable {
     /// For `rate_limited`: the seconds until the limit allows the next request.
     package var waitSeconds: Int?
 
-    package var retry: String { isFinal ? "no" : mayRepeat ? "same_request" : code.retry }
+    package var retry: String {
+        if needsNewTransaction { return "new_transaction" }
+        return isFinal ? "no" : mayRepeat ? "same_request" : code.retry
+    }
     package var retryAfter: Int? {
         isFinal ? nil : mayRepeat ? Limits.retrySeconds : waitSeconds ?? code.retryAfter
     }

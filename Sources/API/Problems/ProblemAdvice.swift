@@ -128,6 +128,18 @@ extension ProblemCode {
         case .transactionAborted:
             "A question about this request came before the request itself, and was answered with "
                 + "not_committed. Nothing was written. Send it with a new Idempotency-Key."
+        case .transactionDeadlock:
+            "Transactions have waited for each other's keys, as chain shows, and this one was "
+                + "rolled back. Begin again. Locking keys in ascending order prevents deadlocks."
+        case .transactionEnded:
+            "The commit or the rollback of this transaction has begun. GET /v1/txns/{txn_id} shows "
+                + "its outcome."
+        case .transactionExpired:
+            "The transaction was idle for its ttl_seconds or open for 10 minutes, or has lost its "
+                + "node, its connection or its rights. Nothing was written. Begin again."
+        case .lockTimeout:
+            "Another transaction has kept the key for all of wait_seconds. The operation had no "
+                + "effect. Try again, or roll back; GET /v1/locks shows the holder."
         case .outcomeExpired:
             "The request is about a day old or older, so its outcome is no longer recorded. It may "
                 + "have committed. Read the keys that it writes before you send it again."

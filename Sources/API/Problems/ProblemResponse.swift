@@ -201,6 +201,12 @@ extension Problem {
             }
             json.endArray()
         }
+        if !chain.isEmpty {
+            json.name("chain")
+            json.beginArray()
+            for use in chain { json.write(use, forcesBase64: forcesBase64) }
+            json.endArray()
+        }
         if let limit { json.member("limit", limit) }
         if let actual { json.member("actual", actual) }
         if let leader { json.member("leader", leader) }

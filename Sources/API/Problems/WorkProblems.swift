@@ -18,6 +18,13 @@ extension Problem {
     static func timeout(at lock: LockID) -> Problem {
         let shown = PercentCoding.encode(Bytes(lock.anchor.bytes.prefix(keyBytesShown)))
         let key = String(decoding: shown, as: UTF8.self)
+        guard lock.start != .zero else {
+            return Problem(
+                .deadlineExceeded,
+                "An open transaction has kept the key \"\(key)\" until the request's timeout. "
+                    + "Nothing was written. GET /v1/locks shows it. Repeat the request, or give it "
+                    + "a longer Request-Timeout.")
+        }
         return Problem(
             .deadlineExceeded,
             "The request waited until its timeout for the lock that begins at the key \"\(key)\", "

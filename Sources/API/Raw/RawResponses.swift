@@ -19,7 +19,8 @@ func valueResponse(
             return .unexpected(requestID)
         }
     case .refused(let refusal): return Response(Problem(refusal), requestID: requestID)
-    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore:
+    case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+        .open:
         return .unexpected(requestID)
     }
     let fingerprint = known ?? Fingerprint(of: found.value)
@@ -182,7 +183,7 @@ private struct BatchWriter {
                     + "send this read in another request.",
                 limit: Limits.batchAnswerBytes, actual: json.bytes.count + outcome.byteCount)
             fail(problem, to: &json)
-        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .refused,
+        case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open, .refused,
             .expiryUnrecorded,
             .ruled:
             json.member("ok", true)
@@ -213,6 +214,7 @@ extension Outcome {
                 self
             }
         case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+            .open,
             .refused:
             self
         }
@@ -235,7 +237,7 @@ private func problem(
         }
     case .expiryUnrecorded: .valueMissing
     case .refused(let refusal): Problem(refusal)
-    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore: nil
+    case .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore, .open: nil
     }
 }
 
@@ -254,6 +256,7 @@ private func estimatedBytes(_ outcome: Outcome) -> Int {
             128
         }
     case .expiryUnrecorded, .transaction, .ruled, .commitStep, .feed, .rangeDeletion, .restore,
+        .open,
         .refused:
         128
     }

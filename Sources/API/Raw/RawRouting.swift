@@ -33,7 +33,8 @@ extension Router {
                 .metrics, .problem, .stores, .store, .drain, .regions, .region, .transferLeader,
                 .split, .merge, .move, .moves, .tokens, .token, .ownToken, .failpoints, .failpoint,
                 .page,
-                .backup, .restore, .restores, .restoreByID, .load, .sizes, .unknown:
+                .backup, .begin, .commitOpen, .rollback, .keepalive, .restore, .restores,
+                .restoreByID, .load, .sizes, .unknown:
                 throw Problem(.internal, "\(route.template) does not belong to the raw space.")
             }
         raw.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -112,7 +113,8 @@ extension Router {
         // These responses contain neither keys nor values.
         case .rawDeleteRange, .rawTouch, .rawIncrement: return FieldNames(.pretty)
         case .rawBatch, .rawCompareAndSwap: return shown
-        case .backup, .restore, .restores, .restoreByID: return []
+        case .backup, .begin, .commitOpen, .rollback, .keepalive, .restore, .restores, .restoreByID:
+            return []
         case .value, .entry, .scan, .count, .version, .batch, .transaction, .commit, .outcome,
             .watch, .changes, .query, .columns, .ranges,
             .deleteRange, .touch, .increment, .undo, .settings, .locks, .storedVersions, .limits,

@@ -40,6 +40,14 @@ extension VersionedWriter {
         json.beginArray()
         for lock in report.locks { write(lock, to: &json) }
         json.endArray()
+        if inspection.key == nil {
+            json.name("open_transactions")
+            json.beginArray()
+            for holder in report.holders {
+                json.write(holder, at: version.wall, forcesBase64: answer.forcesBase64)
+            }
+            json.endArray()
+        }
         json.member("truncated", report.isTruncated)
     }
 

@@ -110,14 +110,23 @@ extension CommandRequest {
             !levels.hasStore(below: .services)
         else { return nil }
         answer.receivedAt = now
-        let own = cluster.utf8.reduce(1 as UInt32) { $0 &* 31 &+ UInt32($1) } | 1
+        let own = cluster.clusterMark
         if !levels.hasStore(below: .health) { answer.cluster = own }
         guard let named = identity.subject?.cluster, named != 0, named != own else { return nil }
-        return Problem(
-            .outcomeExpired,
-            "The request went to another cluster, or to this one before its recovery. Its outcome "
-                + "is not known here; read its keys to find out.")
+        return .ofAnotherCluster
     }
+}
+
+extension Problem {
+    static let ofAnotherCluster = Problem(
+        .outcomeExpired,
+        "The request went to another cluster, or to this one before its recovery. Its outcome "
+            + "is not known here; read its keys to find out.")
+}
+
+extension String {
+    /// What stands for the id of a cluster in a `txn_id`.
+    package var clusterMark: UInt32 { utf8.reduce(1 as UInt32) { $0 &* 31 &+ UInt32($1) } | 1 }
 }
 
 // MARK: Transaction ids
@@ -178,7 +187,7 @@ extension TransactionIdentity {
         } catch {
             throw .mistake(
                 .invalidArgument, at: "txn_id",
-                "Must be a txn_id as a response with outcome_unknown contains it.")
+                "Must be a txn_id from POST /v1/txns, or from a response with outcome_unknown.")
         }
     }
 }

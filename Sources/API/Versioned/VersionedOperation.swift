@@ -51,7 +51,7 @@ enum VersionedOperation: String, CaseIterable {
 
     /// An element of `ops`, `then` or `otherwise`.
     static func read(
-        _ fields: Fields, inTransaction: Bool
+        _ fields: Fields, inTransaction: Bool, mayLock: Bool = false
     ) throws(Problem) -> (VersionedOperation, Transaction.Operation) {
         let word = try fields.text(.operation) { String(decoding: $0.prefix(64), as: UTF8.self) }
         var known: String { allCases.map(\.rawValue).joined(separator: ", ") }
@@ -79,8 +79,10 @@ enum VersionedOperation: String, CaseIterable {
                 .unknownField, fields.names.intersection(operation.conditionNames).names[0],
                 "Belongs into compare, as {\"key\":…,\"version\":…} or \"exists\":false.")
         }
-        try fields.allowOnly(
-            operation.namesAlone.union(FieldNames(.operation)), with: "op \(operation.rawValue)")
+        var allowed = operation.namesAlone
+        allowed.insert(.operation)
+        if mayLock, operation == .get { allowed.insert(.lock) }
+        try fields.allowOnly(allowed, with: "op \(operation.rawValue)")
         return (operation, try operation.read(fields))
     }
 

@@ -41,6 +41,9 @@ func respond(
     with answer: VersionedAnswer, to request: CommandRequest, _ outcomes: [Outcome],
     requestID: Bytes
 ) -> Response {
+    if let call = request.commands.first?.call {
+        return respond(to: call, with: answer, request.answer, outcomes[0], requestID: requestID)
+    }
     if answer == .batch { return batchResponse(request, outcomes, requestID: requestID) }
     if let identity = request.transaction?.identity {
         return response(of: identity, outcomes[0], request.answer, requestID) { outcome in
@@ -137,7 +140,7 @@ private func valueResponse(
     response.isWholeOnly = !isUnchanged
     response.requestID = requestID
     response.isStorable = false
-    response.set(.entityTag, found.version.quotedTag)
+    if found.version != .newest { response.set(.entityTag, found.version.quotedTag) }
     if let expiresAt = found.expiresAt { response.set(.expiresAt, expiresAt.rfc3339) }
     return response
 }
@@ -186,36 +189,43 @@ private func batchResponse(
         pretty: request.answer.isPretty, requestID: requestID,
         capacity: min(bytes, Limits.batchAnswerBytes)
     ) { json in
-        var failed = 0
         json.beginObject()
-        json.name("results")
-        json.beginArray()
+        json.write(outcomes, of: request)
+        json.endObject()
+    }
+}
+
+extension JSONWriter {
+    /// The members of the response to a batch.
+    mutating func write(_ outcomes: [Outcome], of request: CommandRequest) {
+        var failed = 0
+        name("results")
+        beginArray()
         for (command, outcome) in zip(request.commands, outcomes) {
-            json.beginObject()
+            beginObject()
             switch outcome.result(of: command.transaction) {
             case .success(let outcome) where outcome.mismatch == nil:
                 var writer = VersionedWriter(answer: request.answer, version: outcome.version)
                 if let operation = command.transaction?.then.first {
-                    writer.writeResult(outcome.results[0], of: operation, to: &json)
+                    writer.writeResult(outcome.results[0], of: operation, to: &self)
                 }
-                json.member("version", quoted: outcome.version.rawValue)
+                member(version: outcome.version)
             case .success(let outcome):
                 failed += 1
                 let mismatch = outcome.mismatch ?? .init(index: 0, actual: nil)
-                json.member("ok", false)
-                json.name("error")
-                Problem.preconditionFailed(mismatch).write(to: &json, requestID: nil)
+                member("ok", false)
+                name("error")
+                Problem.preconditionFailed(mismatch).write(to: &self, requestID: nil)
             case .failure(let problem):
                 failed += 1
-                json.member("ok", false)
-                json.name("error")
-                problem.encoded(as: request.answer).write(to: &json, requestID: nil)
+                member("ok", false)
+                name("error")
+                problem.encoded(as: request.answer).write(to: &self, requestID: nil)
             }
-            json.endObject()
+            endObject()
         }
-        json.endArray()
-        json.member("failed", failed)
-        json.endObject()
+        endArray()
+        member("failed", failed)
     }
 }
 
@@ -288,6 +298,7 @@ extension Outcome {
                     "Nothing was changed. Name a later state. To keep more history from now on, "
                         + "raise history_seconds with PATCH /v1/settings."))
         case .refused(.outcomeUnknown(let reason)): .failure(.unrecordedOutcome(reason))
+        case .commitStep(.held(let key)): .failure(.lockTimeout(of: key))
         case .refused(let refusal): .failure(Problem(refusal))
         case .raw(.notIncremented(let number)): .failure(.notIncremented(number))
         default: .failure(Problem(.internal, "The outcome does not fit the transaction."))

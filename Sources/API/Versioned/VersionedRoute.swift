@@ -14,6 +14,10 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
     case transaction = "/v1/txn"
     case commit = "/v1/commit"
     case outcome = "/v1/txns/{txn_id}"
+    case begin = "/v1/txns"
+    case commitOpen = "/v1/txns/{txn_id}/commit"
+    case rollback = "/v1/txns/{txn_id}/rollback"
+    case keepalive = "/v1/txns/{txn_id}/keepalive"
     case deleteRange = "/v1/delete-range"
     case touch = "/v1/touch"
     case increment = "/v1/increment"
@@ -30,11 +34,30 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
         // The question may cancel the request, so it needs an unsafe method (RFC 9110 §9.2.1).
         case .outcome: [.get, .head, .post]
         case .batch, .transaction, .commit, .deleteRange, .touch, .increment, .undo: [.post]
+        case .begin, .commitOpen, .rollback, .keepalive: [.post]
         case .settings: [.get, .head, .patch]
         }
     }
 
+    private static let waiting = FieldNames(.transaction, .wait)
+    private static let locking = FieldNames(.transaction, .wait, .lock)
+    private static let reading = FieldNames(.transaction)
+
+    /// The parameters that make a request a step of an open transaction.
+    func stepParameters(_ method: Method) -> FieldNames {
+        switch self {
+        case .value: method.isSafe ? Self.locking : Self.waiting
+        case .entry where method.isSafe, .batch: Self.locking
+        case .scan, .count: Self.reading
+        default: FieldNames(rawValue: 0)
+        }
+    }
+
     func parameters(_ method: Method) -> FieldNames {
+        ownParameters(method).union(stepParameters(method))
+    }
+
+    private func ownParameters(_ method: Method) -> FieldNames {
         let shown = FieldNames(.pretty, .encoding, .timeout)
         let key = FieldNames(.key, .keyBase64)
         let read = Fields.ruleNames.union(FieldNames(.at))
@@ -56,6 +79,8 @@ package enum VersionedRoute: String, CaseIterable, Hashable, Sendable {
         case (.version, _): FieldNames(.pretty, .timeout, .time, .age)
         case (.outcome, _), (.deleteRange, _), (.touch, _), (.increment, _), (.settings, _):
             FieldNames(.pretty, .timeout)
+        case (.begin, _), (.commitOpen, _): shown.union(FieldNames(.wait))
+        case (.rollback, _), (.keepalive, _): FieldNames(.pretty, .timeout)
         case (.batch, _): shown.union(FieldNames(.at, .replica))
         case (.transaction, _), (.commit, _), (.undo, _): shown
         case (.locks, _): shown.union(FieldNames(.limit))

@@ -19,6 +19,7 @@ extension Router {
         let fields = try Fields(
             query: query, allowed: route.parameters(request.method),
             repeatable: FieldNames(.conditions))
+        let isStep = !fields.names.isDisjoint(with: route.stepParameters(request.method))
         var made =
             switch route {
             case .value: try value(request, fields, tail, preconditions)
@@ -31,6 +32,8 @@ extension Router {
             case .columns: try columns(fields)
             case .ranges: try ranges(fields)
             case .version: try version(fields)
+            case .batch where isStep, .begin, .commitOpen, .rollback, .keepalive:
+                try call(route, request, fields, tail)
             case .batch: try batch(request)
             case .transaction: try transaction(request)
             case .commit: try commit(request)
@@ -43,6 +46,7 @@ extension Router {
             case .locks: try inspection(of: nil, fields)
             case .storedVersions: try inspection(of: fields.key(), fields)
             }
+        if isStep { try made.becomeStep(request, fields) }
         made.answer.alteredVersions = preconditions.ifMatch?.alteredVersions ?? []
         try made.identify(by: request)
         made.answer.isPretty = try fields.flag(.pretty) ?? false
@@ -237,28 +241,37 @@ extension Router {
 
     /// What became of a request whose response was lost.
     private func outcome(_ id: ArraySlice<UInt8>) throws(Problem) -> CommandRequest {
-        let question = Transaction(then: [], identity: try TransactionIdentity(id: id))
+        let identity = try TransactionIdentity(id: id)
+        if let open = OpenID(anchor: identity.anchor, name: identity.name) {
+            var call = OpenCall(.status, open)
+            call.wait = .zero
+            return CommandRequest(call)
+        }
+        let question = Transaction(then: [], identity: identity)
         return CommandRequest(
             commands: [.transaction(question)], answer: AnswerFormat(.versioned(.outcome)))
     }
 
     /// The writes of an optimistic transaction, with what its client has read.
-    private func commit(_ request: Request) throws(Problem) -> CommandRequest {
+    /// - Parameter isOpen: the body adds to an open transaction, and may lack any field.
+    func commit(_ request: Request, isOpen: Bool = false) throws(Problem) -> CommandRequest {
         let allowed = FieldNames(.readVersion, .operations, .readKeys, .readRanges)
         return try Self.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
-            guard let version = try fields.timestamp(.readVersion) else {
+            let version = try fields.timestamp(.readVersion)
+            guard version != nil || isOpen && fields.names.isSubset(of: FieldNames(.operations))
+            else {
                 throw fields.mistake(
                     .invalidArgument, .readVersion,
                     "Required: the version at which you have read, as in GET /v1/version.")
             }
-            var readSet = Transaction.ReadSet(version: version)
+            var readSet = Transaction.ReadSet(version: version ?? .zero)
             var writes: [Transaction.Operation] = []
             try Self.forEachOperation(of: body, .operations, fields, inTransaction: true) {
                 (operation, element) throws(Problem) in
                 try element.refuseAllButWrites(operation)
                 writes.append(operation)
             }
-            guard !writes.isEmpty else {
+            guard !writes.isEmpty || isOpen else {
                 throw fields.mistake(
                     .invalidArgument, .operations, "Needs at least one put, delete or delete_range."
                 )
@@ -276,7 +289,9 @@ extension Router {
                 readSet.ranges.append(try element.bounds()?.range ?? .all)
             }
             return CommandRequest(
-                commands: [.transaction(Transaction(then: writes, readSet: readSet))],
+                commands: [
+                    .transaction(Transaction(then: writes, readSet: version == nil ? nil : readSet))
+                ],
                 answer: AnswerFormat(.versioned(.committed)))
         }
     }

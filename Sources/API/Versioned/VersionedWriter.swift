@@ -123,7 +123,7 @@ struct VersionedWriter {
     ) {
         json.twin("key", "key_base64", key.bytes, alwaysBase64: answer.forcesBase64)
         json.twin("value", "value_base64", value.value, alwaysBase64: answer.forcesBase64)
-        json.member("version", quoted: value.version.rawValue)
+        json.member(version: value.version)
         if let expiresAt = value.expiresAt ?? ownExpiries[key] {
             json.member("expires_at", expiresAt.rfc3339)
         }
@@ -138,7 +138,7 @@ struct VersionedWriter {
         if !keysOnly {
             json.twin("value", "value_base64", entry.value, alwaysBase64: answer.forcesBase64)
         }
-        json.member("version", quoted: entry.version.rawValue)
+        json.member(version: entry.version)
         let isOwn = entry.version == version && !ownExpiries.isEmpty
         let expiresAt = isOwn ? ownExpiries[Key(Bytes(entry.key))] : entry.expiresAt
         if let expiresAt { json.member("expires_at", expiresAt.rfc3339) }
@@ -163,6 +163,14 @@ struct VersionedWriter {
         if let rest = page.rest {
             json.member("next_cursor", cursor.continued(at: rest, version: version).text)
         }
+    }
+}
+
+extension JSONWriter {
+    /// What an open transaction has written has no version yet.
+    @inline(__always)
+    mutating func member(version: Timestamp) {
+        if version != .newest { member("version", quoted: version.rawValue) }
     }
 }
 

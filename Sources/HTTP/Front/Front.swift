@@ -98,6 +98,7 @@ package final class Front {
         state.counters.connectionsOpen -= 1
         state.counters.connectionsClosed[reason] += 1
         for stream in streams { cancel(connection.exchange(stream)) }
+        serving?.close(connection.exchange(0))
         resumePaused()
         if isDraining, isEmpty { becomeEmpty() }
     }

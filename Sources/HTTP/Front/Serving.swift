@@ -18,6 +18,8 @@ package protocol Serving: AnyObject {
     /// `Limits.requestTimeoutDefault`.
     func cancel(_ exchange: ExchangeID)
 
+    /// A connection has closed, after its requests were cancelled.
+    func close(_ connection: ExchangeID)
     /// A response that the core sends with `Front.stream` has room for its next part. After
     /// `cancel`, the last step of such a response replaces `Front.release`.
     func resume(_ exchange: ExchangeID)
@@ -31,6 +33,10 @@ package protocol Serving: AnyObject {
 
     /// Further data of such a stream: at most one window until `Front.consume` extends it.
     func receive(_ bytes: Bytes, _ exchange: ExchangeID)
+}
+
+extension Serving {
+    package func close(_ connection: ExchangeID) {}
 }
 
 /// The other end of a stream, as far as its connection identifies it.

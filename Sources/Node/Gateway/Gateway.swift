@@ -11,6 +11,7 @@
 ///     Access/         the check of each request by its token, and the routes of tokens
 ///     Routing/        regions and leaders, and the delivery of commands to them
 ///     Coordinators/   commits, range deletes and runs that span regions
+///     Open/           transactions of several requests
 ///     Streams/        responses that are sent in parts, and the scans that feed them
 ///     Watches/        watches, and the rounds that read their changes
 ///     Backups/        backups and restores
@@ -54,6 +55,7 @@ package struct Gateway {
     var spare = SpareTimestamps()
     var resolvers = LockResolvers()
     var deletions = Coordinators<CrossRegionDeletion>()
+    var open: OpenTransactions
     var backups = HostedBackups()
     var oracleCalls: OracleCalls
 
@@ -74,6 +76,7 @@ package struct Gateway {
         address: UnitAddress, cores: Int = 1, info: NodeInfo, tokens: TokenTable? = nil,
         turnWeightLimit: Int = Limits.batchWeightPerTurn,
         commitLimits: CommitLimits = CommitLimits(), feedLimits: FeedLimits = FeedLimits(),
+        openBudget: OpenBudget.Sharing? = nil,
         mutations: Mutations = Mutations(), generator: inout SeededGenerator
     ) {
         self.address = address
@@ -84,6 +87,7 @@ package struct Gateway {
         router = Router(hasFailpoints: info.hasFailpoints)
         rules = GatewayRules(mutations: mutations)
         names = RequestNames(generator: &generator)
+        open = OpenTransactions(sharing: openBudget, generator: generator)
         turn = TurnBudget(weightLimit: turnWeightLimit)
         routing = RoutingTable(store: info.store, core: address.core, cores: cores)
         self.commitLimits = commitLimits
@@ -113,11 +117,13 @@ package struct Gateway {
 
     /// Coordinators and their steps may outlive all requests.
     private var isCoordinating: Bool {
-        !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty)
+        !(commits.isEmpty && deletions.isEmpty && deliveries.isEmpty && open.isEmpty)
     }
 
     private var coordinatorsDeadline: Instant {
-        min(commits.nextDeadline, deletions.nextDeadline, deliveries.nextDeadline)
+        min(
+            min(commits.nextDeadline, deletions.nextDeadline),
+            min(deliveries.nextDeadline, open.nextDeadline))
     }
 
     /// Whether every request has its answer.
@@ -135,32 +141,12 @@ package struct Gateway {
                 ask(question, at: now, into: &effects)
             }
         case .received(let envelope):
-            switch envelope.body {
-            case .reply(let reply):
-                let report = deliveries.receive(
-                    reply, from: envelope.from.store, by: &routing, at: now.instant, into: &effects)
-                pass(report, at: now, into: &effects)
-            case .leader(let place): follow(place, at: now, into: &effects)
-            case .region(let notice): follow(notice, at: now, into: &effects)
-            case .overdueLock(let lock, let primary):
-                resolve(lock, primary: primary, at: now, into: &effects)
-            case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
-            case .oracle(let call): askOracle(call, at: now, into: &effects)
-            case .caughtUp: health.note(.caughtUp)
-            case .drained(let isDrained): health.note(.drained(isDrained))
-            case .time(let told): follow(told, at: now)
-            case .hungDisk(let isHung): health.note(.hungDisk(isHung))
-            case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
-            case .located(let locations): follow(locations, at: now, into: &effects)
-            case .zones(let zones): routing.learn(zones: zones)
-            case .accessNotice(let notice):
-                receive(notice, fromCore: envelope.from.core, at: now, into: &effects)
-            case .request, .expire, .raft, .serving, .servingSeen, .shard, .placement, .access:
-                invariant(false, "a gateway receives only replies and notifications")
-            }
+            receive(envelope, at: now, into: &effects)
         case .refused(let exchange, let request, let problem):
             refuse(request, exchange, problem, at: now, into: &effects)
         case .cancelled(let exchange): cancel(exchange, at: now, into: &effects)
+        case .disconnected(let exchange): endOpen(with: exchange, at: now, into: &effects)
+        case .planned(let commit): begin(commit, at: now, into: &effects)
         case .body(let exchange, let piece): receive(piece, of: exchange, at: now, into: &effects)
         case .writable(let exchange) where watches[exchange] != nil:
             resumeWatch(exchange, at: now, into: &effects)
@@ -188,6 +174,7 @@ package struct Gateway {
         case .stopping:
             health.note(.stopping)
             stopWatches(at: now, into: &effects)
+            stopOpen(at: now, into: &effects)
             stopJobs(at: now, into: &effects)
             stopStreams(at: now, into: &effects)
         case .logged, .applied, .flushed, .readFinished, .snapshotEnded, .change, .peerUnreachable,
@@ -196,10 +183,43 @@ package struct Gateway {
         }
     }
 
+    @inline(__always)
+    private mutating func receive(_ envelope: Envelope, at now: Now, into effects: inout Effects) {
+        switch envelope.body {
+        case .reply(let reply):
+            let report = deliveries.receive(
+                reply, from: envelope.from.store, by: &routing, at: now.instant, into: &effects)
+            pass(report, at: now, into: &effects)
+        case .leader(let place): follow(place, at: now, into: &effects)
+        case .region(let notice): follow(notice, at: now, into: &effects)
+        case .overdueLock(let lock, let primary):
+            resolve(lock, primary: primary, at: now, into: &effects)
+        case .overdueIntent(let intent): resolve(intent, at: now, into: &effects)
+        case .oracle(let call): askOracle(call, at: now, into: &effects)
+        case .caughtUp: health.note(.caughtUp)
+        case .drained(let isDrained): health.note(.drained(isDrained))
+        case .time(let told): follow(told, at: now)
+        case .hungDisk(let isHung): health.note(.hungDisk(isHung))
+        case .slowDisk(let isSlow): health.note(.slowDisk(isSlow))
+        case .located(let locations): follow(locations, at: now, into: &effects)
+        case .zones(let zones): routing.learn(zones: zones)
+        case .accessNotice(let notice):
+            receive(notice, fromCore: envelope.from.core, at: now, into: &effects)
+        case .request(let call): receive(call, from: envelope.from, at: now, into: &effects)
+        case .expire(let number):
+            cancel(call: RequestName(envelope.from, number), at: now, into: &effects)
+        case .raft, .serving, .servingSeen, .shard, .placement, .access:
+            invariant(false, "a gateway receives no messages for shards")
+        }
+    }
+
     private mutating func continueDueCoordinators(at now: Now, into effects: inout Effects) {
         resume(deliveries.takeDue(at: now.instant), at: now, into: &effects)
         for handle in deletions.takeDue(at: now.instant) {
             stepDeletion(handle, .deadlineReached, at: now, into: &effects)
+        }
+        for handle in open.takeDue(at: now.instant) {
+            stepOpen(handle, .deadlineReached, at: now, into: &effects)
         }
         for handle in commits.takeDue(at: now.instant) {
             stepCommit(handle, .deadlineReached, at: now, into: &effects)
@@ -236,9 +256,18 @@ package struct Gateway {
         case .success(.commands(var request)):
             let foreign = request.date(
                 time.earliest(at: now), in: info.cluster, among: routing.levels)
-            if routing.isActive { request.inspectEveryRegion() }
+            if context.route == .locks, routing.isActive || !routing.levels.hasStore(below: .health)
+            {
+                request.inspectEveryRegion()
+            }
             if let problem = health.problemOfOutsider ?? foreign
                 ?? request.misreadVersion(at: now.wall)
+            {
+                refuse(context, problem, at: now, into: &effects)
+                return nil
+            }
+            if let call = request.commands[0].call,
+                let problem = prepare(call, in: &request, context, at: now)
             {
                 refuse(context, problem, at: now, into: &effects)
                 return nil
@@ -307,6 +336,7 @@ package struct Gateway {
     ) {
         guard exchange.parent == nil else { return finishPart(exchange, at: now, into: &effects) }
         guard exchange.patience == .client else {
+            if exchange.patience == .open { return finishRun(exchange, at: now, into: &effects) }
             return finishCall(exchange, at: now, into: &effects)
         }
         requests.forget(exchange.context.exchange)

@@ -98,6 +98,7 @@ package struct GatewayCounters: Sendable {
 extension Gateway {
     package func measure(into scrape: inout Scrape) {
         counters.measure(into: &scrape)
+        open.measure(into: &scrape)
         scrape.add(.leaderWaits, deliveries.leaderWaits)
         for result in GatewayCounters.Forwarding.allCases {
             scrape.add(.forwarded, deliveries.forwarded[result] ?? 0, [result.rawValue])

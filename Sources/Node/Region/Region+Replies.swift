@@ -45,6 +45,11 @@ extension Region {
             invariant(!rules.completesCommandsOnce, "a command has one outcome")
             return
         }
+        var outcome = outcome
+        if !admission.keyLocks.isEmpty {
+            outcome = listingKeyLocks(
+                in: outcome, of: shard.requests[place.request]?.reads?.commands[place.index])
+        }
         shard.requests[place.request]?.commands[place.index] = .done(outcome)
         shard.requests[place.request]?.missing -= 1
         guard let request = shard.requests[place.request], request.missing == 0 else { return }

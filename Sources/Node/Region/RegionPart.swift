@@ -30,6 +30,7 @@ extension Region {
         visit(VersionReads.self)
         visit(Cleanup.self)
         visit(Admission.self)
+        visit(KeyLocks.self)
         visit(RangeIntent.self)
         visit(SplitRequest.self)
     }

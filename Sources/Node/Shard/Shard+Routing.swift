@@ -9,12 +9,19 @@ internal import Placement
 internal import Raft
 internal import Replication
 internal import Storage
+internal import Transactions
 
 extension Shard {
     mutating func receive(_ envelope: Envelope, at now: Now) {
         var slot: RegionSlot? = RegionTable.firstSlot
         switch envelope.body {
-        case .request(let request): slot = route(request, from: envelope.from)
+        case .request(let request):
+            if let call = request.commands[0].call {
+                state.hasPassedCalls = true
+                let core = call.id.core % state.settings.cores
+                return state.passOn(envelope.body, from: envelope.from, toCore: core, .gateway)
+            }
+            slot = route(request, from: envelope.from)
         case .expire(let number): return expire(number, from: envelope.from, at: now)
         case .oracle(let call): slot = table.slot(of: call.region)
         case .raft(let message) where envelope.to.skipsDirectory:
@@ -89,6 +96,9 @@ extension Shard {
             return withRegion(state.region(of: handle), at: now) { region, _, state in
                 region.expire(number, from: requester, on: &state)
             }
+        }
+        for core in 0..<state.settings.cores where state.hasPassedCalls {
+            state.passOn(.expire(number), from: requester, toCore: core, .gateway)
         }
         // The request has been answered, or it was passed on: a local one to core 0, and one of
         // another store from there to any core.

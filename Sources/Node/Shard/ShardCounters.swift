@@ -153,7 +153,7 @@ extension Command {
             }
         case .rangeDeletion: .deleteRange
         case .transaction(let transaction): transaction.operation
-        case .commitStep, .feed, .restore: .transaction
+        case .commitStep, .feed, .restore, .open: .transaction
         }
     }
 }
@@ -198,7 +198,7 @@ extension Outcome {
             case .conditionFailed, .notSwapped, .notIncremented: .mismatch
             }
         case .transaction(let outcome): outcome.result
-        case .ruled, .commitStep, .feed, .rangeDeletion, .restore:
+        case .ruled, .commitStep, .feed, .rangeDeletion, .restore, .open:
             .ok
         case .expiryUnrecorded: .missing
         case .refused: .refused

@@ -26,6 +26,8 @@ struct ShardState {
     /// The first deadline of requests from other stores, or an earlier time.
     var peerDeadline = Instant.distantFuture
     var peerRequestCount = 0
+    /// Whether a gateway may have a call for an open transaction that came through this shard.
+    var hasPassedCalls = false
     /// Bytes of values that this turn's conditions were compared with.
     var conditionBytes = 0
     /// Bytes that were read on the loop in this turn.
@@ -213,8 +215,11 @@ struct ShardState {
     }
 
     /// Forwards to the shard with the replica, which replies to the requester directly.
-    mutating func passOn(_ body: Envelope.Body, from requester: UnitAddress, toCore core: Int = 0) {
-        let owner = UnitAddress(core: core, unit: .shard)
+    mutating func passOn(
+        _ body: Envelope.Body, from requester: UnitAddress, toCore core: Int = 0,
+        _ unit: UnitAddress.Unit = .shard
+    ) {
+        let owner = UnitAddress(core: core, unit: unit)
         effects.append(.send(Envelope(from: requester, to: owner, body: body)))
     }
 }

@@ -138,6 +138,9 @@ enum StepOutcomeRecord {
                 bytes.appendField(1, varint: Kind.recorded.rawValue)
                 TransactionOutcomeRecord.append(outcome, 4, to: &bytes)
             case .blocked: bytes.appendField(1, varint: Kind.blocked.rawValue)
+            case .held(let key):
+                bytes.appendField(1, varint: Kind.blocked.rawValue)
+                bytes.appendField(9, optionalBytes: key.bytes)
             case .finished(let verdict):
                 bytes.appendField(1, varint: Kind.finished.rawValue)
                 bytes.appendField(2, varint: verdict.version?.rawValue ?? 0)
@@ -178,7 +181,7 @@ enum StepOutcomeRecord {
             return .granted(grant)
         case .prepared where excess == 0 || part.excess != nil: return .prepared(part)
         case .recorded: return .recorded(part.outcome)
-        case .blocked: return .blocked
+        case .blocked: return secondaries.first.map { .held($0) } ?? .blocked
         case .locked: return .locked(minCommit: part.minCommit, secondaries: secondaries)
         case .finished: return .finished(try Verdict(kind: verdict, version: version))
         case .prepared, nil:

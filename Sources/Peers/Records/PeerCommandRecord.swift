@@ -17,6 +17,7 @@ enum PeerCommandRecord {
             case .feed(let step): FeedStepRecord.append(step, 40, to: &bytes)
             case .rangeDeletion(let step): DeletionStepRecord.append(step, 19, to: &bytes)
             case .restore(let step): RestoreStepRecord.append(step, 60, to: &bytes)
+            case .open(let step): OpenStepRecord.append(step, 61, to: &bytes)
             }
         }
     }
@@ -103,6 +104,7 @@ enum PeerCommandRecord {
         var feed: FeedStep?
         var deletion: DeletionStep?
         var restore: RestoreStep?
+        var open: OpenStep?
         var delta: Int64 = 0
     }
 
@@ -132,6 +134,7 @@ enum PeerCommandRecord {
             case 18: fields.step = try CommitStepRecord.read(reader.message(field))
             case 19: fields.deletion = try DeletionStepRecord.read(reader.message(field))
             case 40: fields.feed = try FeedStepRecord.read(reader.message(field))
+            case 61: fields.open = try OpenStepRecord.read(reader.message(field))
             case 60: fields.restore = try RestoreStepRecord.read(reader.message(field))
             default: try reader.skip(field)
             }
@@ -197,6 +200,7 @@ enum PeerCommandRecord {
                 throw DecodeError(expected: "a step of a deletion", offset: offset)
             }
             return .rangeDeletion(step)
+        case .open: return .open(try RestoreStepRecord.required(fields.open, at: offset))
         case .restore: return .restore(try RestoreStepRecord.required(fields.restore, at: offset))
         case nil: throw DecodeError(expected: "a command of a known kind", offset: offset)
         }

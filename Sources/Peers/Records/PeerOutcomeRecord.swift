@@ -14,6 +14,7 @@ enum PeerOutcomeRecord {
         case transaction, commitStep, rangeDeletion
         case feed = 40
         case restore = 60
+        case open = 61
     }
 
     static func append(_ outcome: Outcome, _ number: UInt32, to bytes: inout Bytes) {
@@ -33,6 +34,9 @@ enum PeerOutcomeRecord {
             case .rangeDeletion(let outcome):
                 bytes.appendField(1, varint: Kind.rangeDeletion.rawValue)
                 DeletionOutcomeRecord.append(outcome, 24, to: &bytes)
+            case .open(let report):
+                bytes.appendField(1, varint: Kind.open.rawValue)
+                OpenStepRecord.append(report, 61, to: &bytes)
             case .restore(let outcome):
                 bytes.appendField(1, varint: Kind.restore.rawValue)
                 RestoreOutcomeRecord.append(outcome, 60, to: &bytes)
@@ -174,12 +178,14 @@ enum PeerOutcomeRecord {
         var feed = FeedOutcome.page(ChangePage())
         var deletion: DeletionOutcome?
         var restore: RestoreOutcome?
+        var open: OpenReport?
         var lock: LockID?
         var regions: [RegionDescriptor] = []
         var shortage = SpaceShortage(free: 0, needed: 0, refusesDeletes: false)
     }
 
-    static func read(_ reader: WireReader) throws(DecodeError) -> Outcome {
+    static func read(_ reader: WireReader, isInReport: Bool = false) throws(DecodeError) -> Outcome
+    {
         var reader = reader
         let start = reader.offset
         var fields = Fields()
@@ -211,6 +217,8 @@ enum PeerOutcomeRecord {
             case 22: fields.regions.append(try RegionRecord.read(reader.message(field)))
             case 23: fields.step = try StepOutcomeRecord.read(reader.message(field))
             case 24: fields.deletion = try DeletionOutcomeRecord.read(reader.message(field))
+            case 61 where !isInReport:
+                fields.open = try OpenStepRecord.report(reader.message(field))
             case 60: fields.restore = try RestoreOutcomeRecord.read(reader.message(field))
             case 31: fields.lock = try reader.lock(field)
             case 40: fields.feed = try FeedOutcomeRecord.read(reader.message(field))
@@ -259,6 +267,7 @@ enum PeerOutcomeRecord {
                 throw DecodeError(expected: "the outcome of a deletion", offset: offset)
             }
             return .rangeDeletion(outcome)
+        case .open: return .open(try RestoreStepRecord.required(fields.open, at: offset))
         case .restore: return .restore(try RestoreStepRecord.required(fields.restore, at: offset))
         case nil: throw DecodeError(expected: "an outcome of a known kind", offset: offset)
         }

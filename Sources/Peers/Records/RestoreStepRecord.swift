@@ -71,7 +71,7 @@ enum RestoreStepRecord {
     }
 
     static func required<Value>(_ value: Value?, at offset: Int) throws(DecodeError) -> Value {
-        guard let value else { throw DecodeError(expected: "a part of a restore", offset: offset) }
+        guard let value else { throw DecodeError(expected: "a part of a step", offset: offset) }
         return value
     }
 

@@ -22,6 +22,7 @@ enum TransactionRecord {
                 for key in readSet.keys { bytes.appendField(8, optionalBytes: key.bytes) }
                 for range in readSet.ranges { bytes.appendField(9, range: range) }
             }
+            if let hold = transaction.hold { OpenStepRecord.append(hold, 12, to: &bytes) }
             guard let identity = transaction.identity else { return }
             bytes.appendMessage(10) { bytes in
                 bytes.appendField(1, bytes: identity.anchor.bytes)
@@ -157,6 +158,7 @@ enum TransactionRecord {
             case 8: readSet.keys.append(Key(try reader.copied(field)))
             case 9: readSet.ranges.append(try reader.range(field))
             case 10: transaction.identity = try identity(reader.message(field))
+            case 12: transaction.hold = try OpenStepRecord.hold(reader.message(field))
             case 11: transaction.use = .init(rawValue: try reader.varint(field)) ?? .named
             default: try reader.skip(field)
             }

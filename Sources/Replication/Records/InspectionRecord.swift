@@ -22,6 +22,14 @@ enum InspectionRecord {
                     bytes.appendField(4, optionalVarint: version.expiresAt?.milliseconds)
                 }
             }
+            for holder in report.holders {
+                bytes.appendMessage(5) { bytes in
+                    bytes.appendField(1, use: KeyUse(holder.id, holder.firstKey ?? .least))
+                    bytes.appendField(2, varint: UInt64(holder.keyCount))
+                    bytes.appendField(3, varint: UInt64(holder.waiterCount))
+                    if let blocker = holder.blocker { bytes.appendField(4, use: blocker) }
+                }
+            }
             bytes.appendField(3, bool: report.hasIntent)
             bytes.appendField(4, bool: report.isTruncated)
         }
@@ -36,10 +44,29 @@ enum InspectionRecord {
             case 2: report.versions.append(try version(reader.message(field)))
             case 3: report.hasIntent = try reader.bool(field)
             case 4: report.isTruncated = try reader.bool(field)
+            case 5: report.holders.append(try holder(reader.message(field)))
             default: try reader.skip(field)
             }
         }
         return report
+    }
+
+    private static func holder(_ reader: WireReader) throws(DecodeError) -> InspectionReport.Holder
+    {
+        var reader = reader
+        var holder = InspectionReport.Holder(OpenID(anchor: .least))
+        while let field = try reader.next() {
+            switch field.number {
+            case 1:
+                let first = try reader.use(field)
+                (holder.id, holder.firstKey) = (first.id, first.key == .least ? nil : first.key)
+            case 2: holder.keyCount = try reader.count(field)
+            case 3: holder.waiterCount = try reader.count(field)
+            case 4: holder.blocker = try reader.use(field)
+            default: try reader.skip(field)
+            }
+        }
+        return holder
     }
 
     private static func lock(_ reader: WireReader) throws(DecodeError) -> InspectionReport.Lock {
@@ -106,5 +133,34 @@ extension WireReader {
             }
         }
         return id
+    }
+}
+
+extension Bytes {
+    package mutating func appendField(_ number: UInt32, use: KeyUse) {
+        appendMessage(number) { bytes in
+            bytes.appendField(1, bytes: use.id.anchor.bytes)
+            bytes.appendField(2, bytes: use.id.name)
+            bytes.appendField(3, bytes: use.key.bytes)
+        }
+    }
+}
+
+extension WireReader {
+    package mutating func use(_ field: Field) throws(DecodeError) -> KeyUse {
+        var reader = try message(field)
+        var (anchor, name, key) = (Bytes(), Bytes(), Bytes())
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: anchor = try reader.copied(field)
+            case 2: name = try reader.copied(field)
+            case 3: key = try reader.copied(field)
+            default: try reader.skip(field)
+            }
+        }
+        guard let id = OpenID(anchor: Key(anchor), name: name) else {
+            throw DecodeError(expected: "the name of an open transaction", offset: offset)
+        }
+        return KeyUse(id, Key(key))
     }
 }

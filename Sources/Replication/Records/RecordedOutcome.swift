@@ -18,6 +18,10 @@ package enum RecordedOutcome {
         _ outcome: TransactionOutcome, of identity: TransactionIdentity
     ) -> Bytes {
         var bytes = Bytes()
+        var outcome = outcome
+        if identity.isOpen {
+            (outcome.results, outcome.conflicts) = ([], Array(outcome.conflicts.prefix(1)))
+        }
         RecordVersion.append(to: &bytes)
         if let fingerprint = identity.fingerprint { bytes.appendField(2, tag: fingerprint) }
         TransactionOutcomeRecord.append(outcome, 3, to: &bytes)

@@ -7,6 +7,7 @@ internal import Node
 internal import Placement
 internal import Replication
 internal import Storage
+internal import Synchronization
 
 extension Core {
     struct Services: Sendable {
@@ -31,6 +32,18 @@ extension Core {
         var splits: SplitChecker
         var makeOutbox: @Sendable (PeerPort) -> PeerOutbox
         var tokens: KeptTokens
+        let openBudget: OpenBudget.Sharing = {
+            let budget = Mutex(OpenBudget())
+            return { change in budget.withLock { change(&$0) } }
+        }()
+
+        func plan(_ commit: LargeCommit, for core: Int) {
+            parserThread.submit { [post] state in
+                if state == .active {
+                    post(core, [Delivery(to: .gateway, .planned(commit.plan()))])
+                }
+            }
+        }
     }
 }
 

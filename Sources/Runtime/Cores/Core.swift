@@ -138,6 +138,12 @@ final class Core: Serving, @unchecked Sendable {
         handle(.gateway, .cancelled(exchange))
     }
 
+    func close(_ connection: ExchangeID) {
+        if isRunning || units.gateway.hasOpenTransactions {
+            handle(.gateway, .disconnected(connection))
+        }
+    }
+
     func resume(_ exchange: ExchangeID) { handle(.gateway, .writable(exchange)) }
 
     func take(_ piece: BodyPiece, _ exchange: ExchangeID) {
@@ -236,6 +242,7 @@ final class Core: Serving, @unchecked Sendable {
             if let access { services.access.write(access) }
         case .placement(let effect): services.execute(effect, on: loop)
         case .access(let effect): accessHost.execute(effect)
+        case .plan(let commit): services.plan(commit, for: index)
         case .released(let exchange): front.release(exchange)
         case .readBody(let exchange): front.readBody(exchange)
         case .append(let append):
@@ -340,7 +347,9 @@ final class Core: Serving, @unchecked Sendable {
             outbox.send(leaving)
             leaving.removeAll(keepingCapacity: true)
         }
-        if let call = whenPeersAreAnswered, !units.shard.owesPeers {
+        if let call = whenPeersAreAnswered, !units.shard.owesPeers,
+            !units.gateway.hasOpenTransactions
+        {
             whenPeersAreAnswered = nil
             call()
         }

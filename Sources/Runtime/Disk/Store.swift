@@ -6,6 +6,7 @@ internal import Raft
 internal import Replication
 internal import RocksStorage
 internal import Storage
+internal import Transactions
 
 struct Store: Sendable {
     let engine: RocksEngine
@@ -53,7 +54,7 @@ struct Store: Sendable {
         self.log = log
         reserve = directory.reserve
         reserveBytes = options.reserveBytes
-        memoryBound = options.storeMemoryBound
+        memoryBound = options.storeMemoryBound + Limits.openBytesPerNode
     }
 
     /// Checks the disk for the needs of both databases.

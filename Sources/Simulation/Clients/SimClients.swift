@@ -159,7 +159,7 @@ struct SimClients {
                 (.raw(.scan), _), (.raw(.count), _),
                 (.raw(.deleteRange), _), (.raw(.touch), _), (.raw(.increment), _),
                 (.transaction, _), (.commitStep, _),
-                (.feed, _), (.rangeDeletion, _), (.restore, _):
+                (.feed, _), (.rangeDeletion, _), (.restore, _), (.open, _):
                 break
             }
         }

@@ -54,7 +54,7 @@ struct RequestWriter {
             case .increment:
                 return post("/v1/raw/increment") { object(command, in: &$0, named: false) }
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
             invariant(false, "the bank writes its own requests")
             return Request(method: .get, target: [])
         }
@@ -152,7 +152,7 @@ struct RequestWriter {
             case .scan, .count:
                 invariant(false, "the workload puts none of these into a batch")
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
             invariant(false, "the workload puts none of these into a batch")
         }
     }

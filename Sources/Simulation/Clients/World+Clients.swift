@@ -230,7 +230,7 @@ extension Command {
             case .get, .compareAndSwap, .scan, .count, .deleteRange, .touch, .increment:
                 false
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore:
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open:
             false
         }
     }

@@ -182,6 +182,7 @@ final class SimCore {
             queue.append((.gateway, .stores(token, .success(.settings(then: rest)))))
         case .commandFailpoints, .commandStores:
             invariant(false, "a simulated node takes its faults from the world")
+        case .plan(let commit): queue.append((.gateway, .planned(commit.plan())))
         case .scrape(let token):
             var scrape = Scrape()
             units.measure(into: &scrape)

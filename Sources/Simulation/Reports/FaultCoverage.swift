@@ -105,7 +105,7 @@ extension Command {
             case .touch: .touch
             case .increment: .increment
             }
-        case .transaction, .commitStep, .feed, .rangeDeletion, .restore: .increment
+        case .transaction, .commitStep, .feed, .rangeDeletion, .restore, .open: .increment
         }
     }
 }

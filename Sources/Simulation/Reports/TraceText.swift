@@ -35,6 +35,8 @@ extension Event {
             "request \(exchange.shown) \(request.method.name) \(Key(request.target).shown)"
         case .refused(let exchange, _, let problem):
             "refused \(exchange.shown): \(problem.code.rawValue)"
+        case .disconnected(let exchange): "disconnected \(exchange.shown)"
+        case .planned: "planned"
         case .cancelled(let exchange): "cancelled \(exchange.shown)"
         case .writable(let exchange): "writable \(exchange.shown)"
         case .body(let exchange, _): "body \(exchange.shown)"
@@ -83,6 +85,7 @@ extension Effect {
         case .commandStores: "command stores"
         case .stream(let exchange, _, _): "stream \(exchange.shown)"
         case .released(let exchange): "released \(exchange.shown)"
+        case .plan: "plan a commit"
         case .readBody(let exchange): "read body \(exchange.shown)"
         }
     }
@@ -244,6 +247,7 @@ extension Command {
         case .feed(.changes(let query)):
             return "changes of \(query.range.shown) up to \(query.through.rawValue)"
         case .rangeDeletion(let step): return "\(step.action) the delete of \(step.keys.shown)"
+        case .open(let step): return "\(step)"
         case .restore: return "a step of a restore"
         case .transaction(let transaction):
             return "transaction of \(transaction.then.count) operations"
@@ -278,6 +282,7 @@ extension Outcome {
             "news up to \(news.version.rawValue) in \(news.ranges.count) ranges"
         case .feed(.page(let page)): "\(page.changes.count) changes"
         case .rangeDeletion(let outcome): "\(outcome)"
+        case .open(let report): "\(report.status)"
         case .restore(let outcome): "\(outcome)"
         case .ruled: "ruled"
         case .commitStep(.prepared): "prepared"

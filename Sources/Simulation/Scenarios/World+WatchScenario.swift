@@ -116,7 +116,9 @@ extension World {
         case .raft(let message): recorder.noteActivity(of: message.group)
         case .request(let request):
             recorder.noteActivity(of: request.route.region)
-            if case .restore(.close)? = request.commands.first { recorder.noteStep("close") }
+            if case .restore(.close(let keys))? = request.commands.first, keys.attempt != .zero {
+                recorder.noteStep("close")
+            }
         default: break
         }
     }

@@ -82,7 +82,12 @@ extension Transaction {
     package func decide(with reader: VersionReader) throws(StorageError) -> TransactionRuling {
         var evaluation = Evaluation(reader: reader, asOf: asOf)
         do throws(Interruption) {
-            if let readSet { try evaluation.refuseConflicts(in: footprint, since: readSet.version) }
+            if let readSet {
+                let read = Footprint(keys: readSet.keys, ranges: readSet.ranges)
+                try evaluation.refuseConflicts(
+                    in: hold?.purpose == .commit ? read : footprint, since: readSet.version)
+            }
+            if let hold { try evaluation.refuseChanges(of: hold) }
             let mismatch = try evaluation.firstMismatch(of: comparisons)
             let branch = mismatch == nil ? then : otherwise
             for operation in branch { try evaluation.carryOut(operation) }

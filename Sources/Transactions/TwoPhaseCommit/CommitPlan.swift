@@ -15,6 +15,7 @@ package struct CommitLimits: Hashable, Sendable {
     package var bytes: Int
     /// The timeout of a step for which no client waits.
     package var stepTimeout = Limits.commitStepTimeout
+    package var open = OpenLimits()
 
     package init(keys: Int = Limits.keysPerPart, bytes: Int = Limits.bytesPerPart) {
         self.keys = keys
@@ -29,7 +30,7 @@ package struct CommitPlan: Sendable {
 
     /// The lists of a transaction.
     private enum List: Sendable {
-        case comparisons, then, otherwise, readKeys, readRanges
+        case comparisons, then, otherwise, readKeys, readRanges, locks
     }
 
     /// An element of one of those lists.
@@ -54,7 +55,9 @@ package struct CommitPlan: Sendable {
     package let isTooLarge: Bool
 
     package var identity: TransactionIdentity? { transaction.identity }
-    package var isOptimistic: Bool { transaction.readSet != nil }
+    package var isOptimistic: Bool {
+        transaction.readSet != nil || transaction.hold?.purpose == .commit
+    }
     package var hasOtherBranch: Bool { !transaction.otherwise.isEmpty }
 
     /// History that an `Idempotency-Key` would allow: (1) all parts are locked, and the coordinator
@@ -94,7 +97,7 @@ package struct CommitPlan: Sendable {
     package func work(ofPart part: Int, _ branch: Branch) -> Transaction {
         guard !parts[part].isEmpty else { return Transaction(then: [], identity: identity) }
         let operations = branch == .then ? transaction.then : transaction.otherwise
-        return Transaction(
+        var work = Transaction(
             comparisons: indices(.comparisons, part).map { transaction.comparisons[$0] },
             then: items(branch == .then ? .then : .otherwise, part).map {
                 operations[$0.index].restricted(to: $0.range)
@@ -106,6 +109,11 @@ package struct CommitPlan: Sendable {
             },
             // The part after the name begins at the least key.
             identity: part == 1 ? alias : nil)
+        if let all = transaction.hold {
+            work.hold = KeyHold(
+                all.purpose, indices(.locks, part).map { all.keys[$0] }, by: all.holder)
+        }
+        return work
     }
 
     /// A few ranges with all keys that a branch may write.
@@ -135,6 +143,7 @@ package struct CommitPlan: Sendable {
     package func outcome(
         of prepared: [PreparedPart], _ branch: Branch, at version: Timestamp
     ) -> TransactionOutcome {
+        if identity?.isOpen == true { return TransactionOutcome(version: version, results: []) }
         let operations = branch == .then ? transaction.then : transaction.otherwise
         var pieces = [[OperationResult]](repeating: [], count: operations.count)
         for (part, found) in prepared.enumerated() {
@@ -168,6 +177,7 @@ package struct CommitPlan: Sendable {
         let count =
             transaction.comparisons.count + transaction.then.count + transaction.otherwise.count
             + (transaction.readSet.map { $0.keys.count + $0.ranges.count } ?? 0)
+            + (transaction.hold?.keys.count ?? 0)
         guard count > 1, count <= limits.keys else { return count > 1 }
         var bytes = count * Limits.keyBytes
         for case .put(_, let value, _, _) in transaction.then { bytes += value.count }
@@ -204,6 +214,9 @@ package struct CommitPlan: Sendable {
         if let readSet = transaction.readSet {
             for (index, key) in readSet.keys.enumerated() { add(.readKeys, index, key) }
             for (index, range) in readSet.ranges.enumerated() { add(.readRanges, index, range) }
+        }
+        for (index, lock) in (transaction.hold?.keys ?? []).enumerated() {
+            add(.locks, index, lock.key)
         }
         return items
     }

@@ -93,6 +93,8 @@ package enum StepOutcome: Hashable, Sendable {
     case recorded(TransactionOutcome)
     /// Another transaction has a lock, for which the prewrite or the latest read does not wait.
     case blocked
+    /// An open transaction has the lock of this key. Nothing was written.
+    case held(Key)
     /// The transaction has no verdict yet, or its verdict may have been deleted.
     case undecided
     /// The part has no verdict, and a lock with these fields (`PartLock`).
@@ -106,7 +108,7 @@ package enum StepOutcome: Hashable, Sendable {
         case .prepared(let part): part.outcome.byteCount
         case .recorded(let outcome): outcome.byteCount
         case .locked(_, let secondaries): secondaries.reduce(0) { $0 + $1.bytes.count }
-        case .timestamp, .granted, .blocked, .undecided, .finished: 0
+        case .timestamp, .granted, .blocked, .held, .undecided, .finished: 0
         }
     }
 }

@@ -87,6 +87,7 @@ package struct Prewrite: Hashable, Sendable {
         var writes = PendingWrites()
         var operations = Transaction(then: work.then, readSet: work.readSet)
         operations.readSet?.keys += work.comparisons.map(\.key)
+        operations.hold = work.hold
         let ruling = try operations.decide(with: reader)
         switch ruling {
         case .decided(let decision):

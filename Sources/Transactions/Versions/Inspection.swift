@@ -106,6 +106,21 @@ package struct InspectionReport: Hashable, Sendable {
         }
     }
 
+    /// An open transaction that has locks or waits for one.
+    package struct Holder: Hashable, Sendable {
+        package var id: OpenID
+        package var keyCount = 0
+        package var firstKey: Key?
+        /// The number of requests that wait for its keys.
+        package var waiterCount = 0
+        /// The key that it waits for, and the holder of that.
+        package var blocker: KeyUse?
+
+        package init(_ id: OpenID) { self.id = id }
+    }
+
+    /// The oldest first.
+    package var holders: [Holder] = []
     /// The oldest first.
     package var locks: [Lock] = []
     /// The newest first.
@@ -124,5 +139,19 @@ package struct InspectionReport: Hashable, Sendable {
         }
         isTruncated = isTruncated || other.isTruncated || locks.count > limit
         locks = Array(locks.prefix(limit))
+        add(other.holders, limit: limit)
+    }
+
+    package mutating func add(_ others: [Holder], limit: Int) {
+        let joined = Dictionary((holders + others).map { ($0.id, $0) }) { first, second in
+            var sum = first
+            sum.keyCount += second.keyCount
+            sum.waiterCount += second.waiterCount
+            sum.firstKey = first.firstKey ?? second.firstKey
+            sum.blocker = first.blocker ?? second.blocker
+            return sum
+        }
+        isTruncated = isTruncated || joined.count > limit
+        holders = Array(joined.values.sorted { $0.id < $1.id }.prefix(limit))
     }
 }

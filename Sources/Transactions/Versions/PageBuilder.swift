@@ -3,7 +3,7 @@
 internal import Base
 internal import Storage
 
-struct PageBuilder {
+struct PageBuilder: Sendable {
     let scan: Transaction.Scan
     private let search: PatternSearch?
     private(set) var page = VersionedPage()
@@ -53,6 +53,11 @@ struct PageBuilder {
 
     private func hasRoom(for byteCount: Int) -> Bool {
         page.count == 0 || page.contentBytes + byteCount <= byteLimit
+    }
+
+    /// Leaves out the keys outside this range, or with nil all that are left.
+    mutating func skip(to range: KeyRange?) {
+        rest = range.flatMap { rest?.intersection($0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 
     /// Works out where the scan goes on after a walk over `range`.

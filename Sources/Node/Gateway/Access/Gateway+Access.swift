@@ -97,6 +97,9 @@ extension Gateway {
     @inline(__always)
     func conceal(_ outcomes: inout [Outcome], from context: ExchangeContext) {
         guard !access.allows(.operator, to: context) else { return }
+        if let report = outcomes.first?.report {
+            outcomes[0] = .open(report.shown(to: context.caller))
+        }
         for place in outcomes.indices where outcomes[place].mayNameLocks {
             outcomes[place] = outcomes[place].withoutLocks
         }
@@ -116,6 +119,7 @@ extension Gateway {
             meter.tidy(isOpen: isOpen, at: now.instant)
             guard access.adopt(copy) else { break }
             endForbidden(at: now, into: &effects)
+            endOpenOfChangedTokens(at: now, into: &effects)
             tellAccess(.adopted(revision: copy.table.revision), into: &effects)
         case .answer(let ticket, let answer): finishChange(ticket, answer, at: now, into: &effects)
         case .used(let share): meter.take(share, fromCore: core, at: now.instant)

@@ -42,10 +42,8 @@ extension Gateway {
         guard let run = requests[handle]?.run, case .transaction(let transaction) = run[0] else {
             return false
         }
-        let unknown = routing.regions.visits(of: transaction)
-            .filter { !routing.knows($0.key, in: $0.region.route) }
-        guard !unknown.isEmpty else { return false }
-        let keys = unknown.prefix(Limits.lookupsAtOnce).map(\.key)
+        let keys = routing.keysToLookUp(for: transaction)
+        guard !keys.isEmpty else { return false }
         hold(run, of: handle, seeking: keys, at: now, into: &effects)
         return true
     }
@@ -87,6 +85,7 @@ extension Gateway {
         if case .refused(.staleRoute) = outcome {
             return send(run, of: handle, at: now, into: &effects)
         }
+        if outcome.heldKey != nil { return adopt(handle, after: outcome, at: now, into: &effects) }
         counters.commits.count(outcome)
         if case .refused = outcome { requests[handle]?.reads.forgetServed() }
         proceed(handle, coordinated: outcome, at: now, into: &effects)
@@ -159,6 +158,13 @@ extension Coordinators<TwoPhaseCommit>.Hosted {
             guard case .send(let step) = effects[index] else { continue }
             effects[index] = .send(SpareTimestamps.request(for: step))
         }
+    }
+}
+
+extension RoutingTable {
+    func keysToLookUp(for transaction: Transaction) -> [Key] {
+        regions.visits(of: transaction).filter { !knows($0.key, in: $0.region.route) }
+            .prefix(Limits.lookupsAtOnce).map(\.key)
     }
 }
 

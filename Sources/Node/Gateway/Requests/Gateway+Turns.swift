@@ -100,5 +100,5 @@ extension Gateway {
 }
 
 extension CommandExchange {
-    var onlyReads: Bool { !request.commands.contains(where: \.isWrite) }
+    var onlyReads: Bool { !request.commands.contains { $0.isWrite && $0.call?.isRead != true } }
 }

@@ -13,6 +13,10 @@ extension Gateway {
         _ run: [Command], of handle: CommandExchange.Handle, at now: Now,
         into effects: inout Effects
     ) {
+        // Its coordinator has it cut again.
+        if case .open(.planned) = run[0] {
+            return proceed(handle, with: [.refused(.staleRoute([]))], at: now, into: &effects)
+        }
         // A query takes several steps, even within one region.
         let isWholeQuery = run[0].isQuery && requests[handle]?.parent == nil
         guard !isWholeQuery, let route = routing.regions.route(ofAll: run) else {
@@ -127,6 +131,10 @@ extension Gateway {
             continueResolution(of: lock, after: step, outcome, at: now, into: &effects)
         case (.feed(let group), .feed(let step)):
             continueFeed(of: group, after: step, outcome, at: now, into: &effects)
+        case (.open(let number, let errand), _):
+            let event = OpenTransaction.Event.answered(
+                errand, report.parcel.commands, report.outcomes)
+            stepOpen(.init(number: number), event, at: now, into: &effects)
         case (.leaders, _): finishOracleCalls(with: outcome, at: now, into: &effects)
         default: invariant(false, "a step is of the same kind as its owner")
         }
@@ -156,6 +164,14 @@ extension Gateway {
         if outcomes.first?.isBlocked == true {
             return repeatBlocked(handle, at: now, into: &effects)
         }
+        if outcomes.first?.heldKey != nil {
+            return adopt(handle, after: outcomes[0], at: now, into: &effects)
+        }
+        if let call = run[0].call,
+            asksRecord(of: call, after: outcomes[0], handle, at: now, into: &effects)
+        {
+            return
+        }
         note(report, in: handle)
         // A leader has taken some of the writes, and the others wait for the next one.
         if outcomes.count > 1,
@@ -164,7 +180,8 @@ extension Gateway {
         {
             return hold(rest, of: handle, at: now, into: &effects)
         }
+        let isInDoubt = report.isInDoubt || run[0].kind == .open && outcomes[0].isUnknown
         // A write that may still be applied must not be overtaken by later commands of its request.
-        proceed(handle, with: outcomes, endsRequest: report.isInDoubt, at: now, into: &effects)
+        proceed(handle, with: outcomes, endsRequest: isInDoubt, at: now, into: &effects)
     }
 }

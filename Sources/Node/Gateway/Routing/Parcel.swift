@@ -22,11 +22,15 @@ package struct Parcel: Sendable {
         /// The leaders of regions on this core, which need timestamps (`OracleCalls`).
         case leaders
         case feed(ChangeFeed.GroupNumber)
+        /// The number of the handle of an open transaction.
+        case open(UInt64, OpenErrand)
     }
 
     package enum Patience: Hashable, Sendable {
         /// Waits only for a leader. A write whose reply was lost is never sent again.
         case client
+        /// The same for a read or the commit of an open transaction.
+        case open
         /// Also waits for room, and is sent again after a lost reply if it is repeatable.
         case step
         /// The first command of a backup or restore, which fails as soon as that of a client.
@@ -114,6 +118,11 @@ package struct Parcel: Sendable {
         let refusals = outcomes.compactMap(\.refusal)
         if patience == .job, refusals == [.deadlineExceeded] { return .refuse(refusalAtDeadline) }
         guard !isExpired, !outcomes[0].isBlocked else { return .end }
+        if commands[0].call != nil {
+            let isAway = refusals == [.noLeader] && target?.store != nil
+            return isAway && waits(after: .noLeader, by: routing, at: now)
+                ? .pause(Limits.leaderRetry) : .end
+        }
         if let next = nextOfVersionedReads(after: refusals, by: routing) { return next }
         // All reads are repeated, so that none sees an older state than the one before it.
         if patience != .step, outcomes.contains(where: \.isClosed) {
@@ -149,6 +158,12 @@ package struct Parcel: Sendable {
     }
 
     mutating func waits(after refusal: Refusal, by routing: RoutingTable, at now: Instant) -> Bool {
+        // A wait for a lock may see several elections.
+        if case .open(_, .lock) = owner,
+            attempts.waitsSince.map({ $0 + Limits.leaderWait * 2 < now }) == true
+        {
+            attempts.waitsSince = nil
+        }
         if patience == .job {
             obstacle = refusal
             guard case .notUnderstood = refusal else { return true }
@@ -240,7 +255,9 @@ extension Command {
         case .commitStep(let step): step.isRepeatable
         // The coordinator of a delete must learn that a prepare or a commit may have happened.
         case .rangeDeletion(let step): !step.action.isPrepare && step.action != .commit
-        case .raw, .transaction, .restore: false
+        case .open: call == nil
+        case .transaction: hold?.purpose == .take
+        case .raw, .restore: false
         }
     }
 }

@@ -15,6 +15,7 @@
 package import Base
 package import Commands
 package import Replication
+internal import Transactions
 
 package struct RoutingTable: Sendable {
     private let inPlace = InPlace()
@@ -159,6 +160,10 @@ package struct RoutingTable: Sendable {
     package func target(
         of command: Command, by route: RegionRoute, rule: ReadRule? = nil
     ) -> UnitAddress {
+        if let id = command.call?.id {
+            guard id.store == store.number else { return Self.shard(at: StoreID(id.store)) }
+            return UnitAddress(core: id.core % cores, unit: .gateway)
+        }
         guard isActive else {
             return target(in: route.region, isWrite: command.isWrite, rule: rule)
         }

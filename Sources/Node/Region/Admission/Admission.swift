@@ -54,6 +54,7 @@ package struct Admission: Sendable {
     private var deletions = DeletionQueue()
     private var gate: TransactionGate
     package private(set) var locks: LockTable
+    var keyLocks = KeyLocks()
     /// No request stops waiting for a lock before this time.
     private var timeoutAt = Instant.distantFuture
 
@@ -87,7 +88,7 @@ package struct Admission: Sendable {
         case .commitStep(.prewrite(let prewrite)) where prewrite.revisedAt == nil:
             return enter(write, prewrite, splitBorder: splitBorder, at: now, on: &work)
         case .commitStep(let step): return enter(write, step, at: now, on: &work)
-        case .feed: return .begins
+        case .feed, .open: return .begins
         }
     }
 
@@ -169,6 +170,9 @@ package struct Admission: Sendable {
         for transaction: Transaction, _ write: WriteTask.Handle
     ) -> TransactionGate.Ticket? {
         let keys = KeySet(rules.reserved(by: transaction))
+        if transaction.hold?.purpose == .take {
+            return gate.enter(write, keys, names: [], as: .taker)
+        }
         let isWide =
             !keys.ranges.isEmpty || keys.count > Limits.keysDecidedInline && !transaction.isBlind
         guard !isWide || !gate.isFullOfWide else { return nil }
@@ -305,7 +309,20 @@ package struct Admission: Sendable {
         case .rangeDeletion: endDeletionStep(write, on: &work)
         case .commitStep(let step):
             if let id = step.lock { work.admitAgain(locks.remove(id, claimant: write)) }
-        case .raw, .transaction, .feed: break
+        case .transaction(let transaction):
+            keyLocks.leave(write)
+            guard let hold = transaction.hold, hold.purpose != .take, task.state == .atDisk else {
+                break
+            }
+            work.admitAgain(keyLocks.release(hold.holder))
+        case .raw, .feed, .open: break
+        }
+    }
+
+    /// Gives up the place of a write that has to wait for an open transaction.
+    mutating func stepAside(_ write: WriteTask.Handle, on work: inout CoreWork) {
+        if let ticket = work.writes[write]?.pass.ticket.take() {
+            work.admitAgain(gate.leave(ticket))
         }
     }
 
@@ -332,12 +349,12 @@ package struct Admission: Sendable {
 
     /// Replaces all locks, at the start and at the end of a leadership.
     package mutating func setLocks(_ stored: [PartLock], at now: Instant, on work: inout CoreWork) {
-        work.admitAgain(locks.reset(to: stored, at: now))
+        work.admitAgain(locks.reset(to: stored, at: now) + keyLocks.keep(inside: nil))
     }
 
     /// Forgets the locks that a split has given away. Their waiters go to the child.
     mutating func keepLocks(inside keys: KeyRange, on work: inout CoreWork) {
-        work.admitAgain(locks.removeAll(outside: keys))
+        work.admitAgain(locks.removeAll(outside: keys) + keyLocks.keep(inside: keys))
     }
 
     /// The commit or the rollback of that part is applied.
@@ -370,6 +387,14 @@ package struct Admission: Sendable {
     /// leads and locks the key, (3) this replica leads again, and the put ignores the lock.
     func hasSeenAllLocks(_ pass: Pass) -> Bool { pass.lockGeneration == locks.generation }
 
+    /// Whether a versioned write has passed the gate, or its part has a lock.
+    func hasLetIn(_ task: WriteTask) -> Bool {
+        if case .commitStep(.prewrite(let part)) = task.command, locks.contains(part.id) {
+            return true
+        }
+        return task.pass.lockGeneration != nil
+    }
+
     /// Whether a write of this versioned key may have a timestamp, and no applied entry yet.
     func isBeingWritten(_ key: Key, on work: borrowing CoreWork) -> Bool {
         work.latches.isHeld(work.latches.slot(ofVersioned: key)) || gate.isRunning(on: key)
@@ -380,6 +405,7 @@ package struct Admission: Sendable {
     package var heldResource: String? {
         if !ranges.isIdle { return "a closed range" }
         if !gate.isEmpty { return "a place in the gate of transactions" }
+        if keyLocks.count > 0 { return "\(keyLocks.count) locks of open transactions" }
         return locks.isEmpty ? nil : "\(locks.count) locks"
     }
 }

@@ -41,7 +41,7 @@ extension Region {
         // These steps store nothing, and one large entry must not stop the time of all regions.
         switch command {
         case .commitStep(.timestamp), .commitStep(.commitTimestamp), .commitStep(.grant),
-            .commitStep(.heartbeat):
+            .commitStep(.heartbeat), .open:
             return nil
         case .raw, .transaction, .commitStep, .feed, .rangeDeletion, .restore:
             return .overloaded(resource: .unsyncedWrites)
@@ -63,7 +63,7 @@ extension Region {
         _ write: WriteTask.Handle, _ command: Command, at now: Now, on shard: inout ShardState
     ) {
         let turn =
-            answerWithoutWait(command, at: now, on: &shard)
+            answerWithoutWait(write, command, at: now, on: &shard)
             ?? admission.enter(
                 write, command, splitBorder: leadership?.split?.border, at: now.instant,
                 on: &shard.work)
@@ -71,7 +71,7 @@ extension Region {
     }
 
     private mutating func answerWithoutWait(
-        _ command: Command, at now: Now, on shard: inout ShardState
+        _ write: WriteTask.Handle, _ command: Command, at now: Now, on shard: inout ShardState
     ) -> Admission.Turn? {
         switch command {
         case .raw(.deleteRange(let range, _)) where range.isEmpty:
@@ -84,7 +84,11 @@ extension Region {
             if isCutAtFormerBorder(step) { return .answered(.rangeDeletion(.busy)) }
             let known = leadership?.intent.answer(step, at: now.instant)
             return known.map { .answered(.rangeDeletion($0)) }
-        case .raw, .transaction, .commitStep, .feed, .restore: return nil
+        case .open(let step): return .answered(.open(answer(step, at: now, on: &shard)))
+        case .transaction, .commitStep:
+            guard !admission.keyLocks.isEmpty || command.hold != nil else { return nil }
+            return turnAtKeyLocks(write, command, at: now, on: &shard)
+        case .raw, .feed, .restore: return nil
         }
     }
 
@@ -102,7 +106,8 @@ extension Region {
         case .begins:
             switch command {
             case .raw(let raw): decideRaw(write, raw, at: now, on: &shard)
-            case .transaction, .commitStep, .feed: decideTransaction(write, at: now, on: &shard)
+            case .transaction, .commitStep, .feed, .open:
+                decideTransaction(write, at: now, on: &shard)
             case .rangeDeletion(let step): decide(step, write, at: now, on: &shard)
             case .restore(let step): decide(step, write, at: now, on: &shard)
             }

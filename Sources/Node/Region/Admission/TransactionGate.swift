@@ -12,6 +12,7 @@
 /// | wide transaction | locks; all transactions that run or came earlier |
 /// | prewrite | locks; everything that waits and came earlier |
 /// | claimed prewrite | running transactions |
+/// | taker of `KeyLocks` | locks; transactions that run and came earlier |
 ///
 /// A *wide* transaction names ranges or many keys. It takes no latches, because its decision may
 /// take minutes and unrelated keys share latches. Narrow ones order each other by latches.
@@ -33,7 +34,7 @@ struct TransactionGate: Sendable {
     typealias Ticket = Slab<Entry>.Handle
 
     enum Kind: Hashable, Sendable {
-        case narrow, wide
+        case narrow, wide, taker
         case prewrite(start: Timestamp)
     }
 
@@ -68,7 +69,7 @@ struct TransactionGate: Sendable {
         /// When it stops waiting for a lock; nil until it waits.
         fileprivate var givesUpAt: Instant?
 
-        fileprivate var isTransaction: Bool { kind == .narrow || kind == .wide }
+        fileprivate var isTransaction: Bool { kind == .narrow || kind == .wide || kind == .taker }
 
         fileprivate func overlaps(_ other: Entry) -> Bool {
             keys.overlaps(other.keys) || names.contains(where: other.names.contains)
@@ -126,6 +127,11 @@ struct TransactionGate: Sendable {
         }
         for name in entry.names { if let lock = locks?.holder(ofName: name) { return .name(lock) } }
         if let lock = locks?.firstHolder(of: entry.keys) { return .lock(lock) }
+        if entry.kind == .taker {
+            return latest(of: [wide, others]) {
+                $0.state == .running && $0.number < entry.number && $0.overlaps(entry)
+            }
+        }
         guard case .prewrite(let start) = entry.kind else {
             return latest(of: entry.kind == .wide ? [wide, others] : [wide]) {
                 $0.isTransaction && ($0.state == .running || reserves($0, against: entry))

@@ -34,7 +34,7 @@ struct MergeDrain: Sendable {
         case .raw, .transaction: .refused(.noLeader)
         case .commitStep(.prewrite(let part)) where !locks.contains(part.id):
             part.canWait || part.revisedAt != nil ? .refused(.noLeader) : .commitStep(.blocked)
-        case .commitStep, .rangeDeletion, .restore, .feed: nil
+        case .commitStep, .rangeDeletion, .restore, .feed, .open: nil
         }
     }
 }

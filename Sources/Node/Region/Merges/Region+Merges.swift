@@ -16,7 +16,7 @@ extension Region {
         guard route == descriptor.route, group != .first, isNumbered,
             status.isServing
         else { return }
-        if step.isByHand, isServing, waitsForDrain(step, at: now, on: shard) { return }
+        if step.isByHand, isServing, waitsForDrain(step, at: now, on: &shard) { return }
         switch step {
         case .ask(let quietFor) where isServing:
             // A region that is always writing would only keep its neighbours frozen.
@@ -36,13 +36,14 @@ extension Region {
         }
     }
 
-    private mutating func waitsForDrain(_ step: MergeStep, at now: Now, on shard: ShardState)
+    private mutating func waitsForDrain(_ step: MergeStep, at now: Now, on shard: inout ShardState)
         -> Bool
     {
         let pause = settings.placement.reportPause
         guard lastingObstacle == nil,
             leadership?.drain.begin(step, pause: pause, at: now.instant) == true
         else { return false }
+        shard.work.admitAgain(admission.keyLocks.keep(inside: nil))
         guard isDrained(on: shard) else { return true }
         leadership?.drain.waiting = nil
         return false

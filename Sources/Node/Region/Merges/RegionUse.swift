@@ -33,7 +33,7 @@ extension Command {
     fileprivate var isUse: Bool {
         switch self {
         case .raw(.deleteRange), .rangeDeletion: return false
-        case .raw, .restore, .feed: return true
+        case .raw, .restore, .open, .feed: return true
         case .transaction, .commitStep:
             func isUse(_ operation: Transaction.Operation) -> Bool {
                 if case .deleteRange = operation { false } else { operation.isWrite }

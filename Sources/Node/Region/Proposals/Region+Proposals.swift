@@ -132,7 +132,7 @@ extension Region {
                 switch task.command {
                 case .commitStep(let step): noteApplied(step, task, at: now, on: &shard)
                 case .rangeDeletion: deletionStepApplied(at: now, on: &shard)
-                case .raw, .transaction, .feed, .restore: break
+                case .raw, .transaction, .feed, .restore, .open: break
                 }
             }
             // Entries are applied in log order, so the version only rises.

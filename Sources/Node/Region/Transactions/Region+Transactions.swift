@@ -37,7 +37,7 @@ extension Region {
                 wall ?? (transaction.isExpiry ? time.ofCommit(at: now) : decisionTime(at: now))
             shard.writes[write]?.attempt.noteDecision(by: wall)
             evaluate(transaction, write, by: wall, at: now, on: &shard)
-        case .raw, .rangeDeletion, .restore, .feed:
+        case .raw, .rangeDeletion, .restore, .feed, .open:
             invariant(false, "only a versioned write has a timestamp")
         }
     }
@@ -244,7 +244,7 @@ extension Transaction {
     /// it.
     fileprivate var isDecidedInline: Bool {
         guard !isBlind else { return true }
-        let operationCount = max(then.count, otherwise.count)
+        let operationCount = max(then.count, otherwise.count) + (hold?.keys.count ?? 0)
         return (readSet?.ranges.isEmpty ?? true)
             && comparisons.count + operationCount + (readSet?.keys.count ?? 0)
                 <= Limits.keysDecidedInline

@@ -1,0 +1,164 @@
+/// The responses and the problems of open transactions.
+internal import Base
+internal import Commands
+internal import Transactions
+
+/// - Parameter outcome: of the coordinator, or of the question that was asked in its place.
+func respond(
+    to call: OpenCall, with answer: VersionedAnswer, _ format: AnswerFormat, _ outcome: Outcome,
+    requestID: Bytes
+) -> Response {
+    let report: OpenReport
+    do throws(Problem) {
+        report = try call.report(of: outcome)
+        if let problem = Problem(report, of: call) { throw problem }
+        if call.kind == .step, answer != .batch, let key = report.outcomes.first?.heldKey {
+            throw .lockTimeout(of: key)
+        }
+    } catch {
+        return Response(error.encoded(as: format), requestID: requestID)
+    }
+    let steps = CommandRequest(
+        commands: call.work.then.prefix(report.outcomes.count).map {
+            .transaction(Transaction(then: [$0]))
+        },
+        answer: format)
+    if call.isRead || answer == .batch {
+        return respond(with: answer, to: steps, report.outcomes, requestID: requestID)
+    }
+    let status = call.kind == .begin ? 201 : call.kind == .step ? 202 : 200
+    let state =
+        report.status == .open
+        ? "open" : report.status == .committed ? "committed" : "not_committed"
+    return .json(status: status, pretty: format.isPretty, requestID: requestID) { json in
+        json.beginObject()
+        json.member("txn_id", call.id.text)
+        json.member("state", state)
+        if let version = report.version { json.member("version", quoted: version.rawValue) }
+        if let expiresAt = report.expiresAt { json.member("expires_at", expiresAt.rfc3339) }
+        if call.kind == .begin, !report.outcomes.isEmpty { json.write(report.outcomes, of: steps) }
+        json.endObject()
+    }
+}
+
+extension OpenCall {
+    fileprivate func report(of outcome: Outcome) throws(Problem) -> OpenReport {
+        switch outcome {
+        case .open(let report) where report.status != .absent: return report
+        case .transaction(let recorded):
+            if let problem = Problem(recorded.failure, of: id.question) { throw problem }
+            return OpenReport(recorded)
+        case .refused(let refusal) where kind == .step && !outcome.isUnknown: throw Problem(refusal)
+        default: break
+        }
+        guard !isRead else { throw Problem(Refusal.deadlineExceeded) }
+        // History: (1) a put of 1 is delayed, (2) the client puts 2, (3) the first one arrives.
+        var problem = Problem(
+            .outcomeUnknown,
+            kind == .step
+                ? "The node of this transaction has not answered, and the step may still arrive "
+                    + "there. Roll the transaction back, and begin again."
+                : "The state of the transaction is not known yet. Send this request again, to any "
+                    + "node. A commit takes effect once.")
+        problem.transactionID = String(decoding: id.text, as: UTF8.self)
+        (problem.mayRepeat, problem.needsNewTransaction) = (kind != .step, kind == .step)
+        throw problem
+    }
+}
+
+extension Problem {
+    /// Returns nil if the report is what the call has asked for.
+    fileprivate init?(_ report: OpenReport, of call: OpenCall) {
+        switch (report.status, call.kind) {
+        case (.open, _), (_, .status), (.committed, .commit): return nil
+        case (.committed, _):
+            self.init(.transactionEnded, "The transaction has committed. Begin a new one.")
+        case (_, .rollback): return nil
+        case (.committing, _):
+            self.init(
+                .transactionEnded,
+                "The commit has begun without this step. GET /v1/txns/{txn_id} shows its outcome.")
+        case (.rolledBack, _):
+            self.init(
+                .transactionEnded,
+                "Its client or an operator has rolled the transaction back. Nothing was written. "
+                    + "Begin a new one.")
+            needsNewTransaction = true
+        case (.expired, _), (.absent, _):
+            self.init(.transactionExpired, ProblemCode.transactionExpired.advice)
+        case (.deadlock, _):
+            self.init(.transactionDeadlock, ProblemCode.transactionDeadlock.advice)
+            chain = report.uses
+        case (.conflict, _):
+            self = .conflicting(report.conflicts)
+            key = report.uses.first?.key.bytes
+            detail =
+                (report.uses.isEmpty
+                    ? "A key that this transaction has read has changed or expired. Reads with "
+                        + "lock=true keep other writers away."
+                    : "The lock of a key was lost with its leader, and another transaction has it.")
+                + " Nothing was written. Begin again."
+        case (.lockTimeout, _): self = .lockTimeout(of: report.uses.first?.key)
+        case (.noRoom, _): self = .noRoomForOpen
+        case (.tooManyLocks, _):
+            self.init(
+                .requestTooLarge,
+                "A transaction locks \(Limits.openLocks) keys at most. This request had no effect. "
+                    + "Read without lock=true; the commit still checks the key.",
+                limit: Limits.openLocks)
+        case (.tooLarge, _):
+            self.init(
+                .requestTooLarge,
+                "A transaction writes up to \(Limits.openKeys) keys and \(Limits.openBytes) bytes, "
+                    + "and reads as many keys and ranges. This request had no effect. Commit or "
+                    + "roll back, and use several transactions.")
+        case (.refused, _):
+            guard case .refused(let refusal)? = report.outcomes.first else {
+                self = .unexpectedOutcome
+                return
+            }
+            self.init(refusal)
+        }
+    }
+
+    static func lockTimeout(of key: Key?) -> Problem {
+        var problem = Problem(.lockTimeout, ProblemCode.lockTimeout.advice)
+        problem.key = key?.bytes
+        return problem
+    }
+
+    package static let noRoomForOpen = Problem(
+        .overloaded,
+        "The open transactions of this node, or of this token, have used up their memory. This "
+            + "request had no effect. Repeat it when others have ended, or roll back.")
+}
+
+extension JSONWriter {
+    /// An empty key, and an id without a store, are those that the token may not see.
+    mutating func write(_ use: KeyUse, forcesBase64: Bool) {
+        beginObject()
+        if use.id.store != 0 { member("txn_id", use.id.text) }
+        if use.key != .least {
+            twin("key", "key_base64", use.key.bytes, alwaysBase64: forcesBase64)
+        }
+        endObject()
+    }
+
+    mutating func write(_ holder: InspectionReport.Holder, at now: WallTime, forcesBase64: Bool) {
+        let start = holder.id.startedAt.milliseconds
+        beginObject()
+        member("txn_id", holder.id.text)
+        member("store_id", String(holder.id.store))
+        member("age_seconds", (max(now.milliseconds, start) - start) / 1_000)
+        member("key_count", holder.keyCount)
+        if let key = holder.firstKey {
+            twin("first_key", "first_key_base64", key.bytes, alwaysBase64: forcesBase64)
+        }
+        member("waiter_count", holder.waiterCount)
+        if let blocker = holder.blocker {
+            name("waits_for")
+            write(blocker, forcesBase64: forcesBase64)
+        }
+        endObject()
+    }
+}

@@ -1,0 +1,154 @@
+/// The routes of open transactions, and the requests that `txn` makes their steps.
+internal import Base
+package import Commands
+internal import Transactions
+
+extension Router {
+    func call(
+        _ route: VersionedRoute, _ request: Request, _ query: Fields, _ tail: ArraySlice<UInt8>
+    ) throws(Problem) -> CommandRequest {
+        try request.refuseIdempotencyKeyOfStep()
+        var call = OpenCall(route == .batch ? .step : .begin, OpenID(anchor: .least))
+        call.wait = try query.lockWait()
+        let hasBody = request.body?.isEmpty == false
+        switch route {
+        case .batch:
+            try Self.readBody(request, allowed: FieldNames(.operations)) {
+                (body, fields) throws(Problem) in
+                try call.readOperations(body, fields)
+                guard call.work.then.isEmpty else { return }
+                throw fields.mistake(.invalidArgument, .operations, "Needs at least one operation.")
+            }
+            return CommandRequest(call, .batch)
+        case .begin: if hasBody { try call.readOptions(request) }
+        case .commitOpen:
+            (call.kind, call.id) = (.commit, try OpenID(tail, at: "txn_id"))
+            if hasBody, let body = try commit(request, isOpen: true).transaction {
+                call.work = body
+            }
+        default:
+            (call.kind, call.wait) = (route == .rollback ? .rollback : .keepalive, .zero)
+            call.id = try OpenID(tail, at: "txn_id")
+        }
+        return CommandRequest(call)
+    }
+}
+
+extension CommandRequest {
+    init(_ call: OpenCall, _ answer: VersionedAnswer = .outcome) {
+        self.init(commands: [.open(.call(call))], answer: AnswerFormat(.versioned(answer)))
+    }
+
+    mutating func becomeStep(_ request: Request, _ query: Fields) throws(Problem) {
+        guard let text = try query.text(.transaction, { Bytes($0) }) else {
+            throw query.mistake(
+                .invalidArgument, query.names.contains(.lock) ? .lock : .wait,
+                "Needs txn, the txn_id of an open transaction. POST /v1/txns begins one.")
+        }
+        try request.refuseIdempotencyKeyOfStep()
+        try query.refuseInStep(Fields.ruleNames.union(FieldNames(.at, .stream, .returnPrevious)))
+        for name in [HeaderName.ifMatch, .ifNoneMatch] where request.headers[name] != nil {
+            throw .mistake(.invalidArgument, at: name.rawValue, Fields.notInStep)
+        }
+        let id = try OpenID(text[...], at: FieldName.transaction.text)
+        var call = commands[0].call ?? OpenCall(.step, id)
+        if let transaction { call.work.then = transaction.then }
+        if try query.flag(.lock) == true {
+            for case (let place, .get) in call.work.then.enumerated() {
+                call.lockingReads.insert(place)
+            }
+        }
+        let takesLocks = call.work.isWrite || !call.lockingReads.isEmpty
+        let wait = try query.lockWait()
+        (call.id, call.wait) = (id, takesLocks ? wait : .zero)
+        commands = [.open(.call(call))]
+    }
+}
+
+extension OpenCall {
+    fileprivate mutating func readOptions(_ request: Request) throws(Problem) {
+        let keyNames = FieldNames(.key, .keyBase64)
+        let allowed = keyNames.union(FieldNames(.timeToLive, .operations, .endsWithConnection))
+        try Router.readBody(request, allowed: allowed) { (body, fields) throws(Problem) in
+            try readOperations(body, fields)
+            idleSeconds =
+                try fields.integer(.timeToLive, in: 1...Limits.openSecondsMax) ?? idleSeconds
+            endsWithConnection = try fields.flag(.endsWithConnection) ?? false
+            var first = Array(work.then.prefix(1))
+            if !fields.names.isDisjoint(with: keyNames) { first = [.get(try fields.key())] }
+            id = OpenID(anchor: Transaction(then: first).anchor)
+        }
+    }
+
+    fileprivate mutating func readOperations(_ body: JSONValue, _ fields: Fields) throws(Problem) {
+        var element = Fields(.body)
+        let allowed = VersionedOperation.allNames.union(FieldNames(.lock))
+        let refused = FieldNames(.ifVersion, .ifAbsent, .returnPrevious)
+        try Router.forEachElement(of: body, .operations, fields) { (value, index) throws(Problem) in
+            try element.read(
+                value, at: .element(.operations, index), allowed: allowed,
+                unnamed: FieldNames(.cursor))
+            let (kind, operation) = try VersionedOperation.read(
+                element, inTransaction: false, mayLock: true)
+            guard kind != .deleteRange, kind != .touch, kind != .increment else {
+                throw element.mistake(
+                    .invalidArgument, .operation,
+                    "An open transaction takes get, put, delete, scan and count. Read with a lock, "
+                        + "and put what you have computed.")
+            }
+            try element.refuseInStep(refused)
+            if try element.flag(.lock) == true { lockingReads.insert(index) }
+            work.then.append(operation)
+        }
+    }
+
+    /// Why this token may not make the call; nil if it may.
+    package func objection(to token: Token?, in cluster: String) -> Problem? {
+        guard id.cluster == cluster.clusterMark else { return .ofAnotherCluster }
+        guard let token, token.ownerNumber != id.owner else { return nil }
+        if kind == .rollback || kind == .status, token.has(.operator) { return nil }
+        return Problem(
+            .permissionDenied,
+            "The token \(token.name) has not begun this transaction. Use the one that has. A token "
+                + "of the role operator can roll it back.")
+    }
+}
+
+extension OpenID {
+    fileprivate init(_ text: ArraySlice<UInt8>, at pointer: String) throws(Problem) {
+        let mistake = Problem.mistake(
+            .invalidArgument, at: pointer, "Must be a txn_id from POST /v1/txns.")
+        let identity: TransactionIdentity
+        do { identity = try TransactionIdentity(id: text) } catch { throw mistake }
+        guard let id = OpenID(anchor: identity.anchor, name: identity.name), id.store > 0 else {
+            throw mistake
+        }
+        self = id
+    }
+
+    var text: Bytes { TransactionIdentity(anchor: anchor, name: name).id }
+}
+
+extension Fields {
+    fileprivate static let notInStep =
+        "Does not go with an open transaction, which has its own snapshot. Leave it out. For a "
+        + "condition or the previous value, read the key with lock=true first."
+
+    fileprivate func refuseInStep(_ refused: FieldNames) throws(Problem) {
+        guard !names.isDisjoint(with: refused) else { return }
+        throw mistake(.invalidArgument, names.intersection(refused).names[0], Self.notInStep)
+    }
+
+    fileprivate func lockWait() throws(Problem) -> Duration {
+        .seconds(try integer(.wait, in: 0...Limits.keyWaitSecondsMax) ?? Limits.keyWaitSeconds)
+    }
+}
+
+extension Request {
+    fileprivate func refuseIdempotencyKeyOfStep() throws(Problem) {
+        guard headers[.idempotencyKey] != nil else { return }
+        throw .mistake(
+            .idempotencyUnsupported, at: HeaderName.idempotencyKey.rawValue,
+            "The commit of an open transaction takes effect once without it. Leave it out.")
+    }
+}

@@ -1,0 +1,127 @@
+/// The messages of open transactions. docs/dev/open-transactions.md describes the protocol.
+///
+/// Locks are taken and commits are sent as a `Transaction` with a `KeyHold`.
+package import Base
+package import Replication
+package import Transactions
+
+package enum OpenStep: Hashable, Sendable {
+    /// Goes to the coordinator, and not to a region.
+    case call(OpenCall)
+    /// Extends the lease at a leader, which reports `absent` if it has fewer locks in the range.
+    case renew(OpenID, KeyRange, count: Int)
+    /// Releases these locks, or without any all that the region of the range has.
+    case release(OpenID, KeyRange, [Key])
+    /// Asks the leader of the key whom the transaction waits for.
+    case findBlocker(KeyUse)
+    /// Stands for a commit that only another thread may cut into parts. It is never sent.
+    case planned
+
+    var extent: KeyRange? {
+        switch self {
+        case .call, .planned: nil
+        case .renew(_, let range, _), .release(_, let range, _): range
+        case .findBlocker(let waiter): KeyRange(only: waiter.key)
+        }
+    }
+}
+
+/// A request to the coordinator of an open transaction.
+package struct OpenCall: Hashable, Sendable {
+    /// Frozen: stores exchange the numbers.
+    package enum Kind: UInt64, Sendable {
+        case begin, step, commit, rollback, keepalive, status
+        /// Asks for a key of the region in which it waits.
+        case findWait
+        /// Takes the locks that stop an ordinary transaction, and answers with its outcome.
+        case adopt
+    }
+
+    package var kind: Kind
+    package var id: OpenID
+    /// The operations of a step, or the body of a commit.
+    package var work = Transaction(then: [])
+    /// The places of the gets that lock their keys.
+    package var lockingReads: Set<Int> = []
+    package var wait = Duration.seconds(Limits.keyWaitSeconds)
+    /// The options of `begin`, which stays on its core.
+    package var idleSeconds = Limits.openIdleSeconds
+    package var endsWithConnection = false
+
+    package init(_ kind: Kind, _ id: OpenID) { (self.kind, self.id) = (kind, id) }
+
+    package var isRead: Bool { kind == .step && !work.isWrite }
+}
+
+/// The outcome of every `OpenStep`.
+package struct OpenReport: Hashable, Sendable {
+    /// Frozen: stores exchange the numbers.
+    package enum Status: UInt64, Sendable {
+        case open, committed
+        /// The ends without a commit.
+        case rolledBack, expired, conflict, deadlock
+        /// The coordinator does not know the transaction, or its outcome.
+        case absent
+        /// A call has had no effect. `refused` has the reason as its outcome.
+        case refused, lockTimeout, tooLarge, tooManyLocks, noRoom, committing
+    }
+
+    package var status: Status
+    /// One for each operation of a step. Its version is `newest` unless it has read the snapshot.
+    package var outcomes: [Outcome] = []
+    package var version: Timestamp?
+    package var expiresAt: WallTime?
+    package var conflicts: [Conflict] = []
+    /// The cycle of a deadlock, the lock that is in the way, or the answer to a search.
+    package var uses: [KeyUse] = []
+
+    package init(_ status: Status, uses: [KeyUse] = []) {
+        (self.status, self.uses) = (status, uses)
+    }
+
+    package init(_ refusal: Refusal) { (status, outcomes) = (.refused, [.refused(refusal)]) }
+
+    /// How a commit has ended.
+    package init(_ outcome: TransactionOutcome) {
+        status = outcome.isCommitted ? .committed : outcome.conflicts.isEmpty ? .expired : .conflict
+        (version, conflicts) = (outcome.isCommitted ? outcome.version : nil, outcome.conflicts)
+    }
+}
+
+extension Command {
+    // Hot path: every request.
+    @inline(__always)
+    package var call: OpenCall? { if case .open(.call(let call)) = self { call } else { nil } }
+
+    package var hold: KeyHold? { if case .transaction(let work) = self { work.hold } else { nil } }
+}
+
+extension Outcome {
+    package var report: OpenReport? { if case .open(let report) = self { report } else { nil } }
+
+    /// The key whose lock has stopped a command.
+    package var heldKey: Key? { if case .commitStep(.held(let key)) = self { key } else { nil } }
+}
+
+extension ArraySlice<LockedKey> {
+    /// The hull of ascending keys, of which there is at least one.
+    package var range: KeyRange {
+        KeyRange(start: self[startIndex].key, end: self[endIndex - 1].key.successor)
+    }
+
+    /// Removes and returns the first keys that one region has.
+    package mutating func takePiece(by regions: RegionMap, limit: Int = .max) -> Self? {
+        guard let start = first?.key else { return nil }
+        func isInOneRegion(_ count: Int) -> Bool {
+            let range = KeyRange(start: start, end: self[startIndex + count - 1].key.successor)
+            return regions.route(ofAll: .transaction(Transaction(then: [.count(range)]))) != nil
+        }
+        var (count, most) = (1, Swift.min(limit, self.count))
+        while count < most {
+            let middle = (count + most + 1) / 2
+            if isInOneRegion(middle) { count = middle } else { most = middle - 1 }
+        }
+        defer { self = dropFirst(count) }
+        return prefix(count)
+    }
+}

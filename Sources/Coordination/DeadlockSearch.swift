@@ -1,0 +1,52 @@
+/// Finds out whether a waiting transaction is the youngest of a cycle.
+///
+/// A transaction waits for one key at most, so the search follows a single chain. It asks a leader
+/// whom a transaction waits for, and then that holder's coordinator where it waits. It ends at a
+/// younger transaction, so only one member of a cycle finds it.
+package import Base
+package import Commands
+package import Transactions
+
+package struct DeadlockSearch: Sendable {
+    package enum Next: Hashable, Sendable {
+        case ask(OpenStep)
+        /// Each transaction with the key that it waits for, which the next one holds.
+        case cycle([KeyUse])
+        case pause
+    }
+
+    /// Most waits end before the first search.
+    private static let firstPause = Duration.milliseconds(20)
+    private static let laterPause = Duration.milliseconds(200)
+
+    private let origin: KeyUse
+    private var chain: [KeyUse] = []
+    /// When the next search begins; in the far future while one runs.
+    package private(set) var deadline: Instant
+
+    /// - Parameter origin: the transaction, and a key of the region in which it waits.
+    package init(_ origin: KeyUse, at now: Instant) {
+        self.origin = origin
+        deadline = now + Self.firstPause
+    }
+
+    package var isRunning: Bool { deadline == .distantFuture }
+
+    package mutating func begin() -> OpenStep {
+        (chain, deadline) = ([], .distantFuture)
+        return .findBlocker(origin)
+    }
+
+    package mutating func receive(_ found: KeyUse?, after step: OpenStep, at now: Instant) -> Next {
+        if let found {
+            guard case .findBlocker(let waiter) = step else { return .ask(.findBlocker(found)) }
+            chain.append(KeyUse(waiter.id, found.key))
+            if found.id == origin.id { return .cycle(chain) }
+            if found.id < origin.id, !chain.contains(where: { $0.id == found.id }) {
+                return .ask(.call(OpenCall(.findWait, found.id)))
+            }
+        }
+        deadline = now + Self.laterPause
+        return .pause
+    }
+}

@@ -1,0 +1,262 @@
+/// Carries out the operations of one request in an open transaction.
+///
+///     lock their keys, in ascending order ─▶ read and write, in the order of the request
+///
+/// A run that fails is taken back as a whole. Without a wait, an operation whose key has another
+/// holder fails by itself.
+package import Base
+package import Commands
+package import Replication
+package import Transactions
+
+package struct StepRun: Sendable {
+    package enum Next: Sendable {
+        /// Send these to their region, and pass the outcomes to `receive(locks:)`.
+        case lock([Command])
+        case read(Transaction)
+        case end(OpenReport)
+    }
+
+    private enum RangeRead: Sendable {
+        case scan(MergedScan)
+        /// The count so far, and the range whose own writes it lacks.
+        case count(Int, KeyRange)
+    }
+
+    /// The keys of one command. With their reads, an event loop can decide it.
+    package static let keysAtOnce = Limits.keysDecidedInline / 2
+    /// The commands of one request, each of which may return a value.
+    private static let commandsAtOnce = 16
+
+    private let call: OpenCall
+    private let limits: OpenLimits
+    private let waitEnd: Instant
+    private var failure: OpenReport?
+
+    /// The locks that it still needs, and those of them that were sent.
+    private var wanted: ArraySlice<LockedKey> = []
+    package private(set) var awaited: ArraySlice<LockedKey> = []
+    private var keysToRead: Set<Key> = []
+    private var values: [Key: OperationResult] = [:]
+    private var busyKeys: Set<Key> = []
+    private var newLocks: Set<Key> = []
+
+    private var outcomes: [Outcome] = []
+    private var answerBytes = 0
+    private var rangeRead: RangeRead?
+    private var replaced: [(key: Key, write: OpenBuffer.Write?)] = []
+
+    package init(
+        _ call: OpenCall, in buffer: borrowing OpenBuffer, limits: OpenLimits,
+        until waitEnd: Instant
+    ) {
+        (self.call, self.limits, self.waitEnd) = (call, limits, waitEnd)
+        var (required, written): (Set<Key>, Set<Key>) = ([], [])
+        for (place, operation) in call.work.then.enumerated() {
+            switch operation {
+            case .put(let key, _, _, _), .delete(let key, _): written.insert(key)
+            case .get(let key)
+            where call.lockingReads.contains(place) || buffer.lock(of: key) != nil:
+                if buffer.lock(of: key) == nil { required.insert(key) }
+                if buffer.writes[key] == nil, !written.contains(key) { keysToRead.insert(key) }
+            default: break
+            }
+        }
+        let room = max(0, limits.locks - buffer.locks.count) - required.count
+        if room < 0 { failure = OpenReport(.tooManyLocks) }
+        var keys = required.union(keysToRead)
+        if room > 0 {
+            let others = written.filter { !keys.contains($0) && buffer.lock(of: $0) == nil }
+            keys.formUnion(others.sorted().prefix(room))
+        }
+        wanted = keys.sorted().map { buffer.lock(of: $0) ?? LockedKey($0) }[...]
+    }
+
+    /// A run that only takes the lock that has stopped a commit.
+    package init(locking key: Key, for id: OpenID, until waitEnd: Instant) {
+        (call, limits, self.waitEnd) = (OpenCall(.step, id), OpenLimits(), waitEnd)
+        wanted = [LockedKey(key)]
+    }
+
+    package mutating func next(in buffer: inout OpenBuffer, by regions: RegionMap, at now: Instant)
+        -> Next
+    {
+        if failure == nil, !wanted.isEmpty { return .lock(nextLocks(buffer, regions, at: now)) }
+        while failure == nil, outcomes.count < call.work.then.count {
+            guard let operations = advance(&buffer) else { continue }
+            guard buffer.mayRead(rangeRead == nil ? operations.count : 0, limits) else {
+                return .end(OpenReport(.tooLarge))
+            }
+            var read = Transaction(
+                then: operations, asOf: buffer.snapshot.map { .version($0) } ?? .latest)
+            read.requireTimestamp()
+            return .read(read)
+        }
+        if let failure { return .end(failure) }
+        guard buffer.fits(limits) else { return .end(OpenReport(.tooLarge)) }
+        var report = OpenReport(.open)
+        report.outcomes = outcomes
+        return .end(report)
+    }
+
+    /// Returns the locks that it has taken, or may have.
+    package func takeBack(in buffer: inout OpenBuffer) -> [LockedKey] {
+        for (key, write) in replaced.reversed() { buffer.replace(key, by: write) }
+        buffer.forgetLocks(newLocks)
+        return newLocks.sorted().map { LockedKey($0) }
+    }
+
+    // MARK: Locks
+
+    private mutating func nextLocks(
+        _ buffer: borrowing OpenBuffer, _ regions: RegionMap, at now: Instant
+    ) -> [Command] {
+        var rest = wanted
+        let waits = call.wait > .zero
+        awaited =
+            rest.takePiece(by: regions, limit: waits ? Self.keysAtOnce : Self.commandsAtOnce) ?? []
+        for lock in awaited where buffer.lock(of: lock.key) == nil { newLocks.insert(lock.key) }
+        return (waits ? [Array(awaited)] : awaited.map { [$0] }).map { locks in
+            var take = Transaction(
+                then: locks.filter { keysToRead.contains($0.key) }.map { .get($0.key) })
+            take.hold = KeyHold(.take, locks, by: call.id, wait: max(waitEnd, now).since(now))
+            return .transaction(take)
+        }
+    }
+
+    /// - Parameter outcomes: nil if the keys have to be cut anew.
+    package mutating func receive(
+        locks outcomes: [Outcome]?, of commands: [Command], in buffer: inout OpenBuffer
+    ) {
+        let sent = exchange(&awaited, with: [])
+        guard let outcomes else { return }
+        wanted = wanted.dropFirst(sent.count)
+        for (command, outcome) in zip(commands, outcomes) where failure == nil {
+            if let key = outcome.heldKey {
+                let isLost = !newLocks.contains(key)
+                busyKeys.insert(key)
+                guard isLost || call.wait > .zero else { continue }
+                failure = OpenReport(
+                    isLost ? .conflict : .lockTimeout, uses: [KeyUse(call.id, key)])
+            } else if var results = success(of: outcome)?.results[...] {
+                for var lock in command.hold?.keys ?? [] {
+                    if keysToRead.contains(lock.key), let result = results.popFirst() {
+                        values[lock.key] = result
+                        lock.seen =
+                            if case .found(let value) = result { value.version } else { .zero }
+                        count(result.byteCount)
+                    }
+                    buffer.note(lock)
+                }
+            }
+        }
+        // The values count again when they become results.
+        if wanted.isEmpty { answerBytes = 0 }
+    }
+
+    private mutating func success(of outcome: Outcome) -> TransactionOutcome? {
+        switch outcome {
+        case .transaction(let found) where found.isCommitted: return found
+        case .transaction(let found): failure = OpenReport(found)
+        // Neither a lock nor a read writes anything.
+        case .refused(let refusal) where !outcome.isUnknown: failure = OpenReport(refusal)
+        default: failure = OpenReport(.deadlineExceeded)
+        }
+        return nil
+    }
+
+    private mutating func count(_ byteCount: Int) {
+        answerBytes += byteCount
+        if answerBytes > Limits.batchAnswerBytes { failure = OpenReport(.answerTooLarge) }
+    }
+
+    // MARK: Operations
+
+    private mutating func add(_ result: OperationResult, at version: Timestamp? = nil) {
+        count(result.byteCount)
+        outcomes.append(
+            .transaction(TransactionOutcome(version: version ?? .newest, results: [result])))
+        rangeRead = nil
+    }
+
+    /// Carries out the next operation, or returns the reads of the snapshot that it needs.
+    private mutating func advance(_ buffer: inout OpenBuffer) -> [Transaction.Operation]? {
+        let place = outcomes.count
+        let operation = call.work.then[place]
+        if !busyKeys.isEmpty, operation.isWrite || call.lockingReads.contains(place),
+            let key = operation.extent?.start, busyKeys.contains(key)
+        {
+            outcomes.append(.commitStep(.held(key)))
+            return nil
+        }
+        switch (operation, rangeRead) {
+        case (.put(let key, let value, let seconds, _), _):
+            replaced.append((key, buffer.replace(key, by: .init(value, timeToLive: seconds))))
+            add(.written(previous: nil))
+        case (.delete(let key, _), _):
+            replaced.append((key, buffer.replace(key, by: .init(nil))))
+            add(.deleted(previous: nil))
+        case (.get(let key), _):
+            guard let known = result(of: key, buffer) else {
+                let more = call.work.then[(place + 1)...].prefix(Self.keysAtOnce).prefix {
+                    guard case .get(let key) = $0 else { return false }
+                    return result(of: key, buffer) == nil && !busyKeys.contains(key)
+                }
+                return [operation] + more
+            }
+            add(known)
+        case (.scan(let scan), nil) where !buffer.writtenKeys(in: scan.range, limit: 1).isEmpty:
+            if !buffer.mayRead(1, limits) { failure = OpenReport(.tooLarge) }
+            rangeRead = .scan(MergedScan(scan))
+        case (.scan(let scan), .scan(let merged)?):
+            if let next = merged.next { return [.scan(next)] }
+            buffer.noteRead(scan.keys(before: merged.page.rest))
+            add(.page(merged.page), at: buffer.snapshot)
+        case (.count, .count(let count, let rest)?):
+            let keys = buffer.writtenKeys(in: rest, limit: Limits.keysDecidedInline)
+            guard let last = keys.last else {
+                add(.counted(count), at: buffer.snapshot)
+                return nil
+            }
+            let puts = keys.count { buffer.writes[$0]?.value != nil }
+            rangeRead = .count(count + puts, KeyRange(start: last.successor, end: rest.end))
+            return keys.map { .count(KeyRange(only: $0)) }
+        case (.scan, _), (.count, _): return [operation]
+        default: failure = OpenReport(.storageFailed("a step has an operation of another kind"))
+        }
+        return nil
+    }
+
+    private func result(of key: Key, _ buffer: borrowing OpenBuffer) -> OperationResult? {
+        guard let write = buffer.writes[key] else { return values[key] }
+        return write.value.map {
+            .found(VersionedValue(value: $0, version: .newest, expiresAt: nil))
+        }
+            ?? .missing
+    }
+
+    package mutating func receive(read outcome: Outcome, in buffer: inout OpenBuffer) {
+        guard let found = success(of: outcome) else { return }
+        buffer.snapshot = buffer.snapshot ?? found.version
+        for result in found.results {
+            switch (call.work.then[outcomes.count], result, rangeRead) {
+            case (.get(let key), _, _):
+                buffer.noteRead(key)
+                add(result, at: buffer.snapshot)
+            case (_, .page(let page), .scan(var merged)?):
+                rangeRead = nil
+                merged.add(page, and: buffer)
+                rangeRead = .scan(merged)
+            case (.scan(let scan), .page(let page), _):
+                buffer.noteRead(scan.keys(before: page.rest))
+                add(result, at: buffer.snapshot)
+            case (_, .counted(let stored), .count(let count, let rest)?):
+                rangeRead = .count(count - stored, rest)
+            case (.count(let range), .counted(let count), _):
+                buffer.noteRead(range)
+                rangeRead = .count(count, range)
+            default: invariant(false, "a result is of the kind of its operation")
+            }
+        }
+    }
+}

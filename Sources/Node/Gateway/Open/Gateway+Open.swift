@@ -1,0 +1,253 @@
+/// Connects open transactions (`OpenTransaction`) with their clients, their regions and the host.
+///
+/// The gateway of a client checks each request and sends it as an `OpenCall` to the gateway that has
+/// begun the transaction, which may be itself.
+internal import API
+internal import Base
+internal import Commands
+internal import Coordination
+internal import Replication
+internal import Transactions
+
+extension Gateway {
+    /// How long the transactions of a stopping node may go on.
+    private static let openGrace = Duration.seconds(5)
+
+    package var hasOpenTransactions: Bool { !open.isEmpty }
+
+    // MARK: At the gateway of the client
+
+    /// Checks the owner of a call, or begins its transaction.
+    mutating func prepare(
+        _ call: OpenCall, in request: inout CommandRequest, _ context: ExchangeContext, at now: Now
+    ) -> Problem? {
+        guard call.kind == .begin else {
+            return call.objection(to: context.caller, in: info.cluster)
+        }
+        if let store = routing.levels.store(below: .health) {
+            return Problem(Refusal.notUnderstood(.outdated(store)))
+        }
+        guard !health.isStopping else {
+            return Problem(
+                .notReady, "This node is stopping. Begin the transaction on another one.")
+        }
+        guard let begun = begin(call, context, at: now) else { return .noRoomForOpen }
+        request.commands = [begun]
+        return nil
+    }
+
+    private mutating func begin(_ call: OpenCall, _ context: ExchangeContext, at now: Now)
+        -> Command?
+    {
+        var call = call
+        call.id = OpenID(
+            anchor: call.id.anchor, startedAt: time.earliest(at: now), store: info.store.number,
+            core: address.core, cluster: info.cluster.clusterMark,
+            owner: context.caller?.ownerNumber ?? 0, random: open.generator.next())
+        let isAdded = open.add(
+            OpenTransaction(call, limits: commitLimits.open, at: now.instant), of: context.caller,
+            endingWith: call.endsWithConnection ? context.exchange : nil, callBytes: call.byteCount)
+        return isAdded ? .open(.call(call)) : nil
+    }
+
+    /// Gives a coordinator to an ordinary transaction that locks have stopped. It then collects them
+    /// like an open one, and its deadlocks are found.
+    mutating func adopt(
+        _ handle: CommandExchange.Handle, after held: Outcome, at now: Now,
+        into effects: inout Effects
+    ) {
+        guard let exchange = requests[handle], exchange.patience != .open,
+            case .transaction(let work)? = exchange.run.first
+        else { return proceed(handle, with: [held], at: now, into: &effects) }
+        var call = OpenCall(.adopt, OpenID(anchor: work.anchor))
+        (call.work, call.wait) = (work, Limits.requestTimeoutMax)
+        guard !exchange.isExpired, let begun = begin(call, exchange.context, at: now) else {
+            let refusal: Refusal =
+                exchange.isExpired ? .deadlineExceeded : .overloaded(resource: .largeTransactions)
+            return proceed(handle, with: [.refused(refusal)], at: now, into: &effects)
+        }
+        send([begun], of: handle, at: now, into: &effects)
+    }
+
+    /// Asks the record of the outcome, if the coordinator is gone or has forgotten the transaction.
+    mutating func asksRecord(
+        of call: OpenCall, after outcome: Outcome, _ handle: CommandExchange.Handle, at now: Now,
+        into effects: inout Effects
+    ) -> Bool {
+        guard call.kind != .adopt, outcome.letsSendAgain || outcome.report?.status == .absent,
+            requests[handle]?.isExpired == false
+        else { return false }
+        send([.transaction(call.id.question)], of: handle, at: now, into: &effects)
+        return true
+    }
+
+    // MARK: At the coordinator
+
+    mutating func receive(
+        _ request: RegionRequest, from requester: UnitAddress, at now: Now,
+        into effects: inout Effects
+    ) {
+        let caller = RequestName(requester, request.number)
+        guard let call = request.commands[0].call else {
+            return invariant(false, "a gateway receives only the calls of open transactions")
+        }
+        guard let handle = open.handles[call.id] else {
+            let end = Outcome.open(open.ends[call.id] ?? OpenReport(.absent))
+            return reply(
+                to: caller, call.kind == .adopt ? .refused(.deadlineExceeded) : end, into: &effects)
+        }
+        let byteCount = call.byteCount
+        // The first call has its room, and one without operations needs none.
+        guard call.kind == .begin || call.kind == .adopt || open.reserve(byteCount, for: handle)
+        else {
+            return reply(to: caller, .open(OpenReport(.noRoom)), into: &effects)
+        }
+        open.callers[caller] = handle
+        let accepted = OpenTransaction.Call(
+            caller: caller, content: call, deadline: request.deadline,
+            byteCount: byteCount + Limits.bytesPerOpenCall)
+        stepOpen(handle, .called(accepted), at: now, into: &effects)
+    }
+
+    mutating func cancel(call caller: RequestName, at now: Now, into effects: inout Effects) {
+        if let handle = open.callers[caller] {
+            stepOpen(handle, .cancelled(caller), at: now, into: &effects)
+        }
+    }
+
+    private mutating func reply(
+        to caller: RequestName, _ outcome: Outcome, into effects: inout Effects
+    ) {
+        open.callers[caller] = nil
+        let reply = RegionReply(number: caller.number, outcomes: [outcome])
+        effects.append(.send(Envelope(from: address, to: caller.requester, body: .reply(reply))))
+    }
+
+    mutating func stepOpen(
+        _ handle: OpenTransactions.Handle, _ event: OpenTransaction.Event, at now: Now,
+        into effects: inout Effects
+    ) {
+        var turn = OpenTransaction.Turn(now: now, regions: routing.regions)
+        open.hosted[handle]?.work.step(event, &turn)
+        for action in turn.actions {
+            switch action {
+            case .reply(let caller, let outcome): reply(to: caller, outcome, into: &effects)
+            case .send(let commands, let errand, let deadline):
+                var parcel = Parcel(
+                    commands, of: .open(handle.number, errand), .step, until: deadline,
+                    at: now.instant)
+                parcel.route = routing.regions.route(of: commands[0])
+                deliveries.send(parcel, by: routing, into: &effects)
+            case .withdraw(let errand):
+                deliveries.withdrawAll(of: .open(handle.number, errand), into: &effects)
+            case .read(let read, let deadline):
+                let exchange = addRun(.transaction(read), of: handle, until: deadline, at: now)
+                // A step may have thousands of reads, which a local leader answers in this turn.
+                self.turn.spend(weight: read.then.count)
+                sendOrDefer([.transaction(read)], of: exchange, at: now, into: &effects)
+            case .commit(let draft, let deadline):
+                commit(draft, of: handle, until: deadline, at: now, into: &effects)
+            case .stopRead:
+                guard let exchange = open.hosted[handle]?.exchange.take() else { continue }
+                if requests[exchange]?.isExpired == false {
+                    giveUp(exchange, at: now, into: &effects)
+                }
+            case .keepHistory(let version):
+                report(VersionUse(.named, of: version), at: now, into: &effects)
+            }
+        }
+        open.settle(handle)
+    }
+
+    /// The exchange names its transaction in the place of a client.
+    private mutating func addRun(
+        _ command: Command, of handle: OpenTransactions.Handle, until deadline: Instant, at now: Now
+    ) -> CommandExchange.Handle {
+        open.hosted[handle]?.runNumber &+= 1
+        let name = ExchangeID(
+            slot: handle.index, generation: handle.generation,
+            stream: open.hosted[handle]?.runNumber ?? 0)
+        let context = ExchangeContext(
+            exchange: name, method: .post, route: .commit, requestID: [], startedAt: now.instant)
+        var exchange = CommandExchange(
+            CommandQuestion(
+                context: context, request: CommandRequest(ofJob: command), deadline: deadline))
+        exchange.patience = .open
+        exchange.run = exchange.firstRun()
+        let added = requests.add(part: exchange)
+        open.hosted[handle]?.exchange = added
+        return added
+    }
+
+    /// Takes a read or a commit that has its outcome, and has left `requests`.
+    mutating func finishRun(_ ended: CommandExchange, at now: Now, into effects: inout Effects) {
+        let name = ended.context.exchange
+        let handle = OpenTransactions.Handle(index: name.slot, generation: name.generation)
+        guard open.hosted[handle]?.runNumber == name.stream,
+            open.hosted[handle]?.exchange.take() != nil
+        else { return }
+        stepOpen(handle, .ran(ended.batch.outcomes[0]), at: now, into: &effects)
+    }
+
+    private mutating func commit(
+        _ draft: CommitDraft, of handle: OpenTransactions.Handle, until deadline: Instant,
+        at now: Now,
+        into effects: inout Effects
+    ) {
+        let isLarge = draft.isLarge(commitLimits)
+        let command: Command = isLarge ? .open(.planned) : .transaction(draft.transaction)
+        let exchange = addRun(command, of: handle, until: deadline, at: now)
+        if isLarge {
+            effects.append(
+                .plan(
+                    LargeCommit(
+                        exchange: exchange, draft: draft, routing: routing, limits: commitLimits)))
+        } else if let plan = commitLimits.plan(of: [command], in: routing.regions) {
+            beginCommit(plan, of: exchange, at: now, into: &effects)
+        } else {
+            send([command], of: exchange, at: now, into: &effects)
+        }
+    }
+
+    mutating func begin(_ planned: LargeCommit.Planned, at now: Now, into effects: inout Effects) {
+        guard planned.soughtKeys.isEmpty else {
+            return hold(
+                [.open(.planned)], of: planned.exchange, seeking: planned.soughtKeys, at: now,
+                into: &effects)
+        }
+        guard let plan = planned.plan else { return invariant(false, "a large commit has keys") }
+        beginCommit(plan, of: planned.exchange, at: now, into: &effects)
+    }
+
+    // MARK: Early ends
+
+    private mutating func limitOpen(
+        until end: Instant, at now: Now, into effects: inout Effects,
+        where isMeant: (OpenTransactions.Hosted) -> Bool
+    ) {
+        for handle in open.hosted.handles(where: isMeant) {
+            stepOpen(handle, .limited(until: end), at: now, into: &effects)
+        }
+    }
+
+    mutating func stopOpen(at now: Now, into effects: inout Effects) {
+        limitOpen(until: now.instant + Self.openGrace, at: now, into: &effects) { _ in true }
+    }
+
+    mutating func endOpen(with closed: ExchangeID, at now: Now, into effects: inout Effects) {
+        limitOpen(until: now.instant, at: now, into: &effects) {
+            $0.connection?.slot == closed.slot && $0.connection?.generation == closed.generation
+        }
+    }
+
+    /// The rights of a step are checked only when it arrives.
+    mutating func endOpenOfChangedTokens(at now: Now, into effects: inout Effects) {
+        guard let table = access.copy?.table, table.head.isEnforced else { return }
+        limitOpen(until: now.instant, at: now, into: &effects) { hosted in
+            guard let old = hosted.token, let new = table[old.name] else { return true }
+            return (old.id, old.terms.role, old.terms.rights) != (
+                new.id, new.terms.role, new.terms.rights
+            )
+        }
+    }
+}

@@ -1,0 +1,60 @@
+/// Lets a host build and cut the commit of a large open transaction on another thread. On the event
+/// loop, 100,000 keys would delay every other request by a good part of a second.
+internal import Base
+internal import Commands
+internal import Replication
+internal import Transactions
+
+struct CommitDraft: Sendable {
+    var buffer: OpenBuffer
+    var call: OpenCall
+
+    var transaction: Transaction {
+        guard call.kind == .adopt else { return buffer.commit(of: call.id, with: call.work) }
+        var adopted = call.work
+        adopted.hold = KeyHold(.pass, [], by: call.id)
+        return adopted
+    }
+
+    /// Whether it may have more than one part in a region.
+    func isLarge(_ limits: CommitLimits) -> Bool {
+        call.kind == .commit
+            && (buffer.count + call.work.then.count > limits.keys
+                || buffer.byteCount + call.byteCount > limits.bytes)
+    }
+}
+
+package struct LargeCommit: Sendable {
+    package struct Planned: Sendable {
+        let exchange: CommandExchange.Handle
+        let plan: CommitPlan?
+        /// Stored keys whose regions have to be looked up first.
+        let soughtKeys: [Key]
+    }
+
+    let exchange: CommandExchange.Handle
+    let draft: CommitDraft
+    let routing: RoutingTable
+    let limits: CommitLimits
+
+    /// Can be called on any thread.
+    package func plan() -> Planned {
+        let transaction = draft.transaction
+        let ofRegions = routing.regions.versionedBorders(in: .transaction(transaction))
+        let borders = Set(ofRegions + transaction.bordersOfParts(limits)).sorted()
+        return Planned(
+            exchange: exchange,
+            plan: CommitPlan(transaction, limits: limits, borders: borders, needsLocks: true),
+            soughtKeys: routing.isActive ? routing.keysToLookUp(for: transaction) : [])
+    }
+}
+
+extension OpenCall {
+    /// The memory that its operations take, now and in the transaction.
+    var byteCount: Int {
+        let read = work.readSet.map { $0.keys.map(\.bytes.count) + $0.ranges.map(\.byteCount) }
+        return (work.then.map(\.byteCount) + (read ?? [])).reduce(0) {
+            $0 + $1 + Limits.bytesPerOpenKey
+        }
+    }
+}

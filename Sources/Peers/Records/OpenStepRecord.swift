@@ -1,0 +1,143 @@
+/// The messages of open transactions between stores; see `peers.proto`.
+internal import Base
+internal import Commands
+internal import Replication
+internal import Transactions
+
+enum OpenStepRecord {
+    private enum Kind: UInt64 {
+        case call, renew, release, findBlocker
+    }
+
+    static func append(_ step: OpenStep, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            switch step {
+            case .call(let call):
+                bytes.appendField(2, use: KeyUse(call.id, .least))
+                bytes.appendField(3, varint: call.kind.rawValue)
+                TransactionRecord.append(call.work, 4, to: &bytes)
+                bytes.appendField(5, packed: call.lockingReads.sorted().map { UInt64($0) })
+                bytes.appendField(6, varint: call.wait.wholeNanoseconds)
+            case .renew(let id, let range, let count):
+                bytes.appendField(1, varint: Kind.renew.rawValue)
+                bytes.appendField(2, use: KeyUse(id, .least))
+                bytes.appendField(7, range: range)
+                bytes.appendField(8, varint: UInt64(count))
+            case .release(let id, let range, let keys):
+                bytes.appendField(1, varint: Kind.release.rawValue)
+                bytes.appendField(2, use: KeyUse(id, .least))
+                bytes.appendField(7, range: range)
+                for key in keys { bytes.appendField(9, optionalBytes: key.bytes) }
+            case .findBlocker(let waiter):
+                bytes.appendField(1, varint: Kind.findBlocker.rawValue)
+                bytes.appendField(2, use: waiter)
+            case .planned: invariant(false, "a planned commit is sent in parts")
+            }
+        }
+    }
+
+    static func read(_ reader: WireReader) throws(DecodeError) -> OpenStep {
+        var reader = reader
+        var (kind, callKind): (UInt64, UInt64) = (0, 0)
+        var use: KeyUse?
+        var (work, wait, range, count) = (Transaction(then: []), Duration.zero, KeyRange.all, 0)
+        var (places, keys): ([UInt64], [Key]) = ([], [])
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: kind = try reader.varint(field)
+            case 2: use = try reader.use(field)
+            case 3: callKind = try reader.varint(field)
+            case 4: work = try TransactionRecord.read(reader.message(field))
+            case 5: try reader.numbers(field, into: &places)
+            case 6: wait = try reader.wait(field)
+            case 7: range = try reader.range(field)
+            case 8: count = try reader.count(field)
+            case 9: keys.append(Key(try reader.copied(field)))
+            default: try reader.skip(field)
+            }
+        }
+        switch (Kind(rawValue: kind), use, OpenCall.Kind(rawValue: callKind)) {
+        case (.call, let use?, let callKind?):
+            var call = OpenCall(callKind, use.id)
+            (call.work, call.wait) = (work, wait)
+            call.lockingReads = Set(places.map { Int(clamping: $0) })
+            return .call(call)
+        case (.renew, let use?, _) where !range.isEmpty: return .renew(use.id, range, count: count)
+        case (.release, let use?, _) where !range.isEmpty: return .release(use.id, range, keys)
+        case (.findBlocker, let use?, _): return .findBlocker(use)
+        default:
+            throw DecodeError(expected: "a complete step of a known kind", offset: reader.offset)
+        }
+    }
+
+    static func append(_ report: OpenReport, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, varint: report.status.rawValue)
+            for outcome in report.outcomes { PeerOutcomeRecord.append(outcome, 2, to: &bytes) }
+            bytes.appendField(3, optionalVarint: report.version?.rawValue)
+            bytes.appendField(4, optionalVarint: report.expiresAt?.milliseconds)
+            TransactionOutcomeRecord.append(.init(conflicts: report.conflicts), 5, to: &bytes)
+            for use in report.uses { bytes.appendField(6, use: use) }
+        }
+    }
+
+    static func report(_ reader: WireReader) throws(DecodeError) -> OpenReport {
+        var reader = reader
+        var report = OpenReport(.open)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1:
+                let status = OpenReport.Status(rawValue: try reader.varint(field))
+                report.status = try RestoreStepRecord.required(status, at: reader.offset)
+            case 2:
+                report.outcomes.append(
+                    try PeerOutcomeRecord.read(reader.message(field), isInReport: true))
+            case 3: report.version = Timestamp(rawValue: try reader.varint(field))
+            case 4: report.expiresAt = WallTime(milliseconds: try reader.varint(field))
+            case 5:
+                report.conflicts = try TransactionOutcomeRecord.read(reader.message(field))
+                    .conflicts
+            case 6: report.uses.append(try reader.use(field))
+            default: try reader.skip(field)
+            }
+        }
+        return report
+    }
+
+    static func append(_ hold: KeyHold, _ number: UInt32, to bytes: inout Bytes) {
+        bytes.appendMessage(number) { bytes in
+            bytes.appendField(1, varint: hold.purpose.rawValue)
+            bytes.appendField(2, use: KeyUse(hold.holder, .least))
+            for lock in hold.keys { bytes.appendField(3, optionalBytes: lock.key.bytes) }
+            bytes.appendField(4, packed: hold.keys.map(\.seen.rawValue))
+            bytes.appendField(5, varint: hold.wait.wholeNanoseconds)
+        }
+    }
+
+    static func hold(_ reader: WireReader) throws(DecodeError) -> KeyHold {
+        var reader = reader
+        var (purpose, holder): (KeyHold.Purpose?, OpenID?) = (.take, nil)
+        var (keys, seen, wait): ([Key], [UInt64], Duration) = ([], [], .zero)
+        while let field = try reader.next() {
+            switch field.number {
+            case 1: purpose = KeyHold.Purpose(rawValue: try reader.varint(field))
+            case 2: holder = try reader.use(field).id
+            case 3: keys.append(Key(try reader.copied(field)))
+            case 4: try reader.numbers(field, into: &seen)
+            case 5: wait = try reader.wait(field)
+            default: try reader.skip(field)
+            }
+        }
+        guard let purpose, let holder, keys.count == seen.count else {
+            throw DecodeError(expected: "a holder and its locks", offset: reader.offset)
+        }
+        let locks = zip(keys, seen).map { LockedKey($0, seen: Timestamp(rawValue: $1)) }
+        return KeyHold(purpose, locks, by: holder, wait: wait)
+    }
+}
+
+extension WireReader {
+    fileprivate mutating func wait(_ field: Field) throws(DecodeError) -> Duration {
+        min(.nanoseconds(try varint(field)), Limits.requestTimeoutMax)
+    }
+}

@@ -1,0 +1,155 @@
+/// What an open transaction has written, read and locked, and the commit that follows from it.
+package import Base
+internal import Storage
+
+package struct OpenBuffer: Sendable {
+    package struct Write: Sendable {
+        /// nil deletes the key.
+        package var value: Bytes?
+        var timeToLive: UInt64?
+
+        package init(_ value: Bytes?, timeToLive: UInt64? = nil) {
+            (self.value, self.timeToLive) = (value, timeToLive)
+        }
+    }
+
+    package private(set) var writes: [Key: Write] = [:]
+    /// The keys of `writes`, without values.
+    private var order = SortedMap()
+    private var writtenBytes = 0
+
+    /// The version of all reads without a lock, from the first one on.
+    package var snapshot: Timestamp?
+    private var readKeys: Set<Key> = []
+    private var readRanges: Set<KeyRange> = []
+    /// Ascending.
+    package private(set) var locks: [LockedKey] = []
+    private var otherKeyBytes = 0
+
+    package init() {}
+
+    private var readCount: Int { readKeys.count + readRanges.count }
+    package var count: Int { writes.count + readCount + locks.count }
+    package var byteCount: Int { writtenBytes + otherKeyBytes + count * Limits.bytesPerOpenKey }
+
+    /// - Parameter more: the writes that come with the commit.
+    package func fits(_ limits: OpenLimits, with more: [Transaction.Operation] = []) -> Bool {
+        writes.count + more.count <= limits.keys
+            && more.reduce(writtenBytes) { $0 + $1.byteCount } <= limits.bytes
+    }
+
+    package func mayRead(_ count: Int, _ limits: OpenLimits) -> Bool {
+        readCount + count <= limits.keys
+    }
+
+    // MARK: Writes
+
+    /// Returns what the write replaces, with which it can be taken back.
+    @discardableResult
+    package mutating func replace(_ key: Key, by write: Write?) -> Write? {
+        func size(_ write: Write?) -> Int {
+            write.map { key.bytes.count + ($0.value?.count ?? 0) } ?? 0
+        }
+        let old = exchange(&writes[key], with: write)
+        writtenBytes += size(write) - size(old)
+        if write == nil { order.remove(key) } else if old == nil { order.put(key, []) }
+        return old
+    }
+
+    package func writtenKeys(in range: KeyRange, reverse: Bool = false, limit: Int) -> [Key] {
+        var keys: [Key] = []
+        order.forEach(in: range, reverse: reverse) { entry in
+            keys.append(entry.key)
+            return keys.count < limit
+        }
+        return keys
+    }
+
+    // MARK: Reads and locks
+
+    package mutating func noteRead(_ key: Key) {
+        if readKeys.insert(key).inserted { otherKeyBytes += key.bytes.count }
+    }
+
+    package mutating func noteRead(_ range: KeyRange) {
+        if !range.isEmpty, readRanges.insert(range).inserted { otherKeyBytes += range.byteCount }
+    }
+
+    package func lock(of key: Key) -> LockedKey? {
+        let place = locks.partitionPoint { $0.key < key }
+        return place < locks.count && locks[place].key == key ? locks[place] : nil
+    }
+
+    package mutating func note(_ lock: LockedKey) {
+        let place = locks.partitionPoint { $0.key < lock.key }
+        guard place == locks.count || locks[place].key != lock.key else {
+            return locks[place] = lock
+        }
+        locks.insert(lock, at: place)
+        otherKeyBytes += lock.key.bytes.count
+    }
+
+    package mutating func forgetLocks(_ keys: Set<Key>) {
+        for key in keys where lock(of: key) != nil { otherKeyBytes -= key.bytes.count }
+        locks.removeAll { keys.contains($0.key) }
+    }
+
+    // MARK: The commit
+
+    /// A read stays in the read set when its key is locked later. History otherwise: (1) A reads
+    /// 100, (2) another client commits 90, (3) A puts 90, which locks the key, and commits.
+    /// - Parameter body: the writes and reads of a client with a buffer of its own. As in an
+    ///   optimistic commit its writes count as reads, except for keys that it has read with a lock.
+    package func commit(of id: OpenID, with body: Transaction) -> Transaction {
+        let own = writtenKeys(in: .all, limit: .max).map { key -> Transaction.Operation in
+            guard let write = writes[key], let value = write.value else {
+                return .delete(key, returnPrevious: false)
+            }
+            return .put(key, value, timeToLive: write.timeToLive, returnPrevious: false)
+        }
+        var read = Transaction.Footprint(keys: Array(readKeys), ranges: Array(readRanges))
+        if let more = body.readSet {
+            let written = Transaction(then: body.then).footprint
+            read.keys += more.keys + written.keys.filter { lock(of: $0)?.isRead != true }
+            read.ranges += more.ranges + written.ranges
+        }
+        var commit = Transaction(then: own + body.then, identity: id.identity)
+        let set = KeySet(read)
+        if set.count > 0, let version = [snapshot, body.readSet?.version].compactMap(\.self).min() {
+            commit.readSet = .init(version: version, keys: set.keys, ranges: set.ranges)
+        }
+        commit.hold = KeyHold(.commit, locks, by: id)
+        return commit
+    }
+}
+
+extension Transaction.Operation {
+    /// The size of the keys and the value that it names.
+    package var byteCount: Int {
+        switch self {
+        case .put(let key, let value, _, _): key.bytes.count + value.count
+        case .get(let key), .delete(let key, _): key.bytes.count
+        default: extent?.byteCount ?? 0
+        }
+    }
+}
+
+extension Transaction {
+    /// Borders at which `CommitPlan` cuts ranges too. A read range over all its writes would
+    /// otherwise make a transaction one part.
+    package func bordersOfParts(_ limits: CommitLimits) -> [Key] {
+        var sizes: [Key: Int] = [:]
+        for key in footprint.keys { sizes[key] = key.bytes.count }
+        for case .put(let key, let value, _, _) in then { sizes[key]? += value.count }
+        var borders: [Key] = []
+        var (count, bytes) = (0, 0)
+        for (key, size) in sizes.sorted(by: { $0.key < $1.key }) {
+            if count >= limits.keys || count > 0 && bytes + size > limits.bytes {
+                borders.append(key)
+                (count, bytes) = (0, 0)
+            }
+            (count, bytes) = (count + 1, bytes + size)
+        }
+        return borders
+    }
+}
