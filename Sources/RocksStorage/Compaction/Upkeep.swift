@@ -56,7 +56,8 @@ extension RocksEngine {
         }
         let memtable = UInt64(options.memtableBytes)
         let level0 = text("rocksdb.levelstats", .raw).flatMap(Self.level0Bytes) ?? tables
-        let largest = max(UInt64(options.compactionBytesMax), level0 + 4 * memtable)
+        let largest = max(
+            UInt64(options.compactionBytesMax), level0 + UInt64(options.firstLevelBytes))
         return DiskGuard.Needs(
             flushBytes: unflushed, compactionBytes: min(tables + unflushed, largest),
             memtableBytes: memtable)

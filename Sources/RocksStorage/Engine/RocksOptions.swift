@@ -25,6 +25,8 @@ package struct RocksOptions: Sendable {
     /// Maximum input of a compaction, except on level 0, and thus the space that it needs before
     /// its input is deleted.
     package var compactionBytesMax: Int
+    /// Size of the level into which level 0 is compacted.
+    var firstLevelBytes: Int { 4 * max(tableBytes, memtableBytes) }
     /// Maximum size of a file of RocksDB's info log and of its manifest.
     package var ownLogBytes: Int
     /// Maximum number of concurrent flushes and compactions.

@@ -157,8 +157,12 @@ struct RocksTuning: ~Copyable {
         rocksdb_options_set_bottommost_compression(made, Int32(rocksdb_zstd_compression))
         // The level sizes depend on the last level, which limits space amplification to about 1.1.
         rocksdb_options_set_level_compaction_dynamic_level_bytes(made, 1)
-        // The first level is as large as the tables above it, as RocksDB's tuning guide recommends.
-        rocksdb_options_set_max_bytes_for_level_base(made, UInt64(options.memtableBytes * 4))
+        // Memtables are small for the sake of scans. Where tables are larger, compactions begin
+        // later and have fewer levels, with which a bulk load writes a quarter less.
+        rocksdb_options_set_max_bytes_for_level_base(made, UInt64(options.firstLevelBytes))
+        if family == .raw, options.tableBytes >= 2 * options.memtableBytes {
+            rocksdb_options_set_level0_file_num_compaction_trigger(made, 8)
+        }
         rocksdb_options_set_target_file_size_base(made, UInt64(options.tableBytes))
         // RocksDB stops adding inputs to a compaction only after exceeding the limit.
         rocksdb_options_set_max_compaction_bytes(
