@@ -10,6 +10,9 @@ internal import Storage
 internal import Synchronization
 
 extension Core {
+    /// Minimum delay of a deadline. It is short because requests wait for it.
+    static let restMin: TimeAmount = .microseconds(20)
+
     struct Services: Sendable {
         var append: @Sendable ([StoreWorkers.LogItem]) -> Void
         var apply: @Sendable ([StoreWorkers.DataItem]) -> Void

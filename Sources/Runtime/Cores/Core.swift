@@ -39,7 +39,7 @@ final class Core: Serving, @unchecked Sendable {
     private let services: Services
     private let parser: TransactionParser
     private let accessHost: AccessHost
-    private let inbox = Mutex(Inbox())
+    private let inbox = Mutex(Deque<Delivery>())
 
     private var queue: Deque<Delivery> = []
     private var isRunning = false
@@ -61,10 +61,6 @@ final class Core: Serving, @unchecked Sendable {
     private var isServing = false
     /// Called once, when no request of another store is pending.
     private var whenPeersAreAnswered: (() -> Void)?
-
-    private struct Inbox: Sendable {
-        var events: Deque<Delivery> = []
-    }
 
     init(
         index: Int, loop: any EventLoop, front: Front, gateway: consuming Gateway,
@@ -155,8 +151,8 @@ final class Core: Serving, @unchecked Sendable {
     /// Passes events to this core's units in order. Can be called from any thread.
     func post(_ events: [Delivery]) {
         let mustWake = inbox.withLock { inbox in
-            defer { inbox.events.append(contentsOf: events) }
-            return inbox.events.isEmpty
+            defer { inbox.append(contentsOf: events) }
+            return inbox.isEmpty
         }
         if mustWake { loop.execute { self.takeInbox() } }
     }
@@ -166,8 +162,8 @@ final class Core: Serving, @unchecked Sendable {
         services.failpoints.reached(.coreInbox)
         var place = queue.count
         inbox.withLock { inbox in
-            guard place > 0 else { return swap(&queue, &inbox.events) }
-            queue.append(contentsOf: exchange(&inbox.events, with: []))
+            guard place > 0 else { return swap(&queue, &inbox) }
+            queue.append(contentsOf: exchange(&inbox, with: []))
         }
         // Usually there are none of these, and checking an event costs as much as its size.
         while applies.isWaitingForThread || !stopFlags.isEmpty, place < queue.count {
@@ -378,9 +374,6 @@ final class Core: Serving, @unchecked Sendable {
             serving.succeed()
         }
     }
-
-    /// Minimum delay of a deadline. It is short because requests wait for it.
-    private static let restMin: TimeAmount = .microseconds(20)
 
     private func scheduleDeadline() {
         guard let next = units.nextDeadline else { return }

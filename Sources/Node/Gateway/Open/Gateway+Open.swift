@@ -1,7 +1,7 @@
 /// Connects open transactions (`OpenTransaction`) with their clients, their regions and the host.
 ///
-/// The gateway of a client checks each request and sends it as an `OpenCall` to the gateway that has
-/// begun the transaction, which may be itself.
+/// The gateway of a client checks each request and sends it as an `OpenCall` to the gateway that
+/// has begun the transaction, which may be itself.
 internal import API
 internal import Base
 internal import Commands
@@ -50,8 +50,8 @@ extension Gateway {
         return isAdded ? .open(.call(call)) : nil
     }
 
-    /// Gives a coordinator to an ordinary transaction that locks have stopped. It then collects them
-    /// like an open one, and its deadlocks are found.
+    /// Gives a coordinator to an ordinary transaction that locks have stopped. It then collects
+    /// them like an open one, and its deadlocks are found.
     mutating func adopt(
         _ handle: CommandExchange.Handle, after held: Outcome, at now: Now,
         into effects: inout Effects

@@ -23,22 +23,6 @@ internal import Replication
 package import Transactions
 
 package struct Admission: Sendable {
-    package enum Turn: Hashable, Sendable {
-        case begins
-        case waits(Cause)
-        case refused(Refusal)
-        /// The locks alone give the answer. It does no harm if this replica no longer leads.
-        case answered(Outcome)
-    }
-
-    package enum Cause: Hashable, Sendable {
-        case latch, lock
-        /// The write has closed its range, and begins through `takeReadyRanges`.
-        case olderWrites
-        /// A closed range, an earlier step or an earlier transaction.
-        case turn
-    }
-
     /// What one write holds, and where it is queued.
     struct Pass: Sendable {
         var latches: LatchHold?

@@ -1,8 +1,8 @@
 /// A leader's part in open transactions: it lets writes wait for their locks (`KeyLocks`).
 ///
-/// This comes before the rest of the `Admission`, and again whenever a write is woken there. A write
-/// holds nothing while it waits here. The locks stop only writes. History otherwise: (1) A has locked
-/// `a` and read `b`, B has locked `b` and read `a`, (2) each commit waits for the other's lock.
+/// This comes before the rest of the `Admission`, and again whenever a write is woken there. A
+/// write holds nothing while it waits here. The locks stop only writes. History otherwise: (1) A
+/// has locked `a` and read `b`, B the reverse, (2) each commit waits for the other's lock.
 internal import Base
 internal import Commands
 internal import Transactions
